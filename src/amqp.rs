@@ -11,4 +11,4 @@ pub(crate) use shelf::LocalShelf;
 pub(crate) use wire::Wire;
 pub(crate) use wire::{broker_config, secret};
 
-pub(crate) use announcing::{HostFacts, gateway_says, host_says, lacks, served_kinds};
+pub(crate) use announcing::{gateway_says, host_says, lacks, served_kinds};

@@ -92,7 +92,7 @@ struct Work {
     ended: oneshot::Sender<Ended>,
 }
 
-/// Ends a judgement early: it comes out as JE, cancelled.
+/// Ends a judgement whose verdict, that it was cancelled, is in the log already.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub(crate) struct CancelJudgement;
@@ -145,27 +145,22 @@ impl Work {
         let lease = self.lease.take();
         let conducted = tokio::select! {
             biased;
-            () = cancel.notified() => Ok(self.cancelled()),
-            conducted = conduct::conduct(&self.env, &self.job, lease, &self.seat, &progress) => conducted,
+            () = cancel.notified() => None,
+            conducted = conduct::conduct(&self.env, &self.job, lease, &self.seat, &progress) => Some(conducted),
         };
         let ended = match conducted {
-            Ok(report) => self.settle(progress.into_inner(), report).await,
-            Err(error) => {
+            None => {
+                self.env.jobs.settle(self.job.judgement);
+                Ended::Settled
+            }
+            Some(Ok(report)) => self.settle(progress.into_inner(), report).await,
+            Some(Err(error)) => {
                 progress.borrow_mut().flush();
                 Ended::Failed(error.to_string())
             }
         };
         // If the scheduler is gone, the job is judged again after a restart.
         let _ = self.ended.send(ended);
-    }
-
-    fn cancelled(&self) -> VerdictReport {
-        report::given_up(
-            &self.env,
-            &self.job,
-            "cancelled",
-            "cancelled by request".to_owned(),
-        )
     }
 
     /// Makes the verdict durable together with the events before it, then settles the job.

@@ -12,6 +12,7 @@ pub mod judge;
 pub mod language_tester;
 pub mod pool;
 pub mod problems;
+pub mod records;
 mod room;
 pub mod sandbox;
 pub mod scheduler;

@@ -8,12 +8,12 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
-use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use judging::ids::{JudgementId, Timestamp};
 use tokio::sync::{Notify, oneshot};
 
 pub use self::report::{GetSchedulerReport, RunningJudgement, SchedulerReport};
@@ -31,12 +31,16 @@ pub const MAX_ATTEMPTS: u32 = 3;
 const MAX_WAITING: usize = 256;
 /// Messages that may wait: judges that end, one per slot, and questions from outside.
 const MAILBOX: usize = 256;
+/// Cancelled judgements that are remembered: as many as wait before load is shed. An older one is begun, and cancelled again.
+const MAX_CANCELLED: usize = 1024;
 
 /// The actor.
 pub struct Scheduler {
     env: Arc<Environment>,
     supervision: Supervision,
     running: HashMap<u64, Running>,
+    /// The latest judgements that were cancelled: no job can be taken out of a queue of the broker.
+    cancelled: VecDeque<JudgementId>,
     next_child: u64,
     /// Verdicts of ours that are being made durable.
     giving_up: usize,
@@ -94,10 +98,10 @@ pub struct Drain {
     pub deadline: Duration,
 }
 
-/// Cancels a judgement that is running. Says whether one was.
+/// The log says that a judgement was cancelled: ends it if it runs, and drops its job if that comes later. Says whether it ran.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "bool")]
-pub struct CancelSubmission(pub SubmissionId);
+pub struct CancelSubmission(pub JudgementId);
 
 impl Scheduler {
     /// Starts it under supervision on the current arbiter, which must be the one its pools were started on.
@@ -106,6 +110,7 @@ impl Scheduler {
             env,
             supervision: supervision.clone(),
             running: HashMap::new(),
+            cancelled: VecDeque::new(),
             next_child: 0,
             giving_up: 0,
             draining: None,
@@ -116,6 +121,9 @@ impl Scheduler {
 
     /// Starts a judge for `job` on the slot of `lease`.
     fn judge(&mut self, job: Job, lease: SlotLease, ctx: &mut Context<Self>) {
+        if self.cancelled.contains(&job.judgement) {
+            return self.env.jobs.settle(job.judgement);
+        }
         if job.attempt > MAX_ATTEMPTS {
             let reason = format!("attempt {} of {MAX_ATTEMPTS} never ended", job.attempt - 1);
             return self.give_up(job, reason, ctx);
@@ -198,12 +206,6 @@ impl Scheduler {
                 let _ = done.send(draining.report);
             }
         }
-    }
-
-    fn running_judgement(&self, of: SubmissionId) -> Option<&Running> {
-        self.running
-            .values()
-            .find(|running| running.job.judgement.submission == of)
     }
 
     /// Whether a pool may begin no more. One more than slots: a judge that is about to end, or waits for a slot of another pool.
@@ -380,7 +382,12 @@ impl Handler<CancelSubmission> for Scheduler {
     type Result = bool;
 
     fn handle(&mut self, message: CancelSubmission, _: &mut Self::Context) -> bool {
-        let running = self.running_judgement(message.0);
+        if !self.cancelled.contains(&message.0) {
+            self.cancelled.truncate(MAX_CANCELLED - 1);
+            self.cancelled.push_front(message.0);
+        }
+        let mut all = self.running.values();
+        let running = all.find(|running| running.job.judgement == message.0);
         running.is_some_and(|running| running.judge.try_send(CancelJudgement).is_ok())
     }
 }

@@ -15,6 +15,7 @@ mod deferred;
 mod disk;
 mod excuses;
 mod fold;
+mod followers;
 #[cfg(test)]
 mod golden;
 mod groups;
@@ -24,6 +25,7 @@ mod pages;
 mod queries;
 mod reads;
 mod recent;
+mod record_sets;
 mod records;
 mod redo;
 mod replica;
@@ -53,7 +55,7 @@ pub(crate) use artifacts::Found;
 pub use codec::CodecError;
 pub(crate) use convert::content_of;
 pub use deferred::Deferral;
-pub use replica::{Folded, Position, Replicated};
+pub use replica::{Aside, Folded, Position, Replicated};
 pub(crate) use retention::Retire;
 pub use views::{
     ContestEntry, Filter, Known, Page, PendingJudgement, Phase, State, SubmissionView,
@@ -197,6 +199,8 @@ pub(crate) struct Shared {
     recent: Recent,
     /// The newest durable sequence number.
     durable: watch::Sender<u64>,
+    /// Counts changes of records.
+    records: watch::Sender<u64>,
     /// Notified after each group commit.
     wakes: Mutex<Vec<Arc<Notify>>>,
     clock: Arc<dyn Clock>,
@@ -255,6 +259,7 @@ impl Store {
             durable: watch::Sender::new(writer::applied(&opened.database)?),
             database: RwLock::new(Some(opened.database)),
             artifacts,
+            records: watch::Sender::new(0),
             intake: Intake::default(),
             recent: Recent::default(),
             wakes: Mutex::default(),

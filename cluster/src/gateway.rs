@@ -10,6 +10,9 @@ mod journal;
 mod keeping_up;
 mod leader;
 mod live;
+mod members;
+mod package_records;
+mod records;
 mod releasing;
 mod sharing;
 mod sweeping;
@@ -18,7 +21,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use leader::Leading;
-pub use live::{Announcement, LiveParts, Members, Peer, announce_and_listen};
+pub use live::{LiveParts, News, announce_and_listen, cancellation};
+pub use members::{Announcement, Members, Peer};
+pub use records::StreamRecords;
 pub use sharing::Sharing;
 
 use crate::stream_log::StreamLog;
@@ -71,9 +76,13 @@ impl Housekeeping {
         dead_letters::run(&self.log.shared, &self.members).await;
     }
 
-    /// Repairs the stream from the journal, and attaches this replica anew when it has lost the stream, for ever.
+    /// Repairs the stream from the journal, gives other gateways the records that they lack, and attaches this replica anew when it has lost the stream, for ever.
     pub async fn heal(self) {
         let shared = &self.log.shared;
-        tokio::join!(journal::run(shared), keeping_up::run(shared, &self.members));
+        tokio::join!(
+            journal::run(shared),
+            keeping_up::run(shared, &self.members),
+            records::even_out(shared, &self.members)
+        );
     }
 }

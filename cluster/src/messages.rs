@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use judging::events::Event;
 use judging::ids::{ContentHash, LanguageId, ProblemId, SubmissionId, Timestamp, UserId};
 use judging::judgements::VerdictReport;
+use judging::records::{self, RecordSet};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, LongString};
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,8 @@ pub const JUDGED: &str = "submission.judged.v1";
 pub const ARTIFACT: &str = "artifact.kept.v1";
 /// The jobs of deferred submissions are in their queues.
 pub const RELEASED: &str = "submissions.released.v1";
+/// A write of a record.
+pub const RECORD: &str = "record.set.v1";
 /// A step of a judgement, worth nothing once it is over.
 pub const PROGRESS: &str = "run.progress.v1";
 
@@ -67,6 +70,8 @@ pub enum StreamMessage {
     Artifact(Vec<u8>),
     /// The jobs of these deferred submissions are in their queues.
     Released(Vec<SubmissionId>),
+    /// A write of a record.
+    Record(RecordSet),
     /// A step of a judgement, and when.
     Progress(Box<Event>),
 }
@@ -80,6 +85,9 @@ pub enum UnreadableMessage {
     /// The body is not what its type says.
     #[error("the body is not as its type says")]
     Body(#[source] serde_json::Error),
+    /// No version writes so large a record.
+    #[error("the record is too large")]
+    TooLarge,
 }
 
 impl StreamMessage {
@@ -91,6 +99,7 @@ impl StreamMessage {
             Self::Judged(_) => JUDGED,
             Self::Artifact(_) => ARTIFACT,
             Self::Released(_) => RELEASED,
+            Self::Record(_) => RECORD,
             Self::Progress(_) => PROGRESS,
         }
     }
@@ -103,6 +112,7 @@ impl StreamMessage {
             Self::Judged(judged) => verdict_id(&judged.report),
             Self::Artifact(content) => format!("a-{}", ContentHash::of(content)),
             Self::Released(_) => format!("r-{}", ContentHash::of(&self.body())),
+            Self::Record(set) => format!("s-{}", set.hash()),
             Self::Progress(event) => format!("p-{}", event.submission()),
         }
     }
@@ -115,6 +125,7 @@ impl StreamMessage {
             Self::Judged(judged) => serde_json::to_vec(judged),
             Self::Artifact(content) => return content.clone(),
             Self::Released(submissions) => serde_json::to_vec(submissions),
+            Self::Record(set) => serde_json::to_vec(set),
             Self::Progress(event) => serde_json::to_vec(event),
         };
         body.expect("these have no map whose keys are no texts, and no number that JSON lacks")
@@ -160,6 +171,10 @@ impl StreamMessage {
             JUDGED => Ok(Self::Judged(parse(body)?)),
             ARTIFACT => Ok(Self::Artifact(body.to_vec())),
             RELEASED => Ok(Self::Released(parse(body)?)),
+            RECORD => match parse::<RecordSet>(body)? {
+                set if set.bytes() > records::MAX_BYTES => Err(UnreadableMessage::TooLarge),
+                set => Ok(Self::Record(set)),
+            },
             PROGRESS => Ok(Self::Progress(parse(body)?)),
             other => Err(UnreadableMessage::Type(other.to_owned())),
         }

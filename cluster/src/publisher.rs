@@ -175,6 +175,11 @@ impl Publisher {
         self.shared.telling.told().await;
     }
 
+    /// Whether nothing is on its way that [`Publisher::tell`] sends.
+    pub(crate) fn has_told(&self) -> bool {
+        self.shared.telling.has_told()
+    }
+
     /// Leave to have one more message under way.
     async fn slot(&self, deadline: Instant) -> Option<SemaphorePermit<'_>> {
         let slots = &self.shared.slots;

@@ -5,7 +5,6 @@
 
 pub mod deferral;
 pub mod delivery;
-pub mod fold;
 pub mod host_health;
 pub mod journal;
 pub mod leadership;

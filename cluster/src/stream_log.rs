@@ -14,6 +14,7 @@ mod folding;
 mod meaning;
 mod reader;
 mod repair;
+mod rereading;
 mod shown;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,7 @@ use crate::topology::{JobQueue, Topology};
 pub use apply::run;
 use doubts::Doubts;
 use echoes::Echoes;
+pub(crate) use repair::publish_records;
 use turns::Turns;
 
 /// How long a publish may take, retries included: what a client waits at most for its 202.
@@ -287,7 +289,11 @@ impl Shared {
     }
 
     /// Publishes a fact and waits until it came back and is on disk.
-    async fn publish_fact(&self, message: &StreamMessage, key: &str) -> Result<u64, LogError> {
+    pub(crate) async fn publish_fact(
+        &self,
+        message: &StreamMessage,
+        key: &str,
+    ) -> Result<u64, LogError> {
         self.came(self.confirmed(message, key).await?).await
     }
 
@@ -388,6 +394,10 @@ impl Shared {
             }
             StreamMessage::Released(submissions) => {
                 Ok(!submissions.iter().any(|id| self.turns.holds(*id)))
+            }
+            StreamMessage::Record(set) => {
+                let known = self.store.record(&set.kind, &set.key);
+                known.map(|known| !set.replaces(known.as_ref()))
             }
             StreamMessage::Progress(_) => Ok(true),
         }

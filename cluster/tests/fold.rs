@@ -4,13 +4,16 @@
 //! Content that differs under one id is decided before the store is asked, and rejudges are not in the store's events yet; both are
 //! left to the tests of those places.
 
+#[path = "common/model.rs"]
+mod model;
+
 use std::time::Duration;
 
+use crate::model::{Fact, Folded, State};
 use actors::clock::SystemClock;
 use actors::event_log::EventLog;
 use actors::store::{Position, Replicated, State as StoreState, Store, StoreConfig};
 use actors::supervision::{Faults, Supervision};
-use cluster::rules::fold::{Fact, Folded, State};
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
@@ -172,6 +175,7 @@ impl Pair {
         self.applied += changes.count() as u64;
         let entry = Replicated {
             deferral: None,
+            aside: None,
             restored: false,
             decides: false,
             position: Position {

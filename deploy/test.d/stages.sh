@@ -111,7 +111,7 @@ check_broker() { deploy/rabbitmq.d/check one_node without_streams definitions; }
 # replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
 # the power of, nor minutes. --failures has them all, and nothing else.
 ROWS=(row_02 row_14 row_21_a_stream row_24 row_25 row_28_a_judgehost the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot)
+  what_is_uploaded what_one_judgehost_cannot refusals:: cancelling:: replies:: row_30_records_survive)
 tests_cluster() {
   local name=test-cluster broker leave_out='' targets=()
   # Tests run as root where the walls need it, and so must the broker that they end and start again.
@@ -127,7 +127,7 @@ tests_cluster() {
   rm -f "$logs/rows"
   local only=''
   [ "$failures" = all ] || is_full || only=${ROWS[*]}
-  leave_out="$leave_out chaos::" GAVEL_TEST_ROWS=$logs/rows run_tests --test cluster
+  leave_out="$leave_out chaos:: released::" GAVEL_TEST_ROWS=$logs/rows run_tests --test cluster
 }
 
 # Members, nodes and lines of a cluster fail at random moments while clients submit: nothing is lost, nothing is judged twice. By itself
@@ -162,7 +162,7 @@ table_of_rows() {
         printf "%3d  %7.1f  %-4s  %s\n", number[key], seconds[key], held[key], what[key]
         bad += held[key] != "yes"
       }
-      for (i = 1; i <= 29; i++) if (!(i in seen)) { printf "%3d  %7s  %-4s  %s\n", i, "", "no", "has no test that ran"; bad++ }
+      for (i = 1; i <= 30; i++) if (!(i in seen)) { printf "%3d  %7s  %-4s  %s\n", i, "", "no", "has no test that ran"; bad++ }
       exit bad > 0
     }'
 }
@@ -245,3 +245,10 @@ PYTHON
 
 # The three ways to install, each in a clean system: only with --full, or by name.
 check_install() { as_root deploy/install-check; }
+
+# The first released version, built from history, beside today's in one cluster: only with --full, or by name.
+tests_upgrade() {
+  GAVEL_TEST_RELEASED=$(deploy/released)
+  export GAVEL_TEST_RELEASED
+  only=released:: run_tests --test cluster
+}

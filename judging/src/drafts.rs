@@ -1,9 +1,11 @@
 //! What is wrong with something that somebody hands in: the files and their names, sizes and encodings, and one list of refusals for
 //! every way in.
 
-use std::borrow::Cow;
+mod body;
+
 use std::collections::HashSet;
 
+pub use self::body::{Body, Fields, Names};
 use crate::answers::is_packed;
 use crate::bytes::from_base64;
 use crate::contests;
@@ -36,6 +38,27 @@ pub enum Code {
     ContestOver,
     /// The contest does not have the problem.
     ProblemNotInContest,
+}
+
+impl Code {
+    /// As it is written.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::InvalidRequest => "invalid_request",
+            Self::InvalidSource => "invalid_source",
+            Self::InvalidFileName => "invalid_file_name",
+            Self::SourceTooLarge => "source_too_large",
+            Self::UnknownLanguage => "unknown_language",
+            Self::LanguageUnavailable => "language_unavailable",
+            Self::UnknownProblem => "unknown_problem",
+            Self::UnknownContest => "unknown_contest",
+            Self::UnknownTeam => "unknown_team",
+            Self::ContestNotStarted => "contest_not_started",
+            Self::ContestOver => "contest_over",
+            Self::ProblemNotInContest => "problem_not_in_contest",
+        }
+    }
 }
 
 /// Why a draft never becomes a submission.
@@ -92,20 +115,20 @@ pub struct Bounds {
 
 /// One file as it comes: text as `content`, or bytes as `contentBase64`.
 #[derive(Clone, Debug)]
-pub struct FileDraft<'a> {
+pub struct FileDraft {
     /// Its name.
-    pub name: Cow<'a, str>,
+    pub name: String,
     /// Text.
-    pub content: Option<Cow<'a, str>>,
+    pub content: Option<String>,
     /// Bytes in base64.
-    pub content_base64: Option<Cow<'a, str>>,
+    pub content_base64: Option<String>,
 }
 
-impl FileDraft<'_> {
+impl FileDraft {
     fn read(self, at: &str) -> Result<SourceFile, Refusal> {
         check_name(&self.name).map_err(|refusal| refusal.at(format!("{at}/name")))?;
         let (content, field) = match (self.content, self.content_base64) {
-            (Some(text), None) => (text.into_owned().into_bytes(), "content"),
+            (Some(text), None) => (text.into_bytes(), "content"),
             (None, Some(encoded)) => {
                 let decoded = from_base64(&encoded).map_err(|error| {
                     let sentence =
@@ -120,7 +143,7 @@ impl FileDraft<'_> {
             }
         };
         let file = SourceFile {
-            name: self.name.into_owned(),
+            name: self.name,
             content,
         };
         if !is_packed(&file.content) {
@@ -144,14 +167,11 @@ impl Source {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::InvalidSource`].
-    pub fn read(
-        source: Option<Cow<'_, str>>,
-        files: Option<Vec<FileDraft<'_>>>,
-    ) -> Result<Self, Refusal> {
+    pub fn read(source: Option<String>, files: Option<Vec<FileDraft>>) -> Result<Self, Refusal> {
         let invalid = |sentence| Refusal::new(Code::InvalidRequest, sentence);
         match (source, files) {
             (Some(source), None) => {
-                let content = source.into_owned().into_bytes();
+                let content = source.into_bytes();
                 if content.contains(&0) && !is_packed(&content) {
                     let sentence = "the source is not a text: it has a NUL byte";
                     return Err(Refusal::new(Code::InvalidSource, sentence).at("/source"));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Evidence;
-use crate::ids::{ContentHash, JudgementId, Timestamp};
+use crate::ids::{ContentHash, JudgementId, Timestamp, UserId};
 use crate::verdicts::Verdict;
 
 /// How compiling went.
@@ -114,7 +114,55 @@ pub struct VerdictReport {
     pub ended_at: Timestamp,
 }
 
+/// Who ended a judgement before it had a verdict, and when.
+///
+/// It is kept in the messages of a judge error and has no field of its own, which gateways of the first release would drop when they
+/// store a verdict, repair the stream or give a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cancellation {
+    /// Who.
+    pub by: UserId,
+    /// When.
+    pub at: Timestamp,
+}
+
+impl Cancellation {
+    const MESSAGE: &str = "cancelled";
+    const BY: &str = "cancelled by ";
+
+    /// The judge error that ends a judgement.
+    #[must_use]
+    pub fn verdict(&self, judgement: JudgementId) -> VerdictReport {
+        let reason = format!("{}{}", Self::BY, self.by);
+        VerdictReport {
+            message: Self::MESSAGE.to_owned(),
+            ..VerdictReport::unjudged(judgement, reason, self.at)
+        }
+    }
+
+    /// Reads it from the message for staff of a judge error that ended `at`.
+    #[must_use]
+    pub fn read(staff_message: &str, at: Timestamp) -> Option<Self> {
+        let by = staff_message.strip_prefix(Self::BY)?.into();
+        Some(Self { by, at })
+    }
+
+    /// Whether a verdict with this message for the contestant is one.
+    #[must_use]
+    pub fn is(verdict: Verdict, message: &[u8]) -> bool {
+        verdict == Verdict::Je && message == Self::MESSAGE.as_bytes()
+    }
+}
+
 impl VerdictReport {
+    /// Who cancelled the judgement, if somebody did.
+    #[must_use]
+    pub fn cancellation(&self) -> Option<Cancellation> {
+        let reason = self.staff_message.as_deref();
+        let reason = reason.filter(|_| Cancellation::is(self.verdict, self.message.as_bytes()));
+        Cancellation::read(reason?, self.ended_at)
+    }
+
     /// The judge error of a judgement that no attempt ended; `reason` is for staff.
     #[must_use]
     pub fn unjudged(judgement: JudgementId, reason: String, now: Timestamp) -> Self {

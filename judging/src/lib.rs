@@ -4,6 +4,7 @@
 //! and what the outcome means. It reads a problem package from a directory into values, and that is its only I/O.
 
 pub mod answers;
+pub mod audiences;
 pub mod bytes;
 pub mod contests;
 pub mod drafts;
@@ -14,6 +15,7 @@ pub mod grading;
 pub mod ids;
 pub mod judgements;
 pub mod packages;
+pub mod records;
 pub mod rules;
 pub mod scoreboards;
 pub mod submissions;

@@ -62,7 +62,7 @@ pub enum Change {
         /// What it ended in.
         verdict: Verdict,
     },
-    /// The jury took a submission out of the contest.
+    /// A submission was cancelled: it is as if it had never come.
     Withdrawn {
         /// Which.
         submission: SubmissionId,
@@ -153,6 +153,10 @@ impl Scoreboard {
                         at: submission.received_at,
                     });
                 }
+            }
+            Event::Judged(report) if report.cancellation().is_some() => {
+                let submission = report.judgement.submission;
+                self.apply(&Change::Withdrawn { submission });
             }
             Event::Judged(report) => self.apply(&Change::Judged {
                 judgement: report.judgement,

@@ -44,6 +44,12 @@ pub enum Priority {
 }
 
 impl Priority {
+    /// That of a submission that names none: contests come first.
+    #[must_use]
+    pub fn usual(in_contest: bool) -> Self {
+        if in_contest { Self::High } else { Self::Normal }
+    }
+
     /// `low`, `normal` or `high`, as in JSON.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -84,4 +90,14 @@ pub struct Submission {
     /// What the client chose to make a repeated request harmless; unique within `tenant`.
     #[serde(default)]
     pub idempotency_key: Option<String>,
+}
+
+/// How names of users and tenants are spelled.
+pub const NAME_RULE: &str = "1 to 64 letters, digits, '.', '_', '-', '@' or ':'";
+
+/// Whether a name follows [`NAME_RULE`].
+#[must_use]
+pub fn is_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@:".contains(&byte);
+    (1..=64).contains(&name.len()) && name.bytes().all(is_allowed)
 }

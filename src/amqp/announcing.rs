@@ -2,23 +2,24 @@
 
 use std::sync::Arc;
 
+use actors::event_log::EventLog;
 use actors::judge::misses_language;
 use actors::pool::{PoolKind, Pools};
+use actors::problems::ProblemLibrary;
+use actors::store::Store;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::Announcement;
 use cluster::judgehost::{AmqpJobs, Lacks};
 use cluster::rules::presence::Role;
+use judging::packages::ProblemPackage;
+use judging::records;
+
+use super::gateway::Gateway;
 
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 
-/// What a judgehost's announcement is made of.
-#[derive(Clone)]
-pub(crate) struct HostFacts {
-    pub(crate) name: String,
-    pub(crate) pools: Pools,
-    pub(crate) jobs: AmqpJobs,
-    pub(crate) draining: Arc<dyn Fn() -> bool + Send + Sync>,
-}
+/// Makes an announcement as things are now, given whether the process ends.
+pub(crate) type Says = Box<dyn Fn(bool) -> Announcement + Send + Sync>;
 
 fn nobody(role: Role, name: &str) -> Announcement {
     Announcement {
@@ -28,6 +29,8 @@ fn nobody(role: Role, name: &str) -> Announcement {
         url: None,
         seq: None,
         inventory: None,
+        reads: Vec::new(),
+        records: None,
         leads: false,
         slots: 0,
         walls: Vec::new(),
@@ -43,42 +46,40 @@ fn nobody(role: Role, name: &str) -> Announcement {
 }
 
 /// A gateway.
-pub(crate) fn gateway_says(
-    name: &str,
-    url: Option<String>,
-    seq: u64,
-    inventory: Option<String>,
-    leads: bool,
-    draining: bool,
-) -> Announcement {
-    Announcement {
+pub(crate) fn gateway_says(gateway: &Gateway, store: Store, problems: &ProblemLibrary) -> Says {
+    let (name, url) = (gateway.wire.name.clone(), Arc::clone(&gateway.url));
+    let (leads, inventory) = (gateway.leads_now(), problems.inventory().ok());
+    Box::new(move |draining| Announcement {
         // Who is about to end is not asked any more.
-        url: url.filter(|_| !draining),
-        seq: Some(seq),
-        inventory,
-        leads,
+        url: url.lock().clone().filter(|_| !draining),
+        seq: Some(store.log().last_seq()),
+        inventory: inventory.as_ref().map(|own| own.borrow().digest()),
+        reads: records::KINDS.iter().map(ToString::to_string).collect(),
+        records: store.records_digest().ok(),
+        leads: leads(),
         draining,
-        ..nobody(Role::Gateway, name)
-    }
+        ..nobody(Role::Gateway, &name)
+    })
 }
 
 /// A judgehost.
-pub(crate) fn host_says(facts: &HostFacts) -> Announcement {
-    let pools = &facts.pools;
-    let walls = pools.all().iter();
-    let walls = walls.map(|pool| (pool.kind(), pool.wall().to_owned()));
-    Announcement {
-        slots: pools.slots(),
-        walls: walls.collect(),
-        serves: served_kinds(pools),
-        languages: languages(pools),
-        testing: is_testing(pools),
-        running: facts.jobs.running(),
-        resting: facts.jobs.preparing(),
-        draining: (facts.draining)(),
-        unfit: facts.jobs.unfit(),
-        ..nobody(Role::Judgehost, &facts.name)
-    }
+pub(crate) fn host_says(name: String, pools: Pools, jobs: AmqpJobs) -> Says {
+    Box::new(move |draining| {
+        let walls = pools.all().iter();
+        let walls = walls.map(|pool| (pool.kind(), pool.wall().to_owned()));
+        Announcement {
+            slots: pools.slots(),
+            walls: walls.collect(),
+            serves: served_kinds(&pools),
+            languages: languages(&pools),
+            testing: is_testing(&pools),
+            running: jobs.running(),
+            resting: jobs.preparing(),
+            draining,
+            unfit: jobs.unfit(),
+            ..nobody(Role::Judgehost, &name)
+        }
+    })
 }
 
 /// The kinds of work that may be served here: those whose chain leads to a pool that is there.
@@ -96,9 +97,7 @@ pub(crate) fn lacks(pools: &Pools) -> Lacks {
     Arc::new(move |user, language, package| {
         // Answers are judged without their language.
         if !package.is_some_and(|package| package.kind.submit_answer) {
-            let limits = package.map(|package| &package.limits);
-            let memory = limits.filter(|limits| limits.memory_given);
-            let memory = memory.map(|limits| limits.memory_bytes);
+            let memory = package.and_then(ProblemPackage::memory_given);
             if !pools.can_judge(user, language.as_str(), memory) {
                 return Some(format!("{language}, or memory for a run of it"));
             }

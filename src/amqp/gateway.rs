@@ -7,6 +7,7 @@ use actors::admission::AdmissionGate;
 use actors::clock::Clock;
 use actors::pool::Routing;
 use actors::problems::ProblemLibrary;
+use actors::records::Records;
 use actors::store::Store;
 use cluster::broker::BrokerState;
 use cluster::gateway::{Housekeeping, Leading, Sharing};
@@ -15,7 +16,7 @@ use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
 use cluster::transfer::Transfer;
-use judging::packages::MOST_HANDED_IN;
+use judging::packages::{MOST_HANDED_IN, ProblemPackage};
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 
@@ -42,8 +43,10 @@ pub(crate) struct Gateway {
 /// What its parts need of the rest of the process.
 pub(crate) struct GatewayParts<'a> {
     pub(crate) config: &'a Config,
-    pub(crate) service: Service,
-    pub(crate) store: Store,
+    pub(crate) service: Arc<Service>,
+    pub(crate) problems: &'a ProblemLibrary,
+    pub(crate) records: &'a Records,
+    pub(crate) gate: Arc<AdmissionGate>,
     /// Called after packages came from another gateway, or were deleted there.
     pub(crate) problems_changed: Arc<dyn Fn() + Send + Sync>,
 }
@@ -63,6 +66,7 @@ impl Gateway {
             store: store.clone(),
             members: Arc::clone(&wire.members),
             leading: leading.clone(),
+            faults: wire.supervision.faults().clone(),
             clock: Arc::clone(&clock),
             name: wire.name.clone(),
         });
@@ -127,7 +131,7 @@ impl Gateway {
             let own = answering.clone();
             async move { own.run().await }
         })?;
-        self.watch_broker(Arc::clone(parts.service.reception.gate()))?;
+        self.watch_broker(Arc::clone(&parts.gate))?;
         self.start_intake(&parts)
     }
 
@@ -153,12 +157,15 @@ impl Gateway {
             name: wire.name.clone(),
             peers: wire.members.peers(),
             transfer: transfer.clone(),
-            library: parts.service.problems.clone(),
+            library: parts.problems.clone(),
             clock: Arc::clone(&self.clock),
             speak: Arc::clone(&wire.speak),
             changed: Arc::clone(&parts.problems_changed),
         };
-        wire.part("packages", move || sharing.clone().run())
+        let (records, gateways) = (parts.records.clone(), wire.members.gateways());
+        wire.part("packages", move || {
+            sharing.clone().run_with(records.clone(), gateways.clone())
+        })
     }
 
     /// While the broker takes nothing, admission says so at once.
@@ -193,7 +200,6 @@ impl Gateway {
             service: parts.service.clone(),
             log: self.log.clone(),
             answering: self.answering.clone(),
-            store: parts.store.clone(),
         };
         let wire = &self.wire;
         let intake = Intake::new(
@@ -236,9 +242,7 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
         let package = problems.get(&submission.problem);
-        let limits = package.as_ref().map(|package| &package.limits);
-        let memory = limits.filter(|limits| limits.memory_given);
-        let memory = memory.map(|limits| limits.memory_bytes);
+        let memory = package.as_deref().and_then(ProblemPackage::memory_given);
         let language = submission.language.as_str();
         Destination {
             pool: routing.wanted(&submission.user, language, memory),

@@ -9,13 +9,12 @@ use actors::clock::Clock;
 use actors::supervision::Supervision;
 use anyhow::Context;
 use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
-use cluster::gateway::{Announcement, LiveParts, Members, announce_and_listen};
+use cluster::gateway::{Announcement, LiveParts, Members, News, announce_and_listen};
 use cluster::publisher::Publisher;
 use cluster::threads::{self, Closing};
 use cluster::topology::Topology;
 use cluster::transfer::{self, Transfer, TransferConfig};
-use judging::events::Event;
-use judging::ids::Timestamp;
+
 use parking_lot::Mutex;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
@@ -42,7 +41,7 @@ pub(crate) struct Wire {
     threads: Mutex<Vec<JoinHandle<()>>>,
     /// Its cache belongs to one.
     transfer: Mutex<Option<Transfer>>,
-    supervision: Supervision,
+    pub(super) supervision: Supervision,
 }
 
 impl Wire {
@@ -131,7 +130,8 @@ impl Wire {
     pub(crate) fn be_heard(
         &self,
         announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
-        progress: Option<Arc<dyn Fn(Event, Timestamp) + Send + Sync>>,
+        hears_all: bool,
+        news: Arc<dyn Fn(News) + Send + Sync>,
     ) -> anyhow::Result<()> {
         let parts = LiveParts {
             broker: self.broker.clone(),
@@ -140,7 +140,8 @@ impl Wire {
             members: Arc::clone(&self.members),
             announce,
             now: Arc::clone(&self.speak),
-            progress,
+            hears_all,
+            news,
         };
         self.part("live", move || announce_and_listen(parts.clone()))
     }

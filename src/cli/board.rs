@@ -11,7 +11,7 @@ use judging::scoreboards::{Cell as Tries, Row};
 use serde_json::Value;
 
 use super::table::plain;
-use crate::http::standings::ScoreboardMessage;
+use crate::service::views::standings::ScoreboardMessage;
 
 /// A scoreboard as this client knows it.
 pub(crate) struct Board {

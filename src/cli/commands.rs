@@ -7,8 +7,9 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
 use super::{
-    admin, bench, judge, judgehost, lint, manual, serve, submit, validate_output, verify, watch,
+    admin, bench, cancel, judge, lint, manual, serve, submit, validate_output, verify, watch,
 };
+use crate::system::Role;
 
 /// The allocator of the whole program; Cargo.toml says why.
 #[cfg(feature = "jemalloc")]
@@ -46,6 +47,8 @@ enum Command {
     Submit(submit::Args),
     /// Follows a submission to its verdict, or a contest's scoreboard
     Watch(watch::Args),
+    /// Cancels a submission that waits or runs
+    Cancel(cancel::Args),
     /// Examines this machine: what is there, what is missing, and the command that mends it
     Doctor(doctor::Args),
     /// The default output validator: compares standard input with an answer; exits with 42 or 43
@@ -60,9 +63,9 @@ enum Command {
 /// Parses the command line and runs the subcommand.
 pub(crate) fn run() -> ExitCode {
     let outcome = match Gavel::parse().command {
-        Command::Serve(args) => serve::run(&args),
-        Command::Gateway(args) => serve::run_gateway(&args),
-        Command::Judgehost(args) => judgehost::run(&args),
+        Command::Serve(args) => serve::run(&args, Role::Serve),
+        Command::Gateway(args) => serve::run(&args, Role::Gateway),
+        Command::Judgehost(args) => serve::run(&args, Role::Judgehost),
         Command::Admin(args) => admin::run(&args),
         Command::Judge(args) => judge::run(&args),
         Command::Verify(args) => verify::run(&args),
@@ -70,6 +73,7 @@ pub(crate) fn run() -> ExitCode {
         Command::Lint(args) => lint::run(&args),
         Command::Submit(args) => submit::run(&args),
         Command::Watch(args) => watch::run(&args),
+        Command::Cancel(args) => cancel::run(&args),
         Command::Doctor(args) => doctor::run(&args),
         Command::ValidateOutput(args) => validate_output::run(&args),
         Command::Manual(args) => manual::run(&args, Gavel::command()),

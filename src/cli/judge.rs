@@ -5,13 +5,12 @@ use std::process::ExitCode;
 
 use actors::judge::{JudgingOptions, Transcripts};
 use anyhow::{Context, anyhow, bail};
-use judging::drafts::Source;
+use judging::drafts::{Body, Source};
 use judging::events::Event;
-use judging::ids::{ProblemId, SubmissionId};
+use judging::ids::ProblemId;
 use judging::packages::is_package;
 use judging::submissions::SourceFile;
 use serde::Serialize;
-use uuid::Uuid;
 
 use super::built_in;
 use super::cache::Cache;
@@ -22,10 +21,10 @@ use crate::config::layers::{self, Sources};
 use crate::config::model::{Config, Log, LogFormat};
 use crate::config::pools::WallKind;
 use crate::config::units::{Span, parse_span};
-use crate::http::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
-use crate::http::{submissions, times};
+use crate::service::views::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
+
 use crate::process::logging;
-use crate::service::{Caller, Draft};
+use crate::service::{Caller, Draft, off_here};
 use crate::system::{Launch, Role, System};
 
 /// What to judge.
@@ -213,33 +212,28 @@ async fn through(
     };
     let _held = system.judges().options.hold(id, options);
     let progress = Progress::new(args.json);
-    let mut watch = system.log.watch();
-    let caller = Caller::command("local");
-    let taken = system.service.submit(&caller, draft).await;
-    taken.map_err(|refusal| anyhow!("{}: {refusal}", args.files[0].display()))?;
-    let mut since = 0;
-    loop {
-        watch.borrow_and_update();
-        for sequenced in system.store.events_of(id, since, 1_000)? {
-            since = sequenced.seq;
-            match &sequenced.event {
-                Event::JudgingStarted { testcase_count, .. } => {
-                    progress.started(u64::from(*testcase_count))
-                }
-                Event::Compiled { compile, .. } => progress.compiled(&CompileView::from(compile)),
-                Event::RunJudged { run, .. } => progress.run(&RunView::from(run.as_ref())),
-                Event::SubmissionAccepted(_) => (),
-                Event::Judged(_) => {
-                    progress.finish();
-                    return submissions::whole(&system.store, id)?.context("the verdict is gone");
-                }
-            }
+    let (service, caller) = (system.service(), Caller::command("local"));
+    let taken = service.submit(&caller, draft).await;
+    taken.map_err(|refusal| anyhow!("{}: {}", args.files[0].display(), refusal.in_a_line()))?;
+    let step = |event: &Event| match event {
+        Event::JudgingStarted { testcase_count, .. } => {
+            progress.started(u64::from(*testcase_count))
         }
-        tokio::select! {
-            changed = watch.changed() => changed.context("the store has closed")?,
-            () = system.gave_up() => bail!("judging failed; the log says why"),
-        }
+        Event::Compiled { compile, .. } => progress.compiled(&CompileView::from(compile)),
+        Event::RunJudged { run, .. } => progress.run(&RunView::from(run.as_ref())),
+        Event::SubmissionAccepted(_) | Event::Judged(_) => (),
+    };
+    tokio::select! {
+        judged = service.verdict(&caller, id, step) => drop(judged?),
+        () = system.gave_up() => bail!("judging failed; the log says why"),
     }
+    progress.finish();
+    let done = service.read(&caller, id).await?;
+    let done = done.whole().context("the verdict is not shown whole")?;
+    if let Some(refusal) = off_here(&system.judges().pools, &done.language) {
+        anstream::eprintln!("gavel: {}", refusal.in_a_line());
+    }
+    Ok(done)
 }
 
 /// The files as those see them who tell languages apart.
@@ -250,12 +244,12 @@ fn sources(files: &[SourceFile]) -> Vec<sandboxes::languages::SourceFile> {
     files.iter().map(source).collect()
 }
 
-fn draft<'a>(
-    system: &'a System,
-    args: &'a Args,
+fn draft(
+    system: &System,
+    args: &Args,
     files: Vec<SourceFile>,
     problem: ProblemId,
-) -> anyhow::Result<Draft<'a>> {
+) -> anyhow::Result<Draft> {
     let catalogue = &system.catalogue;
     let package = system.problems.get(&problem);
     let package = package.as_deref();
@@ -278,17 +272,14 @@ fn draft<'a>(
             Some(detected.with_context(unknown)?.id.as_str())
         }
     };
-    Ok(Draft {
-        id: SubmissionId(Uuid::now_v7()),
+    Ok(Draft::new(Body {
         problem,
         language: named.map(Into::into),
         source: Source::Files(files),
         entry_point: args.entry_point.clone(),
         entry: None,
         priority: None,
-        received_at: times::now(),
-        idempotency_key: None,
-    })
+    }))
 }
 
 impl From<SubmissionView> for Judged {

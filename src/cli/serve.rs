@@ -1,4 +1,4 @@
-//! `gavel serve`: everything in one process, until a signal says otherwise.
+//! `gavel serve`, `gateway` and `judgehost`: a process with the halves of its role, until a signal says otherwise.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -7,24 +7,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::web;
-use actors::store::Store;
+
 use anyhow::Context;
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-use metrics_exporter_prometheus::PrometheusHandle;
+
 use sandboxes::languages::Language;
 
 use super::built_in;
-use crate::amqp;
+
 use crate::config::layers::{self, Sources};
 use crate::config::model::Config;
-use crate::http::address::{BoundAddress, Unavailable};
-use crate::http::cluster::{self, ClusterState, SnapshotError, Snapshots};
-use crate::http::{metrics, server};
+use crate::http::listeners::Addresses;
+use crate::http::metrics;
 use crate::process::logging;
 use crate::process::service_manager;
 use crate::process::signals::Signals;
-use crate::system::{Launch, Role, System};
+use crate::system::{Launch, Role, System, name};
 
 /// Exit code when supervision gave up (`EX_SOFTWARE`): the service manager restarts us, unsettled work comes back.
 const GAVE_UP: u8 = 70;
@@ -105,22 +102,6 @@ impl Args {
     }
 }
 
-/// Serves until SIGTERM or SIGINT.
-///
-/// # Errors
-/// When the configuration is wrong or something needed does not start.
-pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    run_as(args, Role::Serve)
-}
-
-/// Serves as a gateway of a cluster until SIGTERM or SIGINT.
-///
-/// # Errors
-/// As [`run`].
-pub(crate) fn run_gateway(args: &Args) -> anyhow::Result<ExitCode> {
-    run_as(args, Role::Gateway)
-}
-
 /// The configuration of a command; `None` when it only had to be printed.
 pub(crate) fn configuration(args: &Args) -> anyhow::Result<Option<Config>> {
     let config = layers::load(&args.sources())?;
@@ -133,44 +114,35 @@ pub(crate) fn configuration(args: &Args) -> anyhow::Result<Option<Config>> {
     Ok(Some(config))
 }
 
-fn run_as(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
+/// Runs until SIGTERM or SIGINT; a second one ends it at once.
+///
+/// # Errors
+/// When the configuration is wrong or something needed does not start.
+pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     let Some(config) = configuration(args)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    sandboxes::native::drop_privileges(config.http.listen.port())
+    let address = role.keeps().then_some(config.http.listen);
+    let address = address.or(config.cluster.health);
+    sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
         .context("failed to give up the privileges that walls do not need")?;
     logging::init(&config.log)?;
-    let addresses = Addresses::bind(&config)?;
+    let addresses = Addresses::bind(&config, role)?;
     actix::System::new().block_on(serve(config, role, addresses))
-}
-
-/// Where it will listen.
-struct Addresses {
-    api: BoundAddress,
-    packages: Option<BoundAddress>,
-}
-
-impl Addresses {
-    fn bind(config: &Config) -> Result<Self, Unavailable> {
-        let packages = config.cluster.listen.filter(|_| config.amqp.is_on());
-        let packages = packages.map(|listen| BoundAddress::bind(listen, "cluster.listen"));
-        Ok(Self {
-            api: BoundAddress::bind(config.http.listen, "--listen")?,
-            packages: packages.transpose()?,
-        })
-    }
 }
 
 async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::Result<ExitCode> {
     let mut signals = Signals::new().context("failed to listen to signals")?;
     let counters = metrics::install().context("failed to start counting")?;
-    if !config.http.listen.ip().is_loopback() {
+    if role.keeps() && !config.http.listen.ip().is_loopback() {
         tracing::warn!(
             listen = %config.http.listen,
             "http.behind_access_control is on: whoever reaches this address may run programs and read everything"
         );
     }
-    built_in::stand_in(&mut config.paths)?;
+    if role.keeps() {
+        built_in::stand_in(&mut config.paths)?;
+    }
     let launch = Launch {
         role,
         cache: config.paths.data.clone(),
@@ -179,22 +151,26 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
         in_background: true,
     };
     let system = web::Data::new(System::start(&config, launch).await?);
-    let (running, packages) = match listen(&config, &system, counters, addresses) {
+    let listeners = match addresses.listen(&config, &system, &counters) {
         Ok(listening) => listening,
         Err(error) => {
             system.stop(Duration::ZERO).await;
             return Err(error);
         }
     };
-    anstream::println!("listening on http://{}", running.address);
-    if logging::is_human(&config.log) {
-        say_languages(&system, running.address);
+    if let Some(running) = &listeners.api {
+        anstream::println!("listening on http://{}", running.address);
+        if logging::is_human(&config.log) {
+            say_languages(&system, running.address);
+        }
+    } else {
+        anstream::println!("judging as {}", name(&config));
     }
     service_manager::tell("READY=1");
     let code = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "draining");
-            system.store.excuse();
+            system.excuse();
             ExitCode::SUCCESS
         }
         () = system.gave_up() => ExitCode::from(GAVE_UP),
@@ -202,15 +178,11 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     service_manager::tell("STOPPING=1");
     signals.end_at_the_next();
     system.begin_draining();
-    if system.cluster.is_some() {
+    if system.gateway().is_some() {
         // Whoever spreads requests over gateways asks /readyz from time to time.
         tokio::time::sleep(config.shutdown.notice.0).await;
     }
-    running.stop().await;
-    if let Some(packages) = packages {
-        packages.stop().await;
-    }
-    system.stop(config.shutdown.drain.0).await;
+    listeners.stop(system.stop(config.shutdown.drain.0)).await;
     Ok(code)
 }
 
@@ -228,61 +200,4 @@ fn say_languages(system: &System, address: SocketAddr) {
     anstream::eprintln!(
         "{installed} of {all} languages are installed; http://{address}/api/v1/languages says which work"
     );
-}
-
-/// Serves clients, and judgehosts where an address for them is configured.
-fn listen(
-    config: &Config,
-    system: &web::Data<System>,
-    counters: PrometheusHandle,
-    addresses: Addresses,
-) -> anyhow::Result<(server::Running, Option<server::Running>)> {
-    let running = server::start(config, system, counters, addresses.api.listen()?)?;
-    Ok((running, serve_packages(config, system, addresses.packages)?))
-}
-
-/// Serves packages to judgehosts, where an address for them is configured.
-fn serve_packages(
-    config: &Config,
-    system: &web::Data<System>,
-    bound: Option<BoundAddress>,
-) -> anyhow::Result<Option<server::Running>> {
-    let (Some(gateway), Some(bound)) = (&system.cluster, bound) else {
-        return Ok(None);
-    };
-    let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
-    let snapshots = Arc::new(StoreSnapshots(system.store.clone()));
-    let state = ClusterState::new(
-        secret,
-        system.problems.clone(),
-        system.store.clone(),
-        snapshots,
-    );
-    let running = cluster::start(bound.listen()?, web::Data::new(state))?;
-    let advertise = &config.cluster.advertise;
-    let url = if advertise.is_empty() {
-        format!("http://{}", running.address)
-    } else {
-        advertise.clone()
-    };
-    tracing::info!(url, "packages are served to judgehosts");
-    *gateway.url.lock() = Some(url);
-    Ok(Some(running))
-}
-
-/// Snapshots of a store, for peers that begin.
-struct StoreSnapshots(Store);
-
-impl Snapshots for StoreSnapshots {
-    fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>> {
-        async move {
-            let file = self.0.directory().join("snapshot.made");
-            // What a peer did not fetch to its end.
-            let _ = std::fs::remove_file(&file);
-            let exported = self.0.export(&file).await;
-            exported.map_err(|error| SnapshotError(error.to_string()))?;
-            Ok(file)
-        }
-        .boxed()
-    }
 }

@@ -8,7 +8,7 @@ use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Attribute, Cell, CellAlignment, Color, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::http::shapes::{CompileView, RunView};
+use crate::service::views::shapes::{CompileView, RunView};
 
 /// A text of a stranger (a compiler's message, a team's name) without what a terminal would obey: escape sequences and the like are shown
 /// as the signs that stand for them.

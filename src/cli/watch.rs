@@ -11,7 +11,7 @@ use super::submit::ServerArgs;
 use super::table::{self, Progress};
 use crate::client::api::Api;
 use crate::client::feed::{FeedEvent, Next, Topic, follow_blocking};
-use crate::http::shapes::{ProvenanceView, SubmissionView};
+use crate::service::views::shapes::{ProvenanceView, SubmissionView};
 
 /// What to watch.
 #[derive(clap::Args)]

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// Answers are read up to this; a submission with thousands of runs stays far below.
@@ -51,10 +51,32 @@ pub(crate) enum Posted {
     Later { wait: Duration, message: String },
 }
 
-#[derive(Deserialize)]
-struct Refusal {
-    code: String,
-    message: String,
+/// What a server says.
+pub(crate) struct Answer {
+    pub(crate) status: u16,
+    pub(crate) body: Value,
+    retry_after: Option<u64>,
+}
+
+impl Answer {
+    /// The body of a success.
+    ///
+    /// # Errors
+    /// The refusal, or that the body has another form.
+    pub(crate) fn read<T: DeserializeOwned>(self) -> anyhow::Result<T> {
+        if self.status >= 300 {
+            bail!("{}", self.refusal());
+        }
+        serde_json::from_value(self.body).context("the server's answer is not understood")
+    }
+
+    /// Sentence and code of a refusal.
+    pub(crate) fn refusal(&self) -> String {
+        match (self.body["message"].as_str(), self.body["code"].as_str()) {
+            (Some(message), Some(code)) => format!("{message} ({code})"),
+            _ => format!("no reason given (status {})", self.status),
+        }
+    }
 }
 
 impl Api {
@@ -86,43 +108,22 @@ impl Api {
     /// # Errors
     /// When the server cannot be reached, or refuses for good.
     pub(crate) fn post(&self, submission: &NewSubmission, key: &str) -> anyhow::Result<Posted> {
-        let url = format!("{}/api/v1/submissions", self.base);
-        let mut request = self
-            .agent
-            .post(&url)
-            .content_type("application/json")
-            .header("Idempotency-Key", key);
-        if let Some(user) = &self.user {
-            request = request.header("X-Gavel-User", user);
-        }
         let body =
-            serde_json::to_vec(submission).context("failed to write the submission as JSON")?;
-        let mut response = request
-            .send(&body[..])
-            .with_context(|| format!("failed to reach {}", self.base))?;
-        let retry_after = response
-            .headers()
-            .get("retry-after")
-            .and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
-        let status = response.status().as_u16();
-        let body: Value = response
-            .body_mut()
-            .with_config()
-            .limit(ANSWER_CAP)
-            .read_json()
-            .context("the server's answer is not JSON")?;
-        match (status, retry_after) {
+            serde_json::to_value(submission).context("failed to write the submission as JSON")?;
+        let headers = [("Idempotency-Key", key)];
+        let answer = self.ask("POST", "/api/v1/submissions", Some(&body), &headers)?;
+        match (answer.status, answer.retry_after) {
             (200..=299, _) => {
-                let id = body["id"]
+                let id = answer.body["id"]
                     .as_str()
                     .context("the server's answer has no id")?;
                 Ok(Posted::Accepted(id.to_owned()))
             }
             (429 | 503, Some(seconds)) => Ok(Posted::Later {
                 wait: Duration::from_secs(seconds),
-                message: refusal(body),
+                message: answer.refusal(),
             }),
-            _ => bail!("the server refused the submission: {}", refusal(body)),
+            _ => bail!("the server refused the submission: {}", answer.refusal()),
         }
     }
 
@@ -131,28 +132,50 @@ impl Api {
     /// # Errors
     /// When the server cannot be reached or fails.
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<Option<T>> {
-        let url = format!("{}{path}", self.base);
-        let mut response = self
-            .agent
-            .get(&url)
-            .call()
-            .with_context(|| format!("failed to reach {}", self.base))?;
-        let status = response.status().as_u16();
-        let body = response.body_mut().with_config().limit(ANSWER_CAP);
-        match status {
-            200 => body
-                .read_json()
-                .map(Some)
-                .with_context(|| format!("the server's answer to {path} is not understood")),
-            404 => Ok(None),
-            _ => bail!("{}", refusal(body.read_json().unwrap_or_default())),
+        match self.ask("GET", path, None, &[])? {
+            answer if answer.status == 404 => Ok(None),
+            answer => answer.read().map(Some),
         }
     }
-}
 
-fn refusal(body: Value) -> String {
-    match serde_json::from_value::<Refusal>(body) {
-        Ok(Refusal { code, message }) => format!("{message} ({code})"),
-        Err(_) => "no reason given".to_owned(),
+    /// Makes any request.
+    ///
+    /// # Errors
+    /// When the server cannot be reached.
+    pub(crate) fn ask(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+        headers: &[(&str, &str)],
+    ) -> anyhow::Result<Answer> {
+        let mut request = ureq::http::Request::builder()
+            .method(method)
+            .uri(format!("{}{path}", self.base))
+            .header("Content-Type", "application/json");
+        let user = self.user.as_deref().map(|user| ("X-Gavel-User", user));
+        for (name, value) in headers.iter().copied().chain(user) {
+            request = request.header(name, value);
+        }
+        let response = match body {
+            Some(body) => self.agent.run(request.body(body.to_string())?),
+            None => self.agent.run(request.body(())?),
+        };
+        let mut response = response.with_context(|| format!("failed to reach {}", self.base))?;
+        let retry_after = response.headers().get("retry-after");
+        let retry_after = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
+        let status = response.status().as_u16();
+        let body = response.body_mut().with_config().limit(ANSWER_CAP);
+        let body = match status {
+            200..=202 => body
+                .read_json()
+                .context("the server's answer is not JSON")?,
+            _ => body.read_json().unwrap_or_default(),
+        };
+        Ok(Answer {
+            status,
+            body,
+            retry_after,
+        })
     }
 }

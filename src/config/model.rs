@@ -315,7 +315,7 @@ pub(crate) struct Debug {
     pub(crate) faults: bool,
     /// A judgehost ends by SIGKILL when it begins with a submission whose source has this text. Empty: none does.
     pub(crate) poison: String,
-    /// A process ends by SIGKILL at this point: `verdict-confirmed` or `verdict-noted`. Empty: at none.
+    /// A process ends by SIGKILL at this point: `verdict-confirmed`, `verdict-noted` or `reply-due`. Empty: at none.
     pub(crate) die_at: String,
     /// After how long a gateway hands out a job again that has no verdict and waits nowhere; 0: the usual minutes.
     pub(crate) sweep_after: Span,

@@ -76,6 +76,19 @@ pub(crate) struct ClusterState {
     exporting: Arc<Semaphore>,
 }
 
+impl Snapshots for Store {
+    fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>> {
+        Box::pin(async move {
+            let file = self.directory().join("snapshot.made");
+            // What a peer did not fetch to its end.
+            let _ = std::fs::remove_file(&file);
+            let exported = Store::export(self, &file).await;
+            exported.map_err(|error| SnapshotError(error.to_string()))?;
+            Ok(file)
+        })
+    }
+}
+
 impl ClusterState {
     /// What a gateway serves.
     pub(crate) fn new(

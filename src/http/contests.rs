@@ -6,45 +6,14 @@
 )]
 
 use actix_web::web;
-use actors::scoreboard::{BoardSnapshot, View};
-use judging::contests::Contest;
+use actors::scoreboard::View;
 use judging::ids::ContestId;
-use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use serde::Deserialize;
+use utoipa::IntoParams;
 
-use super::error::{ApiError, Code};
-use super::standings::{ContestView, StandingsView};
-use super::times;
-use crate::system::System;
-
-/// All contests.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct ContestList {
-    /// By id.
-    contests: Vec<ContestView>,
-    /// Files that describe no contest.
-    broken: Vec<BrokenContest>,
-    /// What somebody should know about those that are read, such as a problem that is not there.
-    warnings: Vec<ContestWarning>,
-}
-
-/// Something about a contest that may be a mistake.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct ContestWarning {
-    /// The contest's id.
-    contest: String,
-    /// What it is.
-    message: String,
-}
-
-/// A file that describes no contest.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct BrokenContest {
-    /// Its name.
-    file: String,
-    /// What is wrong with it.
-    message: String,
-}
+use super::error::ApiError;
+use crate::service::views::standings::{ContestList, ContestView, StandingsView, public};
+use crate::service::{Caller, Service};
 
 /// Which board.
 #[derive(Deserialize, IntoParams)]
@@ -61,52 +30,26 @@ pub(crate) struct BoardQuery {
     _unique: Option<String>,
 }
 
-pub(super) fn public() -> View {
-    View::Public
-}
-
 /// Lists the contests.
 #[utoipa::path(get, path = "/api/v1/contests", tag = "contests", responses((status = 200, body = ContestList)))]
-pub(crate) async fn list(system: web::Data<System>) -> web::Json<ContestList> {
-    let contests = &system.contests;
-    let broken = contests.broken.iter().map(|(path, message)| BrokenContest {
-        file: path
-            .file_name()
-            .map(|name| name.to_string_lossy().into_owned())
-            .unwrap_or_default(),
-        message: message.clone(),
-    });
-    web::Json(ContestList {
-        contests: contests
-            .by_id
-            .values()
-            .map(|contest| ContestView::from(contest.as_ref()))
-            .collect(),
-        broken: broken.collect(),
-        warnings: contests
-            .warnings(|problem| system.problems.get(problem).is_some())
-            .into_iter()
-            .map(|(contest, message)| ContestWarning {
-                contest: contest.to_string(),
-                message,
-            })
-            .collect(),
-    })
+pub(crate) async fn list(
+    service: web::Data<Service>,
+    caller: Caller,
+) -> Result<web::Json<ContestList>, ApiError> {
+    Ok(web::Json(service.contests(&caller)?))
 }
 
 /// Reads one contest.
 #[utoipa::path(get, path = "/api/v1/contests/{id}", tag = "contests", params(("id" = String, Path, description = "a contest's id")),
     responses((status = 200, body = ContestView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn read(
-    system: web::Data<System>,
+    service: web::Data<Service>,
+    caller: Caller,
     id: web::Path<String>,
 ) -> Result<web::Json<ContestView>, ApiError> {
-    let contest = system
-        .contests
-        .by_id
-        .get(&ContestId(id.into_inner()))
-        .ok_or_else(unknown)?;
-    Ok(web::Json(ContestView::from(contest.as_ref())))
+    Ok(web::Json(
+        service.contest(&caller, &ContestId(id.into_inner()))?,
+    ))
 }
 
 /// Reads a scoreboard.
@@ -114,43 +57,11 @@ pub(crate) async fn read(
     params(("id" = String, Path, description = "a contest's id"), BoardQuery),
     responses((status = 200, body = StandingsView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn scoreboard(
-    system: web::Data<System>,
+    service: web::Data<Service>,
+    caller: Caller,
     id: web::Path<String>,
     query: web::Query<BoardQuery>,
 ) -> Result<web::Json<StandingsView>, ApiError> {
     let id = ContestId(id.into_inner());
-    let snapshot = system
-        .boards
-        .snapshot(&id, query.view)
-        .ok_or_else(unknown)?;
-    let notice = system
-        .boards
-        .freeze_notice(&id)
-        .filter(|_| query.view == View::Public);
-    let contest = system.contests.by_id.get(&id).ok_or_else(unknown)?;
-    Ok(web::Json(standings(contest, &snapshot, notice)))
-}
-
-/// A snapshot with what the contest says about itself.
-pub(crate) fn standings(
-    contest: &Contest,
-    snapshot: &BoardSnapshot,
-    freeze_notice: Option<String>,
-) -> StandingsView {
-    StandingsView {
-        contest_id: contest.id.to_string(),
-        view: snapshot.view,
-        name: contest.name.clone(),
-        seq: snapshot.seq,
-        phase: contest.phase(times::now()),
-        start_time: times::iso(contest.start),
-        end_time: times::iso(contest.end()),
-        freeze_notice,
-        problems: contest.problems.clone(),
-        rows: snapshot.rows.clone(),
-    }
-}
-
-fn unknown() -> ApiError {
-    ApiError::new(Code::ContestNotFound, "there is no contest with this id")
+    Ok(web::Json(service.scoreboard(&caller, &id, query.view)?))
 }

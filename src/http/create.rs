@@ -7,14 +7,13 @@ use actix_web::error::PayloadError;
 use actix_web::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::StreamExt;
-use judging::ids::{ContestId, ProblemId, SubmissionId, TeamId};
+
 use serde::Serialize;
 use utoipa::ToSchema;
-use uuid::Uuid;
 
 use super::error::{ApiError, Code};
 use super::intake::{self, CreateBody};
-use super::{identity, origin, times};
+use super::{identity, origin};
 use crate::service::{Draft, Taken};
 use crate::system::System;
 
@@ -66,37 +65,11 @@ pub(crate) async fn create(
             .retry_after(Duration::from_secs(5)));
     }
     let bytes = read(&system, &request, payload).await?;
-    let draft = draft(&request, intake::parse(&bytes)?)?;
-    let caller = identity::caller(&request, system.http.quotas)?;
-    let taken = system.service.submit(&caller, draft).await?;
+    let mut draft = Draft::new(intake::parse(&bytes)?);
+    draft.idempotency_key = idempotency_key(request.headers())?;
+    let caller = identity::caller(&request)?;
+    let taken = system.service().submit(&caller, draft).await?;
     Ok(answer(taken))
-}
-
-/// What a request hands in.
-fn draft<'a>(request: &HttpRequest, mut body: CreateBody<'a>) -> Result<Draft<'a>, ApiError> {
-    Ok(Draft {
-        id: SubmissionId(Uuid::now_v7()),
-        problem: ProblemId(body.problem.as_ref().to_owned()),
-        language: body.language.take(),
-        source: intake::source(&mut body)?,
-        entry: team(&body)?,
-        entry_point: body.entry_point,
-        priority: body.priority,
-        received_at: times::now(),
-        idempotency_key: idempotency_key(request.headers())?,
-    })
-}
-
-/// The contest and the team a request names.
-fn team(body: &CreateBody<'_>) -> Result<Option<(ContestId, TeamId)>, ApiError> {
-    match (&body.contest, &body.team) {
-        (None, None) => Ok(None),
-        (Some(contest), Some(team)) => Ok(Some((ContestId(contest.clone()), TeamId(team.clone())))),
-        _ => Err(ApiError::new(
-            Code::InvalidRequest,
-            "contest and team come together",
-        )),
-    }
 }
 
 fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {

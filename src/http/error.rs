@@ -21,24 +21,10 @@ use crate::service::Refusal;
 pub(crate) enum Code {
     MalformedJson,
     InvalidRequest,
-    InvalidId,
-    InvalidSource,
-    InvalidFileName,
-    UnknownLanguage,
-    /// Known, but nobody here can judge it.
-    LanguageUnavailable,
-    UnknownProblem,
-    UnknownContest,
-    UnknownTeam,
     Unauthorized,
     ForbiddenOrigin,
-    ContestNotStarted,
-    ContestOver,
-    ProblemNotInContest,
     NotFound,
-    SubmissionNotFound,
     ProblemNotFound,
-    ContestNotFound,
     InvalidProblemId,
     VersionNotFound,
     ProblemInUse,
@@ -46,19 +32,14 @@ pub(crate) enum Code {
     PackageTooLarge,
     MethodNotAllowed,
     RequestTimeout,
-    SourceTooLarge,
     BodyTooLarge,
     UnsupportedMediaType,
     TooManySessions,
-    TooManyTopics,
     TooManyMessages,
-    StoreUnavailable,
     Busy,
     Draining,
     /// This process has no part that could.
     NotHere,
-    /// The replica has not read that far.
-    ReplicaBehind,
     Internal,
 }
 
@@ -69,23 +50,10 @@ impl Code {
         match self {
             Self::MalformedJson => (S::BAD_REQUEST, "malformed_json"),
             Self::InvalidRequest => (S::BAD_REQUEST, "invalid_request"),
-            Self::InvalidId => (S::BAD_REQUEST, "invalid_id"),
-            Self::InvalidSource => (S::UNPROCESSABLE_ENTITY, "invalid_source"),
-            Self::InvalidFileName => (S::UNPROCESSABLE_ENTITY, "invalid_file_name"),
-            Self::UnknownLanguage => (S::UNPROCESSABLE_ENTITY, "unknown_language"),
-            Self::LanguageUnavailable => (S::UNPROCESSABLE_ENTITY, "language_unavailable"),
-            Self::UnknownProblem => (S::UNPROCESSABLE_ENTITY, "unknown_problem"),
-            Self::UnknownContest => (S::UNPROCESSABLE_ENTITY, "unknown_contest"),
-            Self::UnknownTeam => (S::UNPROCESSABLE_ENTITY, "unknown_team"),
             Self::Unauthorized => (S::UNAUTHORIZED, "unauthorized"),
             Self::ForbiddenOrigin => (S::FORBIDDEN, "forbidden_origin"),
-            Self::ContestNotStarted => (S::FORBIDDEN, "contest_not_started"),
-            Self::ContestOver => (S::FORBIDDEN, "contest_over"),
-            Self::ProblemNotInContest => (S::UNPROCESSABLE_ENTITY, "problem_not_in_contest"),
             Self::NotFound => (S::NOT_FOUND, "not_found"),
-            Self::SubmissionNotFound => (S::NOT_FOUND, "submission_not_found"),
             Self::ProblemNotFound => (S::NOT_FOUND, "problem_not_found"),
-            Self::ContestNotFound => (S::NOT_FOUND, "contest_not_found"),
             Self::InvalidProblemId => (S::UNPROCESSABLE_ENTITY, "invalid_problem_id"),
             Self::VersionNotFound => (S::NOT_FOUND, "version_not_found"),
             Self::ProblemInUse => (S::CONFLICT, "problem_in_use"),
@@ -93,17 +61,13 @@ impl Code {
             Self::PackageTooLarge => (S::PAYLOAD_TOO_LARGE, "package_too_large"),
             Self::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "method_not_allowed"),
             Self::RequestTimeout => (S::REQUEST_TIMEOUT, "request_timeout"),
-            Self::SourceTooLarge => (S::PAYLOAD_TOO_LARGE, "source_too_large"),
             Self::BodyTooLarge => (S::PAYLOAD_TOO_LARGE, "body_too_large"),
             Self::UnsupportedMediaType => (S::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
             Self::TooManySessions => (S::SERVICE_UNAVAILABLE, "too_many_sessions"),
-            Self::TooManyTopics => (S::TOO_MANY_REQUESTS, "too_many_topics"),
             Self::TooManyMessages => (S::TOO_MANY_REQUESTS, "too_many_messages"),
-            Self::StoreUnavailable => (S::SERVICE_UNAVAILABLE, "store_unavailable"),
             Self::Busy => (S::SERVICE_UNAVAILABLE, "busy"),
             Self::Draining => (S::SERVICE_UNAVAILABLE, "draining"),
             Self::NotHere => (S::NOT_IMPLEMENTED, "not_here"),
-            Self::ReplicaBehind => (S::SERVICE_UNAVAILABLE, "replica_behind"),
             Self::Internal => (S::INTERNAL_SERVER_ERROR, "internal"),
         }
     }
@@ -254,50 +218,49 @@ impl From<&PayloadError> for ApiError {
     }
 }
 
-/// Admission brings its own codes; they are as stable as the table's.
-impl From<actors::admission::Refusal> for ApiError {
-    fn from(refusal: actors::admission::Refusal) -> Self {
-        let status = match refusal.kind {
-            RefusalKind::TooManyRequests => StatusCode::TOO_MANY_REQUESTS,
-            RefusalKind::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
-            RefusalKind::Conflict => StatusCode::CONFLICT,
-        };
+impl From<drafts::Refusal> for ApiError {
+    fn from(refusal: drafts::Refusal) -> Self {
+        Refusal::from(refusal).into()
+    }
+}
+
+/// The service brings its own codes; they are as stable as the table's.
+impl From<Refusal> for ApiError {
+    fn from(refusal: Refusal) -> Self {
         Self {
-            status,
-            code: refusal.code,
-            message: refusal.message,
-            retry_after: refusal.retry_after,
+            status: status_of(&refusal),
+            code: refusal.code(),
+            message: refusal.to_string(),
+            retry_after: refusal.retry_after(),
             request_id: String::new(),
         }
     }
 }
 
-impl From<drafts::Refusal> for ApiError {
-    fn from(refusal: drafts::Refusal) -> Self {
-        let code = match refusal.code {
-            drafts::Code::InvalidRequest => Code::InvalidRequest,
-            drafts::Code::InvalidSource => Code::InvalidSource,
-            drafts::Code::InvalidFileName => Code::InvalidFileName,
-            drafts::Code::SourceTooLarge => Code::SourceTooLarge,
-            drafts::Code::UnknownLanguage => Code::UnknownLanguage,
-            drafts::Code::LanguageUnavailable => Code::LanguageUnavailable,
-            drafts::Code::UnknownProblem => Code::UnknownProblem,
-            drafts::Code::UnknownContest => Code::UnknownContest,
-            drafts::Code::UnknownTeam => Code::UnknownTeam,
-            drafts::Code::ContestNotStarted => Code::ContestNotStarted,
-            drafts::Code::ContestOver => Code::ContestOver,
-            drafts::Code::ProblemNotInContest => Code::ProblemNotInContest,
-        };
-        Self::new(code, refusal.sentence)
-    }
-}
-
-impl From<Refusal> for ApiError {
-    fn from(refusal: Refusal) -> Self {
-        match refusal {
-            Refusal::Never(refusal) => refusal.into(),
-            Refusal::NotNow(refusal) => refusal.into(),
-        }
+fn status_of(refusal: &Refusal) -> StatusCode {
+    use StatusCode as S;
+    match refusal {
+        Refusal::Never(refusal) => match refusal.code {
+            drafts::Code::InvalidRequest => S::BAD_REQUEST,
+            drafts::Code::SourceTooLarge => S::PAYLOAD_TOO_LARGE,
+            drafts::Code::ContestNotStarted | drafts::Code::ContestOver => S::FORBIDDEN,
+            _ => S::UNPROCESSABLE_ENTITY,
+        },
+        Refusal::NotNow(refusal) => match refusal.kind {
+            RefusalKind::TooManyRequests => S::TOO_MANY_REQUESTS,
+            RefusalKind::Unavailable => S::SERVICE_UNAVAILABLE,
+            RefusalKind::Conflict => S::CONFLICT,
+        },
+        Refusal::InvalidId => S::BAD_REQUEST,
+        Refusal::Forbidden(_) => S::FORBIDDEN,
+        Refusal::NoSubmission | Refusal::NoContest => S::NOT_FOUND,
+        Refusal::AlreadyJudged => S::CONFLICT,
+        Refusal::TooManyTopics => S::TOO_MANY_REQUESTS,
+        Refusal::Behind
+        | Refusal::StoreAway
+        | Refusal::Unconfirmed
+        | Refusal::UpgradeUnfinished(_) => S::SERVICE_UNAVAILABLE,
+        Refusal::Failed => S::INTERNAL_SERVER_ERROR,
     }
 }
 

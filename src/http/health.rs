@@ -1,8 +1,6 @@
 //! `/healthz`: the process answers. `/readyz`: it is worth asking.
 
 use actix_web::{HttpResponse, Responder, web};
-use actors::pool::Pools;
-use actors::toolchains::ToolchainState;
 
 use super::error::{ApiError, Code};
 use crate::system::System;
@@ -23,28 +21,10 @@ pub(crate) async fn readyz(system: web::Data<System>) -> Result<HttpResponse, Ap
     if system.is_draining() {
         return Err(ApiError::new(Code::Draining, "the server is stopping"));
     }
-    if let Some(half) = system.judging()
-        && all_off(&half.pools)
-    {
-        return Err(ApiError::new(
-            Code::Busy,
-            "no language works here; gavel doctor says why",
-        ));
-    }
-    let gateway = system.cluster.as_ref();
-    if gateway.is_some_and(|gateway| !gateway.is_current()) {
-        let sentence = "this gateway is behind the others: it cannot read the stream";
-        return Err(ApiError::new(Code::Busy, sentence));
+    if let Some(trouble) = system.trouble() {
+        return Err(ApiError::new(Code::Busy, trouble));
     }
     Ok(HttpResponse::Ok()
         .content_type("text/plain; charset=utf-8")
         .body("ready\n"))
-}
-
-/// Whether no language works behind any wall of this machine.
-pub(crate) fn all_off(pools: &Pools) -> bool {
-    let languages = pools.all().iter().flat_map(|pool| pool.toolchains().list());
-    languages
-        .into_iter()
-        .all(|(_, state)| matches!(state, ToolchainState::Off { .. }))
 }

@@ -9,35 +9,22 @@ use metrics_exporter_prometheus::PrometheusHandle;
 use super::error::{ApiError, Code};
 use super::server::Running;
 use super::{health, metrics};
-use crate::system::judgehost::Judgehost;
+use crate::system::System;
 
-/// Starts to answer, where somebody listens.
+/// Starts to answer.
 ///
 /// # Errors
 /// When the listener cannot be used.
 pub(crate) fn start(
-    host: &Judgehost,
+    system: &web::Data<System>,
     counters: PrometheusHandle,
-    listener: Option<TcpListener>,
-) -> io::Result<Option<Running>> {
-    metrics::keep_up(counters.clone());
-    let Some(listener) = listener else {
-        return Ok(None);
-    };
+    listener: TcpListener,
+) -> io::Result<Running> {
     let address = listener.local_addr()?;
-    let (troubles, counters) = (host.troubles(), web::Data::new(counters));
+    let (system, counters) = (system.clone(), web::Data::new(counters));
     let server = HttpServer::new(move || {
-        let troubles = troubles.clone();
-        let ready = move || {
-            let trouble = troubles();
-            async move {
-                match trouble {
-                    Some(reason) => Err(ApiError::new(Code::Busy, reason)),
-                    None => Ok(HttpResponse::Ok().body("ready\n")),
-                }
-            }
-        };
         App::new()
+            .app_data(system.clone())
             .app_data(counters.clone())
             .route("/healthz", web::get().to(health::healthz))
             .route("/readyz", web::get().to(ready))
@@ -46,5 +33,12 @@ pub(crate) fn start(
     .workers(1)
     .disable_signals()
     .listen(listener)?;
-    Ok(Some(Running::spawn(address, server.run(), "health")))
+    Ok(Running::spawn(address, server.run(), "health"))
+}
+
+async fn ready(system: web::Data<System>) -> Result<HttpResponse, ApiError> {
+    match system.trouble() {
+        Some(reason) => Err(ApiError::new(Code::Busy, reason)),
+        None => Ok(HttpResponse::Ok().body("ready\n")),
+    }
 }

@@ -1,23 +1,41 @@
 //! Who asks. Until there is access control, everybody who can connect is this machine's own user and counts as staff: quotas
 //! go by the name a client gives itself, else by its address.
 
-use actix_web::HttpRequest;
+use std::future::{Ready, ready};
+
+use actix_web::dev::Payload;
 use actix_web::http::header::HeaderName;
+use actix_web::{FromRequest, HttpRequest, web};
 use actors::admission::{Client, Rule};
+use judging::audiences::Role;
 use judging::ids::{TenantId, UserId};
+use judging::submissions::{NAME_RULE, is_name};
 
 use super::error::{ApiError, Code};
 use crate::service::Caller;
+use crate::system::System;
 
 const USER: HeaderName = HeaderName::from_static("x-gavel-user");
 
-/// Reads who asks from a request; without access control each user is a tenant of its own. `quotas` says whether an address means
-/// somebody: while everybody is on this machine, it means nobody.
+impl FromRequest for Caller {
+    type Error = ApiError;
+    type Future = Ready<Result<Self, ApiError>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        ready(caller(request))
+    }
+}
+
+/// Reads who asks from a request; without access control each user is a tenant of its own.
 ///
 /// # Errors
 /// [`Code::InvalidRequest`] for a name that is none.
-pub(crate) fn caller(request: &HttpRequest, quotas: bool) -> Result<Caller, ApiError> {
-    let user = match request.headers().get(USER) {
+pub(crate) fn caller(request: &HttpRequest) -> Result<Caller, ApiError> {
+    let user = match request
+        .headers()
+        .get(USER)
+        .filter(|_| !request.method().is_safe())
+    {
         None => request
             .peer_addr()
             .map_or_else(String::new, |address| address.ip().to_string()),
@@ -26,52 +44,19 @@ pub(crate) fn caller(request: &HttpRequest, quotas: bool) -> Result<Caller, ApiE
             .ok()
             .filter(|name| is_name(name))
             .ok_or_else(|| {
-                let sentence = "X-Gavel-User is 1 to 64 letters, digits, '.', '_', '-', '@' or ':'";
-                ApiError::new(Code::InvalidRequest, sentence)
+                ApiError::new(Code::InvalidRequest, format!("X-Gavel-User is {NAME_RULE}"))
             })?
             .to_owned(),
     };
+    let system = request.app_data::<web::Data<System>>();
+    let quotas = system.is_some_and(|system| system.http.quotas);
     Ok(Caller {
         tenant: TenantId(user.clone()),
         user: UserId(user),
+        role: Role::Operator,
         limits: Client {
             quota: if quotas { Rule::Default } else { Rule::Off },
             ..Client::default()
         },
     })
-}
-
-fn is_name(name: &str) -> bool {
-    (1..=64).contains(&name.len())
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"._-@:".contains(&byte))
-}
-
-#[cfg(test)]
-mod tests {
-    use actix_web::test::TestRequest;
-
-    use super::*;
-
-    fn check(name: Option<&str>, expected: Option<&str>) {
-        let request = TestRequest::default().peer_addr("127.0.0.1:5".parse().unwrap());
-        let request = match name {
-            Some(name) => request.insert_header((USER, name)),
-            None => request,
-        };
-        let user = caller(&request.to_http_request(), true)
-            .ok()
-            .map(|caller| caller.user.0);
-        assert_eq!(user.as_deref(), expected, "{name:?}");
-    }
-
-    #[test]
-    fn a_client_without_a_name_is_its_address() {
-        check(None, Some("127.0.0.1"));
-        check(Some("ada@example.org"), Some("ada@example.org"));
-        check(Some(""), None);
-        check(Some("a b"), None);
-        check(Some(&"x".repeat(65)), None);
-    }
 }

@@ -1,100 +1,65 @@
 //! The body of a POST, and what it hands in. Whether that is sound is asked later; nothing here talks to anybody.
 
-use std::borrow::Cow;
-
-use judging::drafts::{FileDraft, Refusal, Source};
+use judging::drafts::{Body, Fields, Names};
 use judging::submissions::Priority;
 use judging::text::without_mark;
-use serde::Deserialize;
-use serde_json::error::Category;
+
 use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
 
 /// The body of `POST /api/v1/submissions`.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct CreateBody<'a> {
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what `parse` reads")]
+#[schema(rename_all = "camelCase")]
+pub(crate) struct CreateBody {
     /// Id of a problem.
-    #[serde(borrow, alias = "problemId", alias = "problem_id")]
     #[schema(example = "hello")]
-    pub(crate) problem: Cow<'a, str>,
+    problem: String,
     /// Id or alias of a language.
     /// Answers to a submit-answer problem need none.
-    #[serde(borrow, default, alias = "languageId", alias = "language_id")]
     #[schema(example = "cpp")]
-    pub(crate) language: Option<Cow<'a, str>>,
+    language: Option<String>,
     /// The only source file; or use `files`.
-    #[serde(borrow, default)]
-    pub(crate) source: Option<Cow<'a, str>>,
+    source: Option<String>,
     /// The source files; or use `source`.
-    #[serde(borrow, default)]
-    pub(crate) files: Option<Vec<FileBody<'a>>>,
+    files: Option<Vec<FileBody>>,
     /// Main file or main class, where the language needs one named.
-    #[serde(default, alias = "entry_point")]
-    pub(crate) entry_point: Option<String>,
+    entry_point: Option<String>,
     /// Id of a contest; then `team` is needed too. `contestId` and `teamId`, as answers call them, mean the same, also with `_id`.
-    #[serde(default, alias = "contestId", alias = "contest_id")]
-    pub(crate) contest: Option<String>,
+    contest: Option<String>,
     /// Id of a team of the contest.
-    #[serde(default, alias = "teamId", alias = "team_id")]
-    pub(crate) team: Option<String>,
+    team: Option<String>,
     /// `high`, `normal` or `low`; contest submissions are `high` unless said otherwise.
-    #[serde(default)]
     #[schema(value_type = Option<String>, example = "normal")]
-    pub(crate) priority: Option<Priority>,
+    priority: Option<Priority>,
 }
 
 /// One file: text as `content`, or bytes as `contentBase64`.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct FileBody<'a> {
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what `parse` reads")]
+#[schema(rename_all = "camelCase")]
+pub(crate) struct FileBody {
     /// A bare file name.
-    #[serde(borrow)]
-    pub(crate) name: Cow<'a, str>,
+    name: String,
     /// Text.
-    #[serde(borrow, default)]
-    pub(crate) content: Option<Cow<'a, str>>,
+    content: Option<String>,
     /// Bytes in base64.
-    #[serde(borrow, default)]
-    pub(crate) content_base64: Option<Cow<'a, str>>,
-}
-
-impl<'a> From<FileBody<'a>> for FileDraft<'a> {
-    fn from(file: FileBody<'a>) -> Self {
-        Self {
-            name: file.name,
-            content: file.content,
-            content_base64: file.content_base64,
-        }
-    }
+    content_base64: Option<String>,
 }
 
 /// Reads the body.
 ///
 /// # Errors
 /// [`Code::MalformedJson`] for what is not JSON, [`Code::InvalidRequest`] for JSON of another form.
-pub(crate) fn parse(body: &[u8]) -> Result<CreateBody<'_>, ApiError> {
-    serde_json::from_slice(without_mark(body)).map_err(|error| match error.classify() {
-        Category::Data => ApiError::new(
-            Code::InvalidRequest,
-            format!("the body is not as it should be: {error}"),
-        ),
-        Category::Syntax | Category::Eof | Category::Io => ApiError::new(
+pub(crate) fn parse(body: &[u8]) -> Result<Body, ApiError> {
+    let json = serde_json::from_slice(without_mark(body)).map_err(|error| {
+        ApiError::new(
             Code::MalformedJson,
             format!("the body is not JSON: {error}"),
-        ),
-    })
-}
-
-/// Takes out of a body what is to be judged.
-///
-/// # Errors
-/// As [`Source::read`].
-pub(crate) fn source(body: &mut CreateBody<'_>) -> Result<Source, Refusal> {
-    let files = body.files.take();
-    let files = files.map(|files| files.into_iter().map(FileDraft::from).collect());
-    Source::read(body.source.take(), files)
+        )
+    })?;
+    Ok(Fields::of(json, Names::AsGiven)?.body()?)
 }
 
 #[cfg(test)]
@@ -110,7 +75,7 @@ mod tests {
 
     fn check(body: &str, expected: Result<&[(&str, &str)], &str>) {
         let outcome = parse(body.as_bytes())
-            .and_then(|mut body| Ok(source(&mut body)?))
+            .map(|body| body.source)
             .and_then(|source| Ok(source.check(BOUNDS).map(|()| source)?))
             .map(|source| source.into_files("main.cpp"));
         match (outcome, expected) {
@@ -163,14 +128,14 @@ mod tests {
         }
         for id in ["", "Id", "_id"] {
             let named = format!(
-                r#"{{"problem{id}":"p","language{id}":"c","contest{id}":"final","team{id}":"otters"}}"#
+                r#"{{"problem{id}":"p","language{id}":"c","contest{id}":"final","team{id}":"otters","source":""}}"#
             );
             let body = parse(named.as_bytes()).unwrap();
-            assert_eq!((&*body.problem, body.language.as_deref()), ("p", Some("c")));
             assert_eq!(
-                (body.contest.as_deref(), body.team.as_deref()),
-                (Some("final"), Some("otters"))
+                (body.problem.as_str(), body.language.as_deref()),
+                ("p", Some("c"))
             );
+            assert_eq!(body.entry, Some(("final".into(), "otters".into())));
         }
     }
 
@@ -247,8 +212,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn no_bytes_are_too_strange(bytes: Vec<u8>) {
-            if let Ok(mut body) = parse(&bytes) {
-                source(&mut body).map(|source| source.check(BOUNDS)).ok();
+            if let Ok(body) = parse(&bytes) { body.source.check(BOUNDS).ok();
             }
         }
     }

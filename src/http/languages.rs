@@ -81,7 +81,7 @@ pub(crate) async fn list(system: web::Data<System>) -> web::Json<Languages> {
 /// The languages of the judgehosts that are there.
 fn spoken(system: &System) -> BTreeSet<String> {
     let mut spoken = BTreeSet::new();
-    if let Some(gateway) = &system.cluster {
+    if let Some(gateway) = system.gateway() {
         gateway.wire.members.each(|member| {
             spoken.extend(member.state.languages.iter().cloned());
         });

@@ -41,10 +41,9 @@ pub(crate) fn keep_up(handle: PrometheusHandle) {
 #[utoipa::path(get, path = "/metrics", tag = "system", responses((status = 200, description = "Prometheus text format")))]
 pub(crate) async fn metrics(
     handle: web::Data<PrometheusHandle>,
-    system: Option<web::Data<System>>,
+    system: web::Data<System>,
 ) -> impl Responder {
-    let gateway = system.as_ref().and_then(|system| system.cluster.as_ref());
-    if let Some(lag) = gateway.and_then(|gateway| gateway.log.lag()) {
+    if let Some(lag) = system.gateway().and_then(|gateway| gateway.log.lag()) {
         metrics::gauge!("gavel_replica_lag_seconds").set(lag.as_secs_f64());
     }
     HttpResponse::Ok()

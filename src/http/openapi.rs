@@ -22,6 +22,7 @@ use super::{
         submissions::list,
         submissions::read,
         submissions::source,
+        submissions::cancel,
         problems::list,
         problems::read,
         uploads::upload,

@@ -10,7 +10,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
-use super::times;
+use crate::service::views::times;
 use crate::system::System;
 
 /// Statements longer than this are not worth an answer.

@@ -8,6 +8,7 @@ use judging::ids::ContestId;
 use serde::Deserialize;
 
 use super::error::{ApiError, Code};
+use crate::service::submission_id;
 
 /// One message of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +43,7 @@ struct Payload {
 /// Reads a message.
 ///
 /// # Errors
-/// [`Code::MalformedJson`], [`Code::InvalidRequest`] or [`Code::InvalidId`].
+/// [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
 pub(crate) fn parse(text: &str) -> Result<Request, ApiError> {
     let message: Message = serde_json::from_str(text)
         .map_err(|error| ApiError::new(Code::MalformedJson, format!("not a message: {error}")))?;
@@ -61,10 +62,7 @@ pub(crate) fn parse(text: &str) -> Result<Request, ApiError> {
 
 fn topic(payload: Payload) -> Result<Topic, ApiError> {
     match (payload.submission_id.or(payload.job_id), payload.contest_id) {
-        (Some(id), None) => id
-            .parse()
-            .map(Topic::Submission)
-            .map_err(|_| ApiError::new(Code::InvalidId, "this is no submission's id")),
+        (Some(id), None) => Ok(Topic::Submission(submission_id(&id)?)),
         (None, Some(id)) => Ok(Topic::Board(
             ContestId(id),
             payload.view.unwrap_or(View::Public),

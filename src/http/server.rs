@@ -59,7 +59,7 @@ pub(crate) fn start(
     listener: TcpListener,
 ) -> std::io::Result<Running> {
     let address = listener.local_addr()?;
-    metrics::keep_up(counters.clone());
+
     let counters = web::Data::new(counters);
     let system = system.clone();
     let http = config.http.clone();
@@ -79,6 +79,7 @@ pub(crate) fn start(
             .wrap(from_fn(guard::guard))
             .app_data(web::PayloadConfig::new(max_body))
             .app_data(system.clone())
+            .app_data(web::Data::from(system.service().clone()))
             .app_data(counters.clone())
             .app_data(
                 web::JsonConfig::default()
@@ -114,6 +115,10 @@ fn routes(app: &mut web::ServiceConfig) {
             "/api/v1/submissions/{id}/source",
             submissions::source,
         ))
+        .service(
+            web::resource("/api/v1/submissions/{id}/cancel")
+                .route(web::post().to(submissions::cancel)),
+        )
         .configure(problem_routes)
         .service(read_at("/api/v1/languages", languages::list))
         .service(read_at("/api/v1/contests", contests::list))

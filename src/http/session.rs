@@ -13,15 +13,15 @@ use actix::{Actor, ActorContext, AsyncContext, StreamHandler};
 use actix_http::ws::Item;
 use actix_web::web;
 use actix_web_actors::ws::{CloseCode, CloseReason, Message, ProtocolError, WebsocketContext};
-use actors::sessions::{Delivery, Inbox, Session as Subscriptions, SubscribeError, Topic};
+use actors::sessions::{Delivery, Inbox, Topic};
 use actors::supervision::Adopted;
-use bytestring::ByteString;
-use judging::ids::SubmissionId;
+
 use serde::Serialize;
 
 use super::error::{ApiError, Code};
 use super::requests::{self, Allowance, Request};
-use super::{feed, submissions, times};
+use crate::service::views::{feed, times};
+use crate::service::{Caller, Watch};
 use crate::system::System;
 
 /// How long a submission that another gateway has just taken in may take to be known here.
@@ -51,7 +51,7 @@ impl Drop for Place {
 /// The actor.
 pub(crate) struct Session {
     system: web::Data<System>,
-    subscriptions: Subscriptions,
+    watch: Watch,
     inbox: Option<Inbox>,
     allowance: Allowance,
     /// Of a message that comes in several frames.
@@ -84,13 +84,13 @@ struct Nothing {}
 
 impl Session {
     /// A session in the place it took.
-    pub(crate) fn new(system: web::Data<System>, place: Place) -> Self {
-        let (subscriptions, inbox) = system.hub.open();
+    pub(crate) fn new(system: web::Data<System>, caller: Caller, place: Place) -> Self {
+        let (watch, inbox) = system.service().watch(caller);
         let limits = &system.websocket;
         let now = Instant::now();
         Self {
             allowance: Allowance::new(limits.inbound_burst, limits.inbound_per_second, now),
-            subscriptions,
+            watch,
             inbox: Some(inbox),
             pieces: Vec::new(),
             asked: now,
@@ -109,7 +109,7 @@ impl Session {
             }
             Request::Subscribe { topic, since } => self.subscribe(topic, since, ctx),
             Request::Unsubscribe { topic } => {
-                self.subscriptions.unsubscribe(&topic);
+                self.watch.unsubscribe(&topic);
                 Ok(())
             }
         });
@@ -118,50 +118,20 @@ impl Session {
         }
     }
 
-    /// A submission is followed from its beginning unless the client says otherwise; a board begins with a snapshot.
     fn subscribe(
         &mut self,
         topic: Topic,
         since: Option<u64>,
         ctx: &mut WebsocketContext<Self>,
     ) -> Result<(), ApiError> {
-        let since = match &topic {
-            Topic::Submission(id) => {
-                if !self.knows(*id)? {
-                    if self.system.cluster.is_none() {
-                        return Err(submissions::unknown());
-                    }
-                    let id = *id;
-                    ctx.run_later(ARRIVAL, move |session, ctx| session.give_up(id, ctx));
+        if let Some(awaited) = self.watch.subscribe(topic, since)? {
+            ctx.run_later(ARRIVAL, move |session, ctx| {
+                if let Err(refusal) = session.watch.give_up(awaited) {
+                    complain(&refusal.into(), ctx);
                 }
-                Some(since.unwrap_or(0))
-            }
-            Topic::Board(..) => since.filter(|since| *since > 0),
-        };
-        self.subscriptions
-            .subscribe(topic, since)
-            .map_err(|refused| match refused {
-                SubscribeError::UnknownContest => {
-                    ApiError::new(Code::ContestNotFound, refused.to_string())
-                }
-                SubscribeError::TooManyTopics => {
-                    ApiError::new(Code::TooManyTopics, refused.to_string())
-                }
-            })
-    }
-
-    fn knows(&self, id: SubmissionId) -> Result<bool, ApiError> {
-        let known = self.system.store.has_submission(id);
-        known.map_err(|error| ApiError::internal("read the store", &error))
-    }
-
-    /// Ends the subscription to a submission that no gateway can have taken in.
-    fn give_up(&mut self, id: SubmissionId, ctx: &mut WebsocketContext<Self>) {
-        let topic = Topic::Submission(id);
-        if self.subscriptions.topics().contains(&topic) && !self.knows(id).unwrap_or(true) {
-            self.subscriptions.unsubscribe(&topic);
-            complain(&submissions::unknown(), ctx);
+            });
         }
+        Ok(())
     }
 
     /// Puts a message together that comes in several frames; it may be as large as a single one.
@@ -238,7 +208,7 @@ impl Session {
 
     /// The server stops: the client goes on at another one, from the number that it has everything up to.
     fn send_elsewhere(&mut self, ctx: &mut WebsocketContext<Self>) {
-        let seq = self.subscriptions.resumable();
+        let seq = self.watch.resumable();
         let reason = format!("the server is stopping; resume elsewhere with since {seq}");
         Self::end(ctx, CloseCode::Restart, &reason);
     }
@@ -279,9 +249,9 @@ impl StreamHandler<Delivery> for Session {
     fn handle(&mut self, delivery: Delivery, ctx: &mut Self::Context) {
         match delivery {
             Delivery::Frame(frame) => {
-                let text: ByteString = frame
-                    .encoded(|frame| ByteString::from(feed::frame_to_json(frame, &self.system)));
-                ctx.text(text);
+                if let Some(text) = self.watch.text(&frame) {
+                    ctx.text(text);
+                }
             }
             Delivery::Resync { last_seq } => {
                 ctx.text(feed::envelope(

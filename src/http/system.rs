@@ -13,8 +13,9 @@ use std::sync::atomic::Ordering;
 use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
-use super::times;
 use crate::amqp::Gateway;
+use crate::service::views::times;
+use crate::service::{Caller, StoreView};
 use crate::system::System;
 
 /// Everything.
@@ -134,18 +135,13 @@ pub(crate) struct MemberView {
     says: Announcement,
 }
 
-/// The database.
-#[derive(Serialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct StoreView {
-    last_seq: u64,
-    bytes_on_disk: u64,
-    waiting_appends: usize,
-}
-
 /// Shows the state of the whole.
 #[utoipa::path(get, path = "/api/v1/system", tag = "system", responses((status = 200, body = SystemView)))]
-pub(crate) async fn read(system: web::Data<System>) -> Result<web::Json<SystemView>, ApiError> {
+pub(crate) async fn read(
+    system: web::Data<System>,
+    caller: Caller,
+) -> Result<web::Json<SystemView>, ApiError> {
+    let (store, admission) = system.service().status(&caller)?;
     let report = match system.judging() {
         Some(half) => half
             .scheduler
@@ -166,7 +162,7 @@ pub(crate) async fn read(system: web::Data<System>) -> Result<web::Json<SystemVi
         uptime_ms: times::millis(system.since.elapsed()),
         draining: system.is_draining(),
         actors: system.supervision.registry().snapshot(),
-        admission: system.service.reception.gate().status(),
+        admission,
         pools: pools.into_iter().map(pool).collect(),
         queue: QueueView {
             high: waiting.high,
@@ -192,12 +188,8 @@ pub(crate) async fn read(system: web::Data<System>) -> Result<web::Json<SystemVi
             given_up: counts.given_up,
         },
         sessions: system.open_sessions.load(Ordering::Relaxed),
-        store: StoreView {
-            last_seq: system.log.last_seq(),
-            bytes_on_disk: system.store.bytes_on_disk(),
-            waiting_appends: system.store.waiting_appends(),
-        },
-        cluster: system.cluster.as_ref().map(cluster_view),
+        store,
+        cluster: system.gateway().map(cluster_view),
     }))
 }
 

@@ -25,7 +25,9 @@ use tokio::sync::{Semaphore, mpsc};
 use utoipa::{IntoParams, ToSchema};
 
 use super::error::{ApiError, Code};
-use super::{origin, times};
+use super::origin;
+use crate::service::Caller;
+use crate::service::views::times;
 use crate::system::System;
 
 /// Uploads at once: each may write as much as `http.max_package`, and is hashed on a thread of its own.
@@ -281,7 +283,7 @@ async fn remove(
             "there is no problem with this id",
         ));
     }
-    let owner = system.clone();
+    let (owner, caller) = (system.clone(), super::identity::caller(request)?);
     let work = web::block(move || {
         let library = &owner.problems;
         let versions = library.versions(&id).map_err(refused)?;
@@ -291,7 +293,7 @@ async fn remove(
         }
         let last = only.is_none_or(|only| versions.iter().all(|version| version.hash == only));
         if last && !force {
-            check_unused(&owner, &id)?;
+            check_unused(&owner, &caller, &id)?;
         }
         library.delete(&id, only, times::now()).map_err(refused)
     });
@@ -302,30 +304,14 @@ async fn remove(
 }
 
 /// Whoever waits for a problem that is gone ends in JE: better to be told before.
-fn check_unused(system: &System, id: &ProblemId) -> Result<(), ApiError> {
-    let contest = system
-        .contests
-        .by_id
-        .values()
-        .find(|contest| contest.problems.iter().any(|problem| problem.id == *id));
+fn check_unused(system: &System, caller: &Caller, id: &ProblemId) -> Result<(), ApiError> {
+    let (contest, waiting) = system.service().use_of(caller, id)?;
     if let Some(contest) = contest {
-        let sentence = format!(
-            "the contest {} has this problem; ?force=true deletes it all the same",
-            contest.id
-        );
+        let sentence =
+            format!("the contest {contest} has this problem; ?force=true deletes it all the same");
         return Err(ApiError::new(Code::ProblemInUse, sentence));
     }
-    let failed = |error| ApiError::internal("look for submissions that wait", &error);
-    let mut waiting = 0;
-    for pending in system
-        .store
-        .pending()
-        .map_err(|error| failed(error.to_string()))?
-    {
-        let found = system.store.view(pending.judgement.submission);
-        let found = found.map_err(|error| failed(error.to_string()))?;
-        waiting += usize::from(found.is_some_and(|view| view.submission.problem == *id));
-    }
+
     if waiting > 0 {
         let sentence = format!(
             "{waiting} submissions to this problem wait for their verdict; ?force=true deletes it all the same"

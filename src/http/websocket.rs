@@ -7,12 +7,14 @@ use actix_web_actors::ws::WsResponseBuilder;
 use super::error::{ApiError, Code};
 use super::origin;
 use super::session::{Place, Session};
+use crate::service::Caller;
 use crate::system::System;
 
 /// Opens a session.
 pub(crate) async fn open(
     system: web::Data<System>,
     request: HttpRequest,
+    caller: Caller,
     stream: web::Payload,
 ) -> Result<HttpResponse, actix_web::Error> {
     origin::check(request.headers(), &system.http.allowed_origins)?;
@@ -33,7 +35,7 @@ pub(crate) async fn open(
             .retry_after(limits.ping_interval.0)
     })?;
     let frame = limits.max_frame.bytes();
-    WsResponseBuilder::new(Session::new(system, place), &request, stream)
+    WsResponseBuilder::new(Session::new(system, caller, place), &request, stream)
         .frame_size(frame)
         .start()
 }

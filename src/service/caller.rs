@@ -1,6 +1,7 @@
 //! Who asks, and which limits apply: built once by each edge.
 
 use actors::admission::{Client, Rule};
+use judging::audiences::Role;
 use judging::ids::{TenantId, UserId};
 
 /// Who asks.
@@ -10,6 +11,8 @@ pub(crate) struct Caller {
     pub(crate) tenant: TenantId,
     /// Who it is, within the tenant.
     pub(crate) user: UserId,
+    /// What it may see and do.
+    pub(crate) role: Role,
     /// What admission holds against it.
     pub(crate) limits: Client,
 }
@@ -25,6 +28,7 @@ impl Caller {
         Self {
             tenant,
             user,
+            role: Role::Operator,
             limits,
         }
     }

@@ -1,31 +1,23 @@
 //! What somebody hands in, and the submission it becomes.
 
-use std::borrow::Cow;
-
 use judging::answers;
-use judging::drafts::{self, Bounds, Code, Source, check_files, check_texts};
-use judging::ids::{ContestId, ProblemId, SubmissionId, TeamId, Timestamp};
+use judging::drafts::{self, Body, Bounds, Code, check_files, check_texts};
+use judging::ids::{SubmissionId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::submissions::{Priority, SourceFile, Submission};
+use uuid::Uuid;
 
+use super::languages::Spoken;
+use super::views::times;
 use super::{Caller, Service};
 
 /// What is handed in, in no edge's words.
-pub(crate) struct Draft<'a> {
+#[derive(Clone)]
+pub(crate) struct Draft {
     /// Chosen by the edge: for a message that comes twice it has to be the same.
     pub(crate) id: SubmissionId,
-    /// May not exist.
-    pub(crate) problem: ProblemId,
-    /// Id or alias of a language; may not exist, and may be missing for answers.
-    pub(crate) language: Option<Cow<'a, str>>,
-    /// What is to be judged.
-    pub(crate) source: Source,
-    /// Main file or main class, where the language needs one named.
-    pub(crate) entry_point: Option<String>,
-    /// The contest and the team; both or neither.
-    pub(crate) entry: Option<(ContestId, TeamId)>,
-    /// How urgent it is; else contest submissions are before others.
-    pub(crate) priority: Option<Priority>,
+    /// What is to be judged, and for what.
+    pub(crate) body: Body,
     /// What counts in a contest.
     pub(crate) received_at: Timestamp,
     /// Makes a repeated request harmless.
@@ -37,35 +29,48 @@ impl Service {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::UnknownLanguage`], [`Code::InvalidFileName`], [`Code::InvalidSource`] or [`Code::SourceTooLarge`].
-    pub(crate) fn submission(
+    pub(super) fn submission(
         &self,
         caller: &Caller,
-        draft: Draft<'_>,
+        draft: Draft,
     ) -> Result<Submission, drafts::Refusal> {
-        let package = self.problems.get(&draft.problem);
-        let package = package.as_deref();
-        let language = self.language(package, draft.language.as_deref())?;
-        let files = draft.source.into_files(&language.file_name);
-        let files = sound(files, package, self.usual)?;
-        let usual = match draft.entry {
-            Some(_) => Priority::High,
-            None => Priority::Normal,
-        };
-        let (contest, team) = draft.entry.unzip();
-        Ok(Submission {
-            id: draft.id,
-            problem: draft.problem,
+        let language = self.spoken(&draft)?;
+        let mut submission = draft.into_submission(caller, language);
+        let package = self.parts.problems.get(&submission.problem);
+        submission.files = sound(submission.files, package.as_deref(), self.parts.usual)?;
+        Ok(submission)
+    }
+}
+
+impl Draft {
+    /// One that comes now, for the first time.
+    pub(crate) fn new(body: Body) -> Self {
+        Self {
+            id: SubmissionId(Uuid::now_v7()),
+            body,
+            received_at: times::now(),
+            idempotency_key: None,
+        }
+    }
+
+    pub(super) fn into_submission(self, caller: &Caller, language: Spoken) -> Submission {
+        let body = self.body;
+        let usual = Priority::usual(body.entry.is_some());
+        let (contest, team) = body.entry.unzip();
+        Submission {
+            id: self.id,
+            problem: body.problem,
             language: language.id,
-            entry_point: draft.entry_point.filter(|name| !name.is_empty()),
-            files,
+            entry_point: body.entry_point.filter(|name| !name.is_empty()),
+            files: body.source.into_files(&language.file_name),
             tenant: caller.tenant.clone(),
             user: caller.user.clone(),
             contest,
             team,
-            priority: draft.priority.unwrap_or(usual),
-            received_at: draft.received_at,
-            idempotency_key: draft.idempotency_key,
-        })
+            priority: body.priority.unwrap_or(usual),
+            received_at: self.received_at,
+            idempotency_key: self.idempotency_key,
+        }
     }
 }
 

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use actors::judge::ANSWERS;
 use actors::pool::Pools;
+use actors::toolchains::ToolchainState;
 use cluster::gateway::Members;
 use judging::drafts::{Code, Refusal};
 use judging::ids::LanguageId;
-use judging::packages::ProblemPackage;
 
-use super::Service;
+use super::{Draft, Service};
 
 /// Answers to a submit-answer problem are in no language.
 const ANSWER: &str = "answer";
@@ -24,11 +24,9 @@ pub(super) struct Spoken {
 
 impl Service {
     /// The language that somebody named for a problem, or none for answers. Whether there is the problem is asked later.
-    pub(super) fn language(
-        &self,
-        package: Option<&ProblemPackage>,
-        named: Option<&str>,
-    ) -> Result<Spoken, Refusal> {
+    pub(super) fn spoken(&self, draft: &Draft) -> Result<Spoken, Refusal> {
+        let package = self.parts.problems.get(&draft.body.problem);
+        let named = draft.body.language.as_deref();
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),
             (Some(name), Some(package)) => {
@@ -46,7 +44,7 @@ impl Service {
             let sentence = "language is missing; see /api/v1/languages";
             return Err(Refusal::new(Code::InvalidRequest, sentence).at("/language"));
         };
-        let language = self.catalogue.get(name);
+        let language = self.parts.catalogue.get(name);
         let language = language.filter(|language| !language.internal);
         let language = language.ok_or_else(|| {
             let shown: String = name.chars().take(64).collect();
@@ -85,10 +83,22 @@ impl Speakers {
         let elsewhere = self.members.as_ref().map(|members| members.lack(language));
         let reason = match (here, elsewhere) {
             (_, Some(false)) | (None, None) => return Ok(()),
-            (Some(reason), None) => reason,
-            (_, Some(true)) => "no judgehost has it".to_owned(),
+            (Some(reason), _) => reason,
+            (None, Some(true)) => "no judgehost has it".to_owned(),
         };
-        let sentence = format!("{language} cannot be judged here: {reason}");
-        Err(Refusal::new(Code::LanguageUnavailable, sentence))
+        Err(unavailable(language.as_str(), &reason))
     }
+}
+
+/// The refusal of a language that has turned out not to work. Commands try a language out only when they judge in it.
+pub(crate) fn off_here(pools: &Pools, language: &str) -> Option<super::Refusal> {
+    let ToolchainState::Off { reason } = pools.language(language)? else {
+        return None;
+    };
+    Some(unavailable(language, &reason).into())
+}
+
+fn unavailable(language: &str, reason: &str) -> Refusal {
+    let sentence = format!("{language} cannot be judged here: {reason}");
+    Refusal::new(Code::LanguageUnavailable, sentence)
 }

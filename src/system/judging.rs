@@ -101,44 +101,35 @@ pub(crate) struct Half<'a> {
 }
 
 impl Half<'_> {
-    /// The half beside the one that keeps facts.
-    pub(super) fn beside(
+    /// Starts the half that judges: for a cluster where there is a wire, else for the store beside it.
+    pub(super) fn judging(
         &self,
-        keeping: &Keeping,
+        keeping: Option<&Keeping>,
+        wire: Option<&Wire>,
         walls: Vec<pools::Standing>,
         catalogue: &Catalogue,
     ) -> anyhow::Result<Judging> {
-        let pools = self.pools(walls, catalogue)?;
-        let Some(gateway) = &keeping.cluster else {
-            let classify = classify(self.problems, &pools);
-            let weights = Weights::default();
-            let jobs = EmbeddedJobSource::open(&keeping.store, weights, classify)
-                .context("failed to open the queue")?;
-            return self.start(pools, Arc::clone(&keeping.log), Arc::new(jobs), None);
-        };
-        let store = Some(keeping.store.clone());
-        self.in_cluster(&gateway.wire, pools, store)
-    }
-
-    /// Starts the pools.
-    pub(crate) fn pools(
-        &self,
-        walls: Vec<pools::Standing>,
-        catalogue: &Catalogue,
-    ) -> anyhow::Result<Pools> {
-        let cache = &self.launch.cache;
-        pools::start(
-            self.config,
+        let (config, cache) = (self.config, &self.launch.cache);
+        let pools = pools::start(
+            config,
             walls,
             catalogue,
             cache,
             self.clock,
             self.supervision,
-        )
+        )?;
+        if let Some(wire) = wire {
+            return self.in_cluster(wire, pools, keeping.map(|half| half.store.clone()));
+        }
+        let keeping = keeping.context("jobs come from a store or from a broker")?;
+        let classify = classify(self.problems, &pools);
+        let jobs = EmbeddedJobSource::open(&keeping.store, Weights::default(), classify)
+            .context("failed to open the queue")?;
+        self.start(pools, Arc::clone(&keeping.log), Arc::new(jobs), None)
     }
 
     /// Judges what is pulled from the broker.
-    pub(crate) fn in_cluster(
+    fn in_cluster(
         &self,
         wire: &Wire,
         pools: Pools,
@@ -240,9 +231,7 @@ fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
     let (problems, pools) = (problems.clone(), pools.clone());
     Arc::new(move |submission| {
         let package = problems.get(&submission.problem);
-        let limits = package.as_ref().map(|package| &package.limits);
-        let memory = limits.filter(|limits| limits.memory_given);
-        let memory = memory.map(|limits| limits.memory_bytes);
+        let memory = package.and_then(|package| package.memory_given());
         pools.wanted(&submission.user, submission.language.as_str(), memory)
     })
 }

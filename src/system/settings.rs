@@ -16,11 +16,10 @@ use super::Launch;
 use crate::config::model::{Config, Http};
 use crate::config::units::Size;
 
-/// The directory of everything that lasts, made where it is not there.
-pub(super) fn data(config: &Config) -> anyhow::Result<&Path> {
+/// Makes the directory of everything that lasts, where it is not there.
+pub(super) fn data(config: &Config) -> anyhow::Result<()> {
     let data = &config.paths.data;
-    std::fs::create_dir_all(data).with_context(|| format!("failed to make {}", data.display()))?;
-    Ok(data)
+    std::fs::create_dir_all(data).with_context(|| format!("failed to make {}", data.display()))
 }
 
 /// The limits of HTTP. In a cluster sources are messages, and RabbitMQ takes none over 16 MiB from version 4 on.

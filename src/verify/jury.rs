@@ -4,18 +4,15 @@ use std::io;
 use std::time::Duration;
 
 use actors::judge::{ANSWERS, JudgingOptions};
-use actors::toolchains::ToolchainState;
-use anyhow::Context;
-use judging::ids::{LanguageId, SubmissionId, TenantId, UserId};
+
+use judging::drafts::{self, Body};
 use judging::judgements::VerdictReport;
 use judging::packages::constants::substitute;
 use judging::packages::{JurySubmission, ProblemPackage};
-use judging::submissions::{Priority, SourceFile, Submission};
+use judging::submissions::{Priority, SourceFile};
 use sandboxes::languages::{Language, SourceFile as Source};
-use uuid::Uuid;
 
-use crate::http::times;
-use crate::service::Caller;
+use crate::service::{Caller, Draft, off_here};
 use crate::system::System;
 
 /// How often a full or failing store is tried again, half a second apart at least.
@@ -106,13 +103,9 @@ pub(crate) fn stand_in(system: &System, language: &str) -> Option<Spoken> {
 
 /// Why a language is off on this machine; `None` while nobody knows better.
 pub(crate) fn off(system: &System, language: &str) -> Option<Skipped> {
-    let ToolchainState::Off { reason } = system.judges().pools.language(language)? else {
-        return None;
-    };
-    let language = system.catalogue.get(language)?;
     Some(Skipped {
-        reason: format!("{} is off on this machine: {reason}", language.name),
-        language: Some(language.id.clone()),
+        reason: off_here(&system.judges().pools, language)?.in_a_line(),
+        language: Some(system.catalogue.get(language)?.id.clone()),
     })
 }
 
@@ -128,27 +121,21 @@ fn unknown(files: &[SourceFile]) -> String {
     }
 }
 
-/// The submission a jury submission becomes.
-pub(crate) fn submission(
+/// What a jury submission hands in.
+pub(crate) fn draft(
     package: &ProblemPackage,
     jury: &JurySubmission,
     language: &Spoken,
     files: Vec<SourceFile>,
-) -> Submission {
-    Submission {
-        id: SubmissionId(Uuid::now_v7()),
+) -> Draft {
+    Draft::new(Body {
         problem: package.id.clone(),
-        language: LanguageId(language.id.clone()),
+        language: Some(language.id.clone()),
         entry_point: jury.entry_point.clone(),
-        files,
-        tenant: TenantId::from("jury"),
-        user: UserId::from("jury"),
-        contest: None,
-        team: None,
-        priority: Priority::Low,
-        received_at: times::now(),
-        idempotency_key: None,
-    }
+        source: drafts::Source::Files(files),
+        entry: None,
+        priority: Some(Priority::Low),
+    })
 }
 
 /// Hands a submission in and waits for its verdict.
@@ -157,30 +144,23 @@ pub(crate) fn submission(
 /// When the store does not take it or fails.
 pub(crate) async fn judge(
     system: &System,
-    submission: Submission,
+    draft: Draft,
     options: JudgingOptions,
 ) -> anyhow::Result<VerdictReport> {
-    let id = submission.id;
+    let id = draft.id;
     let _held = system.judges().options.hold(id, options);
-    let mut watch = system.log.watch();
-    accept(system, submission).await?;
-    loop {
-        watch.borrow_and_update();
-        if let Some(report) = system.store.latest_judgement(id)? {
-            return Ok(report);
-        }
-        watch.changed().await.context("the store has closed")?;
-    }
+    let jury = Caller::command("jury");
+    accept(system, &jury, draft).await?;
+    Ok(system.service().verdict(&jury, id, |_| {}).await?)
 }
 
-async fn accept(system: &System, submission: Submission) -> anyhow::Result<()> {
-    let jury = Caller::command("jury");
+async fn accept(system: &System, jury: &Caller, draft: Draft) -> anyhow::Result<()> {
     let mut tries = 1;
     loop {
-        match system.service.take(&jury, submission.clone()).await {
+        match system.service().submit_of_jury(jury, draft.clone()).await {
             Ok(_) => return Ok(()),
-            Err(refusal) if tries < TRIES && refusal.retry_after.is_some() => {
-                let wait = refusal.retry_after.unwrap_or_default();
+            Err(refusal) if tries < TRIES && refusal.retry_after().is_some() => {
+                let wait = refusal.retry_after().unwrap_or_default();
                 tokio::time::sleep(wait.clamp(Duration::from_millis(500), Duration::from_secs(30)))
                     .await;
                 tries += 1;

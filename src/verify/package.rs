@@ -282,9 +282,9 @@ impl<'a> OnBench<'a> {
         // What the first implementation came to, while the other one is tried.
         let mut broken = None;
         loop {
-            let submission = jury::submission(&self.package, jury, &language, files.clone());
+            let draft = jury::draft(&self.package, jury, &language, files.clone());
             ledger.begin();
-            let report = jury::judge(system, submission, options).await?;
+            let report = jury::judge(system, draft, options).await?;
             ledger.end(&report);
             if report.verdict == Verdict::Je
                 && let Some(skipped) = jury::off(system, &language.id)

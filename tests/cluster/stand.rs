@@ -113,6 +113,7 @@ impl Stand {
         }
         Start {
             role,
+            program: crate::common::server::GAVEL.into(),
             name: name.to_owned(),
             data: self.dir.join(name),
             log: self.dir.join(format!("{name}.log")),

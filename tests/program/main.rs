@@ -14,6 +14,8 @@ mod bad_packages;
 #[cfg(test)]
 mod built_in;
 #[cfg(test)]
+mod cancelling;
+#[cfg(test)]
 mod cli;
 #[cfg(test)]
 mod connections;
@@ -33,6 +35,8 @@ mod newcomer;
 mod panics;
 #[cfg(test)]
 mod pools;
+#[cfg(test)]
+mod released;
 #[cfg(test)]
 mod serving;
 #[cfg(test)]

@@ -172,24 +172,11 @@ fn sentence(runs: &[RunReport], grade: &Grade) -> String {
     }
 }
 
-/// The report of a judgement that was given up without a verdict about the program.
-pub(crate) fn given_up(
-    env: &Environment,
-    job: &Job,
-    message: &str,
-    reason: String,
-) -> VerdictReport {
+/// The report of a judgement all of whose attempts failed.
+pub(crate) fn gave_up_trying(env: &Environment, job: &Job, reason: String) -> VerdictReport {
     let mut reporter = Reporter::new(env, job);
     if let Some(package) = job.package_in(&env.library) {
         reporter.testcase_count = u32::try_from(package.testcases.len()).unwrap_or(u32::MAX);
     }
-    VerdictReport {
-        message: message.to_owned(),
-        ..reporter.report(Ending::JudgeError(reason))
-    }
-}
-
-/// The report of a judgement all of whose attempts failed.
-pub(crate) fn gave_up_trying(env: &Environment, job: &Job, reason: String) -> VerdictReport {
-    given_up(env, job, JUDGE_ERROR, reason)
+    reporter.report(Ending::JudgeError(reason))
 }

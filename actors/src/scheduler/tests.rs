@@ -144,18 +144,22 @@ async fn a_running_judgement_can_be_cancelled() {
     let world = world(1);
     let id = world.submit("echo", "sum\n2? gate never");
     world.script.until("run 2").await;
-    assert!(world.scheduler.send(CancelSubmission(id)).await.unwrap());
-    let report = world.verdict(id).await;
-    assert_eq!(
-        (report.verdict, report.message.as_str()),
-        (Verdict::Je, "cancelled")
-    );
-    assert!(!world.scheduler.send(CancelSubmission(id)).await.unwrap());
+    let waits = world.submit("echo", "sum\n1? gate never");
+    let cancel = |submission| {
+        world.scheduler.send(CancelSubmission(JudgementId {
+            submission,
+            generation: 1,
+        }))
+    };
+    assert!(!cancel(waits).await.unwrap());
+    assert!(cancel(id).await.unwrap());
     assert_eq!(
         world.judge("echo", "sum").await.verdict,
         Verdict::Ac,
         "the slot is free again"
     );
+    assert_eq!(world.story(waits), [""; 0], "it was never begun");
+    assert_eq!(world.jobs.depth().total(), 0);
 }
 
 #[actix::test]

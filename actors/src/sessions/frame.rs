@@ -1,8 +1,9 @@
-//! What a session is sent. A frame is shared by all sessions that get it, and so is its encoding.
+//! What a session is sent. A frame is shared by all sessions that get it, and its encoding by all of one audience.
 
 use std::any::Any;
 use std::sync::{Arc, OnceLock};
 
+use judging::audiences::Audience;
 use judging::events::Sequenced;
 
 use crate::scoreboard::{BoardDelta, BoardSnapshot};
@@ -24,7 +25,7 @@ pub struct Frame {
     pub seq: u64,
     /// What it says.
     pub content: Content,
-    encoded: OnceLock<Box<dyn Any + Send + Sync>>,
+    encoded: [OnceLock<Box<dyn Any + Send + Sync>>; Audience::ALL.len()],
 }
 
 impl Frame {
@@ -32,23 +33,22 @@ impl Frame {
         Arc::new(Self {
             seq,
             content,
-            encoded: OnceLock::new(),
+            encoded: Default::default(),
         })
     }
 
-    /// The frame in the form the edges send, made by the first session that needs it and shared by all others: `T` is a cheap
-    /// handle to bytes. One process uses one `T`; another one is encoded every time.
-    pub fn encoded<T: Clone + Send + Sync + 'static>(&self, encode: impl FnOnce(&Self) -> T) -> T {
-        if let Some(shared) = self.encoded.get() {
-            return match shared.downcast_ref::<T>() {
-                Some(encoded) => encoded.clone(),
-                None => encode(self),
-            };
-        }
-        let encoded = encode(self);
-        // Two sessions may have met here; either encoding is as good.
-        drop(self.encoded.set(Box::new(encoded.clone())));
-        encoded
+    /// The frame in the form the edges send to an audience, made by the first session that needs it and shared by all others: `T` is a
+    /// cheap handle to bytes. One process uses one `T`; another one is encoded every time.
+    pub fn encoded<T: Clone + Send + Sync + 'static>(
+        &self,
+        audience: Audience,
+        mut encode: impl FnMut(&Self) -> T,
+    ) -> T {
+        let shared = self.encoded[audience as usize].get_or_init(|| Box::new(encode(self)));
+        shared
+            .downcast_ref()
+            .cloned()
+            .unwrap_or_else(|| encode(self))
     }
 }
 

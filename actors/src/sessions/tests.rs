@@ -231,7 +231,7 @@ async fn one_event_is_encoded_once_for_all_sessions() {
         let Some(Delivery::Frame(frame)) = inbox.next().await else {
             panic!("a frame")
         };
-        let text: Arc<str> = frame.encoded(|frame| {
+        let text: Arc<str> = frame.encoded(judging::audiences::Audience::Staff, |frame| {
             encoded.fetch_add(1, Ordering::Relaxed);
             format!("event {}", frame.seq).into()
         });

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit, Stop};
 use judging::ids::{ContentHash, JudgementId, Timestamp};
-use judging::judgements::{Attachment, CompileReport, Provenance, RunReport, VerdictReport};
+use judging::judgements::{
+    Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
+};
 use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 
@@ -336,6 +338,18 @@ pub(super) fn judgement_to(
         time_factor: provenance.time_factor,
     });
     JudgementRecord { body, place }
+}
+
+/// Who cancelled a judgement, if somebody did. Messages as short as these are inline.
+pub(super) fn cancellation(record: &JudgementBody) -> Option<Cancellation> {
+    let (Body::Inline(message), Some(Body::Inline(reason))) =
+        (&record.message, &record.staff_message)
+    else {
+        return None;
+    };
+    let is_one = Cancellation::is(verdict_from(record.verdict).ok()?, message);
+    let reason = str::from_utf8(reason).ok().filter(|_| is_one)?;
+    Cancellation::read(reason, Timestamp(record.ended_at))
 }
 
 /// The report of a record and its runs.

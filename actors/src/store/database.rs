@@ -50,6 +50,9 @@ pub(super) enum Table {
     Deferred = 13,
     Repetitions = 14,
     Arrivals = 15,
+    Records = 16,
+    Cursors = 17,
+    Notes = 18,
 }
 
 impl Table {

@@ -102,6 +102,7 @@ mod tests {
             at: Timestamp(1),
             events,
             deferral: None,
+            aside: None,
             restored: false,
             decides: false,
         }

@@ -42,6 +42,8 @@ pub(super) struct Batch<'a> {
     pub(super) restoring: bool,
     /// Whether a verdict counts although the judgement has another one; see [`super::Replicated::decides`].
     pub(super) deciding: bool,
+    /// Whether it writes a record.
+    pub(super) changes_records: bool,
     inline_left: usize,
     /// The facts with the numbers up to `seq` that have no row yet; see `groups.rs`.
     pub(super) facts: Vec<EventEntry>,
@@ -83,6 +85,7 @@ impl<'a> Batch<'a> {
             now,
             restoring: false,
             deciding: false,
+            changes_records: false,
             inline_left: INLINE_BYTES,
             facts: Vec::new(),
             owed: Vec::new(),

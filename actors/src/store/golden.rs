@@ -7,8 +7,9 @@ use std::path::Path;
 
 use super::codec::{Record, decode, encode};
 use super::deferred::DeferredRecord;
+use super::record_sets::RecordRow;
 use super::records::*;
-use super::replica::PositionRecord;
+use super::replica::{PositionRecord, UnderstoodRecord};
 
 fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -259,5 +260,27 @@ fn events_keep_their_bytes() {
         "event-judged",
         EventBody::Judged { generation: 2 },
         Vec::new(),
+    );
+}
+
+#[test]
+fn records_keep_their_layout() {
+    let row = RecordRow {
+        kind: "package".to_owned(),
+        key: "hello/00".to_owned(),
+        value: "{}".to_owned(),
+        revision: 1_700_000_000_000,
+    };
+    check("record", &row);
+    let position = PositionRecord {
+        offset: 7,
+        anchor: "m7".to_owned(),
+    };
+    check(
+        "understood",
+        &UnderstoodRecord {
+            position,
+            reader: 1,
+        },
     );
 }

@@ -9,6 +9,15 @@ pub(super) const POSITION: &[u8] = b"position";
 /// `meta/repairing`: the log that this store follows may lack what is here.
 pub(super) const REPAIRING: &[u8] = b"repairing";
 
+/// `meta/understood`: who read the log up to the position.
+pub(super) const UNDERSTOOD: &[u8] = b"understood";
+/// `meta/records`: the digest of all records.
+pub(super) const RECORDS: &[u8] = b"records";
+
+pub(super) fn record(kind: &str, key: &str) -> Vec<u8> {
+    [&text(kind), key.as_bytes()].concat()
+}
+
 pub(super) fn submission(id: SubmissionId) -> Vec<u8> {
     id.0.as_bytes().to_vec()
 }

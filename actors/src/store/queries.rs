@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::arrivals::{newest_first, oldest_first};
 use super::artifacts::{Artifacts, Found};
 use super::codec::{decode, decode_among};
-use super::convert::{priority_from, submission_from, verdict_from};
+use super::convert::{cancellation, priority_from, submission_from, verdict_from};
 use super::database::{Database, Table};
 use super::intake::Request;
 use super::reads::{event_at, read, report, state};
@@ -77,6 +77,16 @@ impl Store {
             submission: submission_from(id, record, None::<&Artifacts>)?,
             state,
         })
+    }
+
+    /// Whether a judgement was cancelled; not while the store cannot tell.
+    #[must_use]
+    pub fn is_cancelled(&self, id: JudgementId) -> bool {
+        let key = keys::judgement(id);
+        let record = self
+            .shared
+            .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key));
+        matches!(record, Ok(Some(record)) if cancellation(&record.body).is_some())
     }
 
     /// A verdict with its runs; `None` when there is none yet.
@@ -263,7 +273,7 @@ impl Store {
         self.shared.intake.len()
     }
 
-    /// Every submission of a contest with its verdicts, in log order.
+    /// Every submission of a contest that was not cancelled, with its verdicts, in log order.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -271,7 +281,8 @@ impl Store {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             let mut entries = Vec::new();
-            for submission in oldest_first(db, &keys::of_contest(contest.as_str()), 0) {
+            'submissions: for submission in oldest_first(db, &keys::of_contest(contest.as_str()), 0)
+            {
                 let submission = submission?;
                 let record = db.get(Table::Submissions, &keys::submission(submission))?;
                 let record = record
@@ -292,6 +303,9 @@ impl Store {
                     let Some(id) = keys::judgement_of(&key).filter(|_| judged.seq <= newest) else {
                         continue;
                     };
+                    if cancellation(&judged).is_some() {
+                        continue 'submissions;
+                    }
                     judgements.push((id, verdict_from(judged.verdict)?));
                 }
                 let (problem, received_at) = (

@@ -12,7 +12,8 @@ use uuid::Uuid;
 use super::artifacts::Artifacts;
 use super::codec::{Record, decode, decode_among};
 use super::convert::{
-    GetBody, compile_from, judgement_from, run_entry_from, run_from, submission_from, verdict_from,
+    GetBody, cancellation, compile_from, judgement_from, run_entry_from, run_from, submission_from,
+    verdict_from,
 };
 use super::database::{Database, Table};
 use super::intake::Request;
@@ -264,6 +265,7 @@ pub(super) fn state(
             peak_memory_bytes: record.peak_memory_bytes,
             started_at: Timestamp(record.started_at),
             ended_at: Timestamp(record.ended_at),
+            cancelled: cancellation(&record),
         }));
     }
     let pending = database

@@ -8,6 +8,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContentHash, JudgementId, SubmissionId, Timestamp};
+use judging::records::RecordSet;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -16,8 +17,10 @@ use super::database::{Database, Table};
 use super::deferred::{Deferral, has_turn};
 use super::fold::Batch;
 use super::intake::Request;
+use super::reads::read;
 use super::recent::weight;
-use super::{Store, StoreError, keys};
+use super::records::AppliedRecord;
+use super::{Store, StoreError, keys, record_sets};
 use crate::event_log::LogError;
 
 /// How far a log has been read: the offset of the last entry, and what was found there.
@@ -40,11 +43,22 @@ pub struct Replicated {
     pub events: Vec<Event>,
     /// What it says of submissions whose job is in no queue yet.
     pub deferral: Option<Deferral>,
+    /// What else it says.
+    pub aside: Option<Aside>,
     /// Whether its submission counts although its idempotency key was used for another one. Usually the first one in the log has the
     /// key, and a second one never was; but a log that lost its tail no longer tells who was first, and both may have been acknowledged.
     pub restored: bool,
     /// Whether its verdict replaces another one that this replica has: the log lost that one, and this is the first that it shows since.
     pub decides: bool,
+}
+
+/// What an entry says that takes no sequence number.
+#[derive(Clone, Debug)]
+pub enum Aside {
+    /// A write of a record.
+    Record(RecordSet),
+    /// For followers of the log, kept as long as the submission if the entry's verdict counts; the store does not look into it.
+    Note(SubmissionId, Vec<u8>),
 }
 
 /// What came of an entry.
@@ -65,6 +79,12 @@ pub(super) enum Replication {
     Forget,
     /// The log has everything again that this store has.
     Repaired,
+    /// Fold these, and leave the position as it is.
+    Records(Vec<RecordSet>),
+    /// Nothing up to the position is passed over any more.
+    Understood,
+    /// A follower is done up to this number.
+    Cursor(String, u64),
 }
 
 /// Told what came of it once that is durable, on the store's own thread.
@@ -81,11 +101,26 @@ impl Record for PositionRecord {
     const VERSION: u8 = 1;
 }
 
+/// Counts up with each version that reads a type of entry which those before it pass over. 1: records.
+const READER: u32 = 1;
+
+/// `meta/understood`: written with each position. The first release does not, which tells that it has read on.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(super) struct UnderstoodRecord {
+    pub(super) position: PositionRecord,
+    pub(super) reader: u32,
+}
+
+impl Record for UnderstoodRecord {
+    const VERSION: u8 = 1;
+}
+
 impl Replication {
     pub(super) fn records(&self) -> usize {
         match self {
             Self::Fold(entries) => entries.len(),
-            Self::Forget | Self::Repaired => 1,
+            Self::Records(sets) => sets.len(),
+            Self::Forget | Self::Repaired | Self::Understood | Self::Cursor(..) => 1,
         }
     }
 }
@@ -96,8 +131,8 @@ pub(super) fn replicate(
     replication: Replication,
     new: &mut Vec<Arc<Sequenced>>,
 ) -> Result<Vec<Folded>, StoreError> {
-    let entries = match replication {
-        Replication::Fold(entries) => entries,
+    match replication {
+        Replication::Fold(entries) => return fold(batch, entries, new),
         Replication::Forget => {
             batch.remove(Table::Meta, keys::POSITION.to_vec());
             batch.put_empty(Table::Meta, keys::REPAIRING.to_vec());
@@ -105,13 +140,40 @@ pub(super) fn replicate(
             for item in batch.database.prefix(Table::Repetitions, &[]) {
                 batch.remove(Table::Repetitions, item?.0);
             }
-            return Ok(Vec::new());
         }
-        Replication::Repaired => {
-            batch.remove(Table::Meta, keys::REPAIRING.to_vec());
-            return Ok(Vec::new());
+        Replication::Repaired => batch.remove(Table::Meta, keys::REPAIRING.to_vec()),
+        Replication::Records(sets) => {
+            for set in sets {
+                record_sets::fold(batch, set)?;
+            }
         }
+        Replication::Understood => {
+            if let Some(position) = batch.read(Table::Meta, keys::POSITION)? {
+                understood(batch, position)?;
+            }
+        }
+        Replication::Cursor(follower, seq) => batch.put(
+            Table::Cursors,
+            follower.into_bytes(),
+            &AppliedRecord { seq },
+        )?,
+    }
+    Ok(Vec::new())
+}
+
+fn understood(batch: &mut Batch<'_>, position: PositionRecord) -> Result<(), StoreError> {
+    let record = UnderstoodRecord {
+        position,
+        reader: READER,
     };
+    batch.put(Table::Meta, keys::UNDERSTOOD.to_vec(), &record)
+}
+
+fn fold(
+    batch: &mut Batch<'_>,
+    entries: Vec<Replicated>,
+    new: &mut Vec<Arc<Sequenced>>,
+) -> Result<Vec<Folded>, StoreError> {
     let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
     let mut reached = stored.map(|stored| stored.offset);
     let mut last = None;
@@ -133,6 +195,14 @@ pub(super) fn replicate(
             if let Some(deferral) = entry.deferral {
                 deferral.fold(batch, applied)?;
             }
+            match entry.aside {
+                Some(Aside::Record(set)) => applied = record_sets::fold(batch, set)?,
+                Some(Aside::Note(id, note)) if applied => {
+                    let key = Table::Notes.key(&keys::submission(id));
+                    batch.writes.insert(key, Some(note));
+                }
+                Some(Aside::Note(..)) | None => {}
+            }
             reached = Some(entry.position.offset);
             last = Some(entry.position);
         }
@@ -144,6 +214,7 @@ pub(super) fn replicate(
     if let Some(Position { offset, anchor }) = last {
         let record = PositionRecord { offset, anchor };
         batch.put(Table::Meta, keys::POSITION.to_vec(), &record)?;
+        understood(batch, record)?;
     }
     Ok(folded)
 }
@@ -204,12 +275,32 @@ impl Store {
     pub fn is_ahead(&self) -> Result<bool, StoreError> {
         self.shared.with(|database| {
             let begun = database.get(Table::Meta, keys::REPAIRING)?.is_some();
-            let own = position(database)?.is_none() && super::writer::applied(database)? > 0;
+            let has_records = database.get(Table::Meta, keys::RECORDS)?.is_some();
+            let is_filled = has_records || super::writer::applied(database)? > 0;
+            let own = is_filled && position(database)?.is_none();
             Ok(begun || own)
         })
     }
 
-    fn replication(
+    /// Whether an older version has read a part of the log into this store, and may have passed over what this one reads.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn has_passed_over(&self) -> Result<bool, StoreError> {
+        self.shared.with(|db| {
+            let position = read::<PositionRecord>(db, Table::Meta, keys::POSITION)?;
+            let known = read::<UnderstoodRecord>(db, Table::Meta, keys::UNDERSTOOD)?;
+            let known = known.filter(|known| known.reader >= READER);
+            Ok(position.is_some() && position != known.map(|known| known.position))
+        })
+    }
+
+    /// What was passed over is folded now.
+    pub fn understood(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        self.replication(Replication::Understood, 0, |_| {})
+    }
+
+    pub(super) fn replication(
         &self,
         replication: Replication,
         bytes: usize,
@@ -279,172 +370,4 @@ impl Store {
 }
 
 #[cfg(test)]
-mod tests {
-    use judging::verdicts::Verdict;
-
-    use super::*;
-    use crate::clock::ManualClock;
-    use crate::event_log::EventLog;
-    use crate::store::samples::{accepted, first, id, judged};
-    use crate::store::{State, StoreConfig};
-    use crate::supervision::{Faults, Supervision};
-
-    fn open(dir: &std::path::Path) -> Store {
-        let tree = Supervision::new(Faults::off(), |_| {});
-        let clock = Arc::new(ManualClock::new(Timestamp(9)));
-        Store::open(StoreConfig::new(dir), &tree, clock).expect("it opens")
-    }
-
-    fn entry(offset: u64, events: Vec<Event>) -> Replicated {
-        let anchor = format!("m{offset}");
-        Replicated {
-            position: Position { offset, anchor },
-            at: Timestamp(i64::try_from(offset).unwrap()),
-            events,
-            deferral: None,
-            restored: false,
-            decides: false,
-        }
-    }
-
-    #[tokio::test]
-    async fn entries_are_folded_once_and_the_position_survives() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
-        assert_eq!(store.position().expect("it reads"), None);
-        let entries = vec![entry(0, vec![accepted(1)]), entry(7, vec![accepted(1)])];
-        let folded = store.replicate(entries).await.expect("it folds");
-        let seen: Vec<_> = folded.iter().map(|one| (one.seq, one.applied)).collect();
-        assert_eq!(seen, [(1, true), (1, false)]);
-        store.close();
-        let store = open(dir.path());
-        let at = store.position().expect("it reads").expect("it was read");
-        assert_eq!((at.offset, at.anchor.as_str()), (7, "m7"));
-        // Read again from a little before: nothing happens twice.
-        let again = vec![
-            entry(7, vec![accepted(2)]),
-            entry(9, vec![judged(1, Verdict::Ac)]),
-        ];
-        let folded = store.replicate(again).await.expect("it folds");
-        assert_eq!(
-            folded.iter().map(|one| one.applied).collect::<Vec<_>>(),
-            [false, true]
-        );
-        assert!(store.has_verdict(first(1)).expect("it reads"));
-        assert!(!store.has_submission(id(2)).expect("it reads"));
-        assert_eq!(store.log().last_seq(), 2);
-        assert!(!store.is_ahead().expect("it reads"));
-        store.forget_position().await.expect("it forgets");
-        assert_eq!(store.position().expect("it reads"), None);
-        // It reads the log from its beginning and is killed on the way: the repair is not forgotten.
-        let again = vec![entry(0, vec![accepted(1)])];
-        store.replicate(again).await.expect("it folds");
-        store.close();
-        let store = open(dir.path());
-        assert!(store.is_ahead().expect("it reads"));
-        store.repaired().await.expect("it takes note");
-        assert!(!store.is_ahead().expect("it reads"));
-    }
-
-    #[tokio::test]
-    async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
-        let with_key = |n| {
-            let mut one = crate::store::samples::submission(n, "user");
-            one.idempotency_key = Some("once".to_owned());
-            vec![Event::SubmissionAccepted(Box::new(one))]
-        };
-        let restored = Replicated {
-            restored: true,
-            ..entry(2, with_key(3))
-        };
-        let entries = vec![entry(0, with_key(1)), entry(1, with_key(2)), restored];
-        let folded = store.replicate(entries).await.expect("it folds");
-        let applied: Vec<bool> = folded.iter().map(|one| one.applied).collect();
-        assert_eq!(applied, [true, false, true]);
-        let there = |n| store.has_submission(id(n)).expect("it reads");
-        assert_eq!([1, 2, 3].map(there), [true, false, true]);
-        let repeats = |n| store.is_repetition(id(n)).expect("it reads");
-        assert_eq!([1, 2, 3].map(repeats), [false, true, false]);
-        // A replica that has it gives it back: the log had lost who was first.
-        let restored = Replicated {
-            restored: true,
-            ..entry(3, with_key(2))
-        };
-        let folded = store.replicate(vec![restored]).await.expect("it folds");
-        assert!(folded[0].applied);
-        assert_eq!([1, 2, 3].map(repeats), [false; 3]);
-        // Who repeated a key in this log says nothing of the next one.
-        let repeated = vec![entry(4, with_key(4))];
-        store.replicate(repeated).await.expect("it folds");
-        assert!(repeats(4));
-        store.forget_position().await.expect("it forgets");
-        assert!(!repeats(4));
-        let known = store
-            .known(&crate::store::samples::submission(1, "user").tenant, "once")
-            .expect("it reads")
-            .expect("the key was used");
-        assert_eq!(known.submission, id(1));
-    }
-
-    #[tokio::test]
-    async fn content_outlives_a_restart_until_what_names_it_comes() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
-        let content = store.keep_artifact(vec![7; 9000]).expect("it keeps");
-        let entries = vec![entry(0, Vec::new())];
-        store.replicate(entries).await.expect("it folds");
-        store.close();
-        let store = open(dir.path());
-        let found = crate::store::artifacts::Found::Artifact(content);
-        assert_eq!(store.sweep(vec![found]).await, Ok(0));
-        assert!(store.artifact(content).expect("it reads").is_some());
-    }
-
-    #[tokio::test]
-    async fn a_store_that_was_filled_alone_is_ahead_of_any_log() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
-        assert!(!store.is_ahead().expect("it reads"));
-        let appended = store.log().append(vec![accepted(1)]).await;
-        appended.expect("it appends");
-        assert!(store.is_ahead().expect("it reads"));
-    }
-
-    #[tokio::test]
-    async fn a_verdict_brings_its_submission_along() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
-        let both = vec![accepted(1), judged(1, Verdict::Wa)];
-        let entries = vec![entry(3, both)];
-        let folded = store.replicate(entries).await.expect("it folds");
-        assert_eq!(
-            folded,
-            [Folded {
-                seq: 2,
-                applied: true
-            }]
-        );
-        // The acceptance comes late, and says nothing new.
-        let late = entry(4, vec![accepted(1)]);
-        assert!(!store.replicate(vec![late]).await.expect("it folds")[0].applied);
-        assert!(store.pending().expect("it reads").is_empty());
-    }
-
-    #[tokio::test]
-    async fn what_is_under_way_elsewhere_is_seen_until_its_verdict() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
-        let state = |store: &Store| store.view(id(1)).expect("it reads").expect("there").state;
-        let entries = vec![entry(0, vec![accepted(1)])];
-        store.replicate(entries).await.expect("it folds");
-        assert_eq!(state(&store), State::Queued);
-        store.note_begun(first(1), 2);
-        assert_eq!(state(&store), State::Judging { attempt: 2 });
-        let verdict = entry(1, vec![judged(1, Verdict::Ac)]);
-        store.replicate(vec![verdict]).await.expect("it folds");
-        assert!(matches!(state(&store), State::Judged(_)));
-        assert_eq!(store.shared.begun_elsewhere.attempt(id(1)), None);
-    }
-}
+mod tests;

@@ -144,6 +144,9 @@ fn delete(
             batch.remove(Table::Idempotency, key);
         }
     }
+    if batch.has(Table::Notes, &prefix)? {
+        batch.remove(Table::Notes, prefix.clone());
+    }
     batch.remove(Table::Submissions, prefix);
     Ok(())
 }

@@ -180,6 +180,7 @@ fn import(
     *slot = Some(opened.database);
     drop(slot);
     shared.recent.clear();
+    writer::records_changed(shared);
     writer::reach(shared, newest);
     writer::wake(shared);
     tracing::warn!(newest, "this store is a peer's snapshot now");
@@ -288,6 +289,7 @@ mod tests {
             at: Timestamp(1),
             events: vec![event],
             deferral: None,
+            aside: None,
             restored: false,
             decides: false,
         }

@@ -6,6 +6,7 @@ use judging::ids::{
     ContentHash, ContestId, JudgementId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId,
     Timestamp, UserId,
 };
+use judging::judgements::Cancellation;
 use judging::submissions::{Priority, Submission};
 use judging::verdicts::Verdict;
 
@@ -71,6 +72,8 @@ pub struct VerdictSummary {
     pub started_at: Timestamp,
     /// When the verdict was reached.
     pub ended_at: Timestamp,
+    /// Who cancelled it, if somebody did.
+    pub cancelled: Option<Cancellation>,
 }
 
 /// A submission as lists show it.

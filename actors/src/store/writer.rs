@@ -201,6 +201,9 @@ fn commit(shared: &Shared, requests: Vec<Request>) -> Result<(), StoreError> {
     metrics::histogram!("gavel_store_commit_seconds").record(began.elapsed().as_secs_f64());
     metrics::histogram!("gavel_store_batch_appends").record(answers.len() as f64);
     metrics::counter!("gavel_events_total").increment(events.len() as u64);
+    if batch.changes_records {
+        records_changed(shared);
+    }
     show(shared, &events);
     // Before those who follow the log: clients wait for an answer, and there may be few processors.
     answers.into_iter().for_each(Answer::give);
@@ -208,6 +211,11 @@ fn commit(shared: &Shared, requests: Vec<Request>) -> Result<(), StoreError> {
         wake(shared);
     }
     Ok(())
+}
+
+/// Tells those who keep something that they have read from records.
+pub(super) fn records_changed(shared: &Shared) {
+    shared.records.send_modify(|changes| *changes += 1);
 }
 
 /// Lets everybody read durable events.
@@ -284,6 +292,7 @@ fn reopen(shared: &Shared) -> Result<(), StoreError> {
     let missed = super::reads::events(database, &shared.artifacts, published, newest, usize::MAX)?;
     drop(slot);
     shared.recent.clear();
+    records_changed(shared);
     show(shared, &missed);
     wake(shared);
     Ok(())

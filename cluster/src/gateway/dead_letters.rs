@@ -17,7 +17,7 @@ use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicNackOptions, Bas
 use lapin::types::FieldTable;
 
 use super::Members;
-use super::live::FORGET_AFTER;
+use super::members::FORGET_AFTER;
 use super::sweeping::publish_end;
 use crate::messages::{Envelope, GENERATION, StreamMessage, Wake, history, number, passed_job};
 use crate::publisher::Message;

@@ -1,312 +1,31 @@
-//! The live exchange: announcements of all processes, and progress, which nobody needs a moment later.
+//! The live exchange: announcements of all processes, cancellations and progress, which nobody needs a moment later.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::clock::Clock;
-use actors::pool::PoolKind;
 use futures_util::StreamExt;
 use judging::events::Event;
-use judging::ids::{JudgementId, LanguageId, Timestamp};
+use judging::ids::{JudgementId, Timestamp};
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection};
-use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 
+use super::members::{Announcement, Members, key};
 use crate::broker::Broker;
 use crate::messages::{AT, PROGRESS, StreamMessage, number};
 use crate::publisher::{Message, Publisher};
-use crate::rules::Millis;
-use crate::rules::passing::Who;
-use crate::rules::presence::{Member, Presence, Role};
+use crate::rules::presence::Role;
 use crate::topology::Topology;
 
 /// The type of an announcement.
 const ANNOUNCED: &str = "member.announced.v1";
+/// The type of the word to judgehosts that a judgement was cancelled.
+const CANCELLED: &str = "judgement.cancelled.v1";
 /// How often a process announces itself.
 const EVERY: Duration = Duration::from_secs(2);
-/// A process that was silent for so long counts as gone.
-pub(super) const FORGET_AFTER: Millis = 15_000;
 /// Between two connections.
 const PAUSE: Duration = Duration::from_millis(300);
-
-/// What a process says of itself.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Announcement {
-    /// What it is.
-    pub role: Role,
-    /// Its name, unique within its role.
-    pub name: String,
-    /// The version of the program.
-    pub version: String,
-    /// Gateways: where judgehosts and other gateways reach it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub url: Option<String>,
-    /// Gateways: how far they have read, as a sequence number.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seq: Option<u64>,
-    /// Gateways: the digest of the uploaded packages that it has; others ask it when theirs is another.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub inventory: Option<String>,
-    /// Gateways: whether it leads.
-    #[serde(default)]
-    pub leads: bool,
-    /// Judgehosts: programs at once.
-    #[serde(default)]
-    pub slots: usize,
-    /// Judgehosts: pools it has, with the wall of each.
-    #[serde(default)]
-    pub walls: Vec<(PoolKind, String)>,
-    /// Judgehosts: the kinds of work that it serves, by whatever pool.
-    #[serde(default)]
-    pub serves: Vec<PoolKind>,
-    /// Judgehosts: languages that work, by id.
-    #[serde(default)]
-    pub languages: Vec<String>,
-    /// Judgehosts: whether other languages are still being tried out.
-    #[serde(default)]
-    pub testing: bool,
-    /// Judgehosts: what they judge.
-    #[serde(default)]
-    pub running: Vec<JudgementId>,
-    /// Jobs that rest there: a judgehost fetches what they need, a gateway looks for a judgehost.
-    #[serde(default)]
-    pub resting: Vec<JudgementId>,
-    /// The load of the machine over the last minute.
-    #[serde(default)]
-    pub load: f64,
-    /// Whether it takes nothing more because it ends.
-    #[serde(default)]
-    pub draining: bool,
-    /// Judgehosts: why they take nothing, if they do not.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unfit: Option<String>,
-}
-
-impl Announcement {
-    /// All judgements that it works on or keeps.
-    fn at(&self) -> impl Iterator<Item = &JudgementId> {
-        self.running.iter().chain(&self.resting)
-    }
-}
-
-/// A gateway that shows its uploaded packages to others.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Peer {
-    /// Its name among gateways.
-    pub name: String,
-    /// Where it is asked.
-    pub url: String,
-    /// The digest of what it has.
-    pub inventory: String,
-}
-
-/// The processes of the cluster that are there.
-pub struct Members {
-    clock: Arc<dyn Clock>,
-    presence: Mutex<Presence<Announcement>>,
-    gateways: watch::Sender<Vec<String>>,
-    peers: watch::Sender<Vec<Peer>>,
-    /// Gateways that the configuration names.
-    configured: Vec<String>,
-    /// Judgements whose jobs rest in this process.
-    resting: Mutex<Vec<JudgementId>>,
-}
-
-impl Members {
-    /// Knows nobody yet but the gateways of the configuration.
-    #[must_use]
-    pub fn new(clock: Arc<dyn Clock>, configured: Vec<String>) -> Arc<Self> {
-        Arc::new(Self {
-            clock,
-            presence: Mutex::new(Presence::new(FORGET_AFTER)),
-            gateways: watch::Sender::new(configured.clone()),
-            peers: watch::Sender::default(),
-            configured,
-            resting: Mutex::default(),
-        })
-    }
-
-    fn now(&self) -> Millis {
-        self.clock.monotonic_ms()
-    }
-
-    /// Takes note of an announcement. Whether its process was not there before.
-    fn heard(&self, announcement: Announcement) -> bool {
-        let now = self.now();
-        let mut presence = self.presence.lock();
-        let (role, name) = (announcement.role, announcement.name.clone());
-        let is_new = !presence.is_there(role, &name, now);
-        presence.heard(role, &name, announcement, now);
-        let announced = presence
-            .members(now)
-            .filter_map(|member| member.state.url.clone());
-        let mut urls: Vec<String> = self.configured.iter().cloned().chain(announced).collect();
-        let peers = presence.members(now).filter_map(peer).collect();
-        drop(presence);
-        urls.sort();
-        urls.dedup();
-        replace(&self.gateways, urls);
-        replace(&self.peers, peers);
-        is_new
-    }
-
-    /// Where gateways are reached, as they come and go.
-    #[must_use]
-    pub fn gateways(&self) -> watch::Receiver<Vec<String>> {
-        self.gateways.subscribe()
-    }
-
-    /// Gateways that show their uploaded packages, as they and what they have change.
-    #[must_use]
-    pub fn peers(&self) -> watch::Receiver<Vec<Peer>> {
-        self.peers.subscribe()
-    }
-
-    /// Looks at all members.
-    pub fn each(&self, mut look: impl FnMut(&Member<'_, Announcement>)) {
-        let now = self.now();
-        let presence = self.presence.lock();
-        presence.members(now).for_each(|member| look(&member));
-    }
-
-    /// Whether there are judgehosts, and none of them has a language or is still trying some out.
-    #[must_use]
-    pub fn lack(&self, language: &LanguageId) -> bool {
-        let (mut hosts, mut may_have_it) = (0, false);
-        self.each(|member| {
-            if member.role == Role::Judgehost {
-                hosts += 1;
-                let mut spoken = member.state.languages.iter();
-                may_have_it |= member.state.testing || spoken.any(|id| id == language.as_str());
-            }
-        });
-        hosts > 0 && !may_have_it
-    }
-
-    /// What each member says that it works on.
-    pub(super) fn running(&self) -> Vec<(String, Vec<JudgementId>)> {
-        let mut running = Vec::new();
-        self.each(|member| {
-            let ids = member.state.at().copied();
-            running.push((key(member.state), ids.collect()));
-        });
-        running
-    }
-
-    /// Whether a judgehost says that it is at this judgement.
-    pub(super) fn is_judged(&self, judgement: JudgementId) -> bool {
-        let mut is_judged = false;
-        self.each(|member| {
-            let host = member.role == Role::Judgehost;
-            is_judged |= host && member.state.at().any(|id| *id == judgement);
-        });
-        is_judged
-    }
-
-    /// Whether a judgehost is there for work of this kind in a language, leaving out those that are `unable` to do it; and whether
-    /// any judgehost has the language at all.
-    pub(super) fn who_judges(
-        &self,
-        kind: PoolKind,
-        language: &LanguageId,
-        unable: &BTreeSet<String>,
-    ) -> (Who, bool) {
-        let (mut who, mut is_spoken) = (Who::Nobody, false);
-        self.each(|member| {
-            let state = member.state;
-            let speaks = state.languages.iter().any(|id| id == language.as_str());
-            is_spoken |= speaks;
-            let could = state.serves.contains(&kind) && !unable.contains(member.name);
-            if member.role != Role::Judgehost || !could {
-                return;
-            }
-            if speaks && !state.draining && state.unfit.is_none() {
-                who = Who::Now;
-            } else if speaks || state.testing {
-                who = who.max(Who::Later);
-            }
-        });
-        (who, is_spoken)
-    }
-
-    /// Says that a job rests here, until the answer is dropped.
-    pub(super) fn rests(&self, judgement: JudgementId) -> Rests<'_> {
-        self.resting.lock().push(judgement);
-        Rests {
-            members: self,
-            judgement,
-        }
-    }
-
-    /// The slots of all judgehosts that take work of this kind.
-    pub(super) fn slots_for(&self, kind: PoolKind) -> usize {
-        let mut slots = 0;
-        self.each(|member| {
-            let state = member.state;
-            let takes = member.role == Role::Judgehost && !state.draining && state.unfit.is_none();
-            if takes && state.serves.contains(&kind) {
-                slots += state.slots.max(1);
-            }
-        });
-        slots
-    }
-
-    /// Whether a judgehost is there that takes work of this kind.
-    pub(super) fn serves(&self, kind: PoolKind) -> bool {
-        self.slots_for(kind) > 0
-    }
-
-    /// How many gateways are there, this one included.
-    pub(super) fn gateway_count(&self) -> usize {
-        let mut count = 0;
-        self.each(|member| count += usize::from(member.role == Role::Gateway));
-        count.max(1)
-    }
-
-    /// Whether a gateway is there.
-    #[must_use]
-    pub fn has_gateway(&self, name: &str) -> bool {
-        let now = self.now();
-        self.presence.lock().is_there(Role::Gateway, name, now)
-    }
-}
-
-/// A job that rests in this process.
-pub(super) struct Rests<'a> {
-    members: &'a Members,
-    judgement: JudgementId,
-}
-
-impl Drop for Rests<'_> {
-    fn drop(&mut self) {
-        let mut resting = self.members.resting.lock();
-        if let Some(at) = resting.iter().position(|id| *id == self.judgement) {
-            resting.swap_remove(at);
-        }
-    }
-}
-
-fn peer(member: Member<'_, Announcement>) -> Option<Peer> {
-    Some(Peer {
-        name: member.name.to_owned(),
-        url: member.state.url.clone()?,
-        inventory: member.state.inventory.clone()?,
-    })
-}
-
-/// Sets a watched value, and notifies its receivers only when it changes.
-fn replace<T: PartialEq>(sender: &watch::Sender<T>, new: T) {
-    sender.send_if_modified(|known| {
-        let changed = *known != new;
-        *known = new;
-        changed
-    });
-}
 
 /// What announcing and listening need.
 #[derive(Clone)]
@@ -323,8 +42,31 @@ pub struct LiveParts {
     pub announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
     /// Notified when the others should hear of a change at once.
     pub now: Arc<Notify>,
-    /// Called with progress; `None` where nobody follows it.
-    pub progress: Option<Arc<dyn Fn(Event, Timestamp) + Send + Sync>>,
+    /// Whether it hears judgehosts too, as a gateway does.
+    pub hears_all: bool,
+    /// Called with what is heard of judgements.
+    pub news: Arc<dyn Fn(News) + Send + Sync>,
+}
+
+/// What is heard of a judgement.
+pub enum News {
+    /// It made a step, and when.
+    Progress(Event, Timestamp),
+    /// A judgehost announces that it has it.
+    Held(JudgementId),
+    /// A gateway says that it was cancelled.
+    Cancelled(JudgementId),
+}
+
+/// Tells judgehosts that a judgement was cancelled. It goes under the key of the gateway's announcements, the only one that they may read.
+#[must_use]
+pub fn cancellation(topology: &Topology, gateway: &str, judgement: JudgementId) -> Message {
+    Message {
+        exchange: topology.live_exchange(),
+        key: format!("host.gateway.{gateway}"),
+        body: serde_json::to_vec(&judgement).unwrap_or_default(),
+        properties: BasicProperties::default().with_type(CANCELLED.into()),
+    }
 }
 
 /// Announces this process and listens to the others, for ever.
@@ -352,19 +94,11 @@ pub async fn announce_and_listen(parts: LiveParts) {
             if let Err(error) = listen(&parts, &connection, now).await {
                 tracing::debug!(%error, "lost the live exchange");
             }
+            parts.members.listens(false);
             tokio::time::sleep(PAUSE).await;
         }
     };
     tokio::join!(announcing, listening);
-}
-
-/// The routing key of an announcement. The broker lets judgehosts use none of a gateway.
-fn key(announcement: &Announcement) -> String {
-    let role = match announcement.role {
-        Role::Gateway => "gateway",
-        Role::Judgehost => "judgehost",
-    };
-    format!("host.{role}.{}", announcement.name)
 }
 
 /// What counts of an announcement that came under this key: nothing when it is in another member's name, and no address when it is not a
@@ -397,7 +131,7 @@ async fn listen(
     now: &Notify,
 ) -> Result<(), lapin::Error> {
     let channel = connection.create_channel().await?;
-    let what = if parts.progress.is_some() {
+    let what = if parts.hears_all {
         &["run.#", "host.#"][..]
     } else {
         &["host.gateway.#"][..]
@@ -411,6 +145,7 @@ async fn listen(
     let mut live = channel
         .basic_consume(queue.into(), "".into(), options, FieldTable::default())
         .await?;
+    parts.members.listens(true);
     now.notify_one();
     while let Some(delivery) = live.next().await {
         let delivery = delivery?;
@@ -423,6 +158,11 @@ async fn listen(
                         tracing::error!(under, "somebody announces himself as somebody else");
                         continue;
                     };
+                    if announcement.role == Role::Judgehost {
+                        announcement
+                            .at()
+                            .for_each(|id| (parts.news)(News::Held(*id)));
+                    }
                     if parts.members.heard(announcement) {
                         now.notify_one();
                     }
@@ -431,11 +171,15 @@ async fn listen(
             },
             Some(PROGRESS) => {
                 let at = number(&delivery.properties, AT).unwrap_or(0);
-                if let (Some(tell), Ok(StreamMessage::Progress(event))) = (
-                    &parts.progress,
-                    StreamMessage::read(PROGRESS, &delivery.data),
-                ) {
-                    tell(*event, Timestamp(at));
+                if let Ok(StreamMessage::Progress(event)) =
+                    StreamMessage::read(PROGRESS, &delivery.data)
+                {
+                    (parts.news)(News::Progress(*event, Timestamp(at)));
+                }
+            }
+            Some(CANCELLED) if delivery.routing_key.as_str().starts_with("host.gateway.") => {
+                if let Ok(judgement) = serde_json::from_slice(&delivery.data) {
+                    (parts.news)(News::Cancelled(judgement));
                 }
             }
             _ => {}

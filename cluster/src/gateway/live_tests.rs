@@ -4,7 +4,12 @@ use actors::clock::SystemClock;
 use judging::ids::SubmissionId;
 use uuid::Uuid;
 
+use actors::pool::PoolKind;
+
+use std::collections::BTreeSet;
+
 use super::*;
+use crate::rules::passing::Who;
 
 fn announcement(role: Role, name: &str) -> Announcement {
     Announcement {
@@ -13,6 +18,8 @@ fn announcement(role: Role, name: &str) -> Announcement {
         version: String::new(),
         url: Some("http://10.0.0.1:8081".to_owned()),
         seq: None,
+        reads: Vec::new(),
+        records: None,
         leads: false,
         slots: 2,
         walls: Vec::new(),

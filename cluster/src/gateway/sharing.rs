@@ -1,5 +1,5 @@
-//! Brings uploaded packages to every gateway: when another one announces that it has other packages, this one asks it for the list and fetches
-//! what is missing.
+//! Brings uploaded packages to every gateway: fetches what the records name and this one lacks. While a gateway is there that reads no
+//! records, all ask each other for their lists instead.
 //!
 //! **Invariants**: a gateway or a package that cannot be had keeps no other one waiting, and is tried again; what is fetched is checked
 //! against its hash before anybody judges with it.
@@ -19,7 +19,7 @@ use futures_util::stream::FuturesUnordered;
 use judging::ids::{ContentHash, ProblemId};
 use tokio::sync::{Notify, watch};
 
-use super::live::Peer;
+use super::members::Peer;
 use crate::transfer::{PinnedPackage, Transfer, TransferError};
 
 /// When to look again for what failed before.
@@ -50,7 +50,9 @@ pub struct Sharing {
 
 /// Why a package was not taken in.
 #[derive(Debug, thiserror::Error)]
-enum ShareError {
+pub(super) enum ShareError {
+    #[error("{0}")]
+    Records(#[from] actors::records::RecordError),
     #[error("{0}")]
     Transfer(#[from] TransferError),
     #[error("{0}")]
@@ -82,8 +84,13 @@ struct Works {
 }
 
 impl Sharing {
-    /// Keeps this gateway's uploaded packages the same as those of the others, for ever.
+    /// Keeps this gateway's uploaded packages the same as those in the lists of its peers, for ever.
     pub async fn run(self) {
+        self.fetch_all(&Notify::new()).await;
+    }
+
+    /// The same; `wanted` says that the library has heard of more in another way.
+    pub(super) async fn fetch_all(&self, wanted: &Notify) {
         let Ok(mut own) = self.library.inventory() else {
             return;
         };
@@ -103,6 +110,7 @@ impl Sharing {
                 changed = own.changed() => if changed.is_err() { return },
                 changed = peers.changed() => if changed.is_err() { return },
                 Some(done) = works.all.next() => self.note(done, &mut works),
+                () = wanted.notified() => {}
                 () = tokio::time::sleep(LOOK) => {}
             }
         }
@@ -229,7 +237,7 @@ fn link(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-async fn blocking<T: Send + 'static>(
+pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ShareError> + Send + 'static,
 ) -> Result<T, ShareError> {
     let task = tokio::task::spawn_blocking(work);

@@ -1,10 +1,15 @@
 //! Tells producers their verdicts, as they come through the stream. What is decided about it is in [`crate::rules::replies`].
+//!
+//! It follows the log with a stored cursor: what was on disk and perhaps not told when this gateway ended is told when it starts.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use actors::clock::Clock;
+use actors::event_log::{EventLog, LogError};
 use actors::store::Store;
+use actors::supervision::Faults;
+use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
 use parking_lot::Mutex;
@@ -12,7 +17,7 @@ use parking_lot::Mutex;
 use super::amqp::traced;
 use super::verdict_reply;
 use crate::gateway::{Leading, Members};
-use crate::messages::{ReplyTo, StreamMessage};
+use crate::messages::{JobNote, ReplyTo, StreamMessage};
 use crate::publisher::Publisher;
 use crate::rules::Millis;
 use crate::rules::replies::{Address, Replies};
@@ -22,6 +27,9 @@ use crate::rules::replies::{Address, Replies};
 const TOLD: i64 = 3_600_000;
 /// How often to look whether another gateway is gone.
 const LOOK: Duration = Duration::from_secs(1);
+
+/// Events that are read at once.
+const CHUNK: usize = 256;
 
 /// What answering needs.
 pub struct AnsweringParts {
@@ -37,6 +45,8 @@ pub struct AnsweringParts {
     pub clock: Arc<dyn Clock>,
     /// The name of this gateway.
     pub name: String,
+    /// Planted failures.
+    pub faults: Faults,
 }
 
 /// Sends verdicts to the producers that wait for them; cheap to clone.
@@ -44,6 +54,8 @@ pub struct AnsweringParts {
 pub struct Answering {
     parts: Arc<AnsweringParts>,
     replies: Arc<Mutex<Replies<ReplyTo>>>,
+    /// How far the log was when this process began: what comes later is heard.
+    began_at: u64,
 }
 
 impl Answering {
@@ -52,6 +64,7 @@ impl Answering {
     pub fn new(parts: AnsweringParts) -> Self {
         Self {
             replies: Arc::new(Mutex::new(Replies::new(&parts.name))),
+            began_at: parts.store.log().last_seq(),
             parts: Arc::new(parts),
         }
     }
@@ -81,6 +94,7 @@ impl Answering {
                 let named = named.map(|to| Address { to, via });
                 let own = self.replies.lock().judged(judgement, named, self.now());
                 for to in own {
+                    self.parts.faults.deadly("reply-due");
                     self.tell(to, &judged.report, judged.of.traceparent.as_deref());
                 }
             }
@@ -122,15 +136,50 @@ impl Answering {
         }
     }
 
-    /// Tells what others should have told, for ever.
+    /// Tells the verdicts between the stored cursor and the start of this process.
+    async fn resume(&self, follower: &str) -> Result<(), LogError> {
+        let AnsweringParts { store, clock, .. } = &*self.parts;
+        let failed = |error: actors::store::StoreError| LogError::Failed(error.to_string());
+        let Some(mut cursor) = store.cursor(follower).map_err(failed)? else {
+            return store.move_cursor(follower, self.began_at).await;
+        };
+        while cursor < self.began_at {
+            let events = store.log().read(cursor, CHUNK)?;
+            cursor = events.last().map_or(self.began_at, |last| last.seq);
+            for one in events.iter().filter(|one| one.seq <= self.began_at) {
+                if let Event::Judged(report) = &one.event
+                    && clock.now().0.saturating_sub(one.at.0) <= TOLD
+                    && let Some(note) = store.note(report.judgement.submission).map_err(failed)?
+                    && let Some(note) = JobNote::read(&note)
+                    && let Some(to) = note.reply
+                {
+                    self.tell(to, report, note.traceparent.as_deref());
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// Tells what this gateway before its start, or others, should have told, for ever.
     pub async fn run(&self) {
         let AnsweringParts {
             members,
             leading,
             name,
+            store,
+            publisher,
             ..
         } = &*self.parts;
+        let follower = format!("replies/{name}");
+        while let Err(error) = self.resume(&follower).await {
+            tracing::warn!(%error, "failed to look for verdicts that nobody was told; again");
+            tokio::time::sleep(LOOK).await;
+        }
+        let mut cursor = 0;
         loop {
+            // Verdicts are heard a moment after they are on disk.
+            let heard = store.log().last_seq();
             tokio::time::sleep(LOOK).await;
             let now = self.now();
             // A gateway that does not even hear itself cannot say which others are gone.
@@ -138,6 +187,10 @@ impl Answering {
             let is_there = |via: &str| !hears || members.has_gateway(via);
             let leads = leading.is_leader(now);
             let due = self.replies.lock().due(leads, is_there, now);
+            let is_done = due.is_empty() && publisher.has_told();
+            if is_done && heard != cursor && store.move_cursor(&follower, heard).await.is_ok() {
+                cursor = heard;
+            }
             for (judgement, to) in due {
                 self.tell_late(judgement, to);
             }

@@ -9,7 +9,7 @@
 pub mod acceptor;
 pub mod amqp;
 pub mod answering;
-mod body;
+
 mod celery;
 mod cloud_events;
 mod incoming;

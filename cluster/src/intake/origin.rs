@@ -3,6 +3,7 @@
 //! Invariant: nothing here believes what a message says of itself; `user_id` was verified by the broker.
 
 use judging::ids::TenantId;
+use judging::submissions::is_name;
 use uuid::Uuid;
 
 use super::opened::{Opened, shortened};
@@ -54,14 +55,6 @@ pub(super) fn tenant(
             .filter(|hint| may && is_name(hint))
             .map_or(own, TenantId::from)),
     }
-}
-
-/// The spelling that names of users and tenants have over HTTP too.
-pub(super) fn is_name(name: &str) -> bool {
-    (1..=64).contains(&name.len())
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"._-@:".contains(&byte))
 }
 
 /// Where replies may go. The gateway may write to every queue, its producers may not: without this rule one could have a reply

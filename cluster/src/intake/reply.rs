@@ -132,13 +132,14 @@ fn verdict(report: &VerdictReport) -> Value {
             "wallMs": millis(compile.wall),
         })),
         "runs": runs,
+        "cancelled": report.cancellation().map(|it| json!({"by": it.by, "at": format_time(it.at)})),
         "testcaseCount": report.testcase_count,
         "timeLimitMs": millis(report.time_limit),
         "memoryLimitBytes": report.memory_limit_bytes,
         "startedAt": format_time(report.started_at),
         "endedAt": format_time(report.ended_at),
     });
-    drop_nulls(&mut told, &["score", "compile"]);
+    drop_nulls(&mut told, &["score", "compile", "cancelled"]);
     told
 }
 

@@ -1,14 +1,13 @@
 //! From a message to a request: who sent it, what is to be judged, until when, and where replies go. Whether problem and
 //! language exist is asked later, by whoever takes the request.
 
-use judging::drafts::Source;
+use judging::drafts::{Bounds, Fields, Names, Source};
 use judging::ids::{ContestId, ProblemId, SubmissionId, TeamId, TenantId, Timestamp, UserId};
-use judging::submissions::Priority;
+use judging::submissions::{NAME_RULE, Priority, is_name};
 use uuid::Uuid;
 
-use super::body::Fields;
 use super::opened::{CREATE, Opened, check_media_type, json, object, of_properties, shortened};
-use super::origin::{is_name, is_traceparent, producer, reply_to, tenant};
+use super::origin::{is_traceparent, producer, reply_to, tenant};
 use super::{Code, Incoming, IntakeBounds, Problem, celery, cloud_events};
 use crate::messages::{ReplyForm, ReplyTo};
 
@@ -69,7 +68,7 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
         return Err(Problem::new(Code::BodyTooLarge, sentence));
     }
     let producer = producer(incoming, bounds)?;
-    let mut opened = open(incoming)?;
+    let opened = open(incoming)?;
     check_kind(opened.kind.as_deref())?;
     if incoming.delivery_mode != Some(2) {
         let sentence = "delivery_mode should be 2: others do not survive a restart of the broker";
@@ -81,24 +80,34 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     let expires_at = expires_at(incoming, &opened)?;
     let asked = from_number(opened.priority)?;
     let sent_at = opened.sent_at;
-    let mut fields = Fields::new(&mut opened.body, opened.root);
-    let id = id(&mut fields)?
-        .unwrap_or_else(|| derived_id(&producer, opened.source.as_deref(), &message_id));
-    let user = user(&mut fields, &tenant)?;
-    let entry = entry(&mut fields)?;
-    let (usual, received_at) = match entry {
-        Some(_) => (Priority::High, handed_in_at(incoming, sent_at)),
-        None => (Priority::Normal, incoming.arrived_at),
+    let at = opened.root;
+    let placed = |refusal| Problem::of(refusal, at);
+    let mut fields = Fields::of(opened.body.into(), Names::Bounded).map_err(placed)?;
+    let id = match fields.text("id").map_err(placed)? {
+        Some(text) => named_id(&text, at)?,
+        None => derived_id(&producer, opened.source.as_deref(), &message_id),
     };
-    let priority = fields.priority()?.or(asked).unwrap_or(usual);
+    let user = user(fields.text("user").map_err(placed)?, &tenant, at)?;
+    let body = fields.body().map_err(placed)?;
+    let most = Bounds {
+        source_bytes: bounds.source_bytes,
+        files: bounds.files,
+    };
+    body.source.check(most).map_err(placed)?;
+    let received_at = match body.entry {
+        Some(_) => handed_in_at(incoming, sent_at),
+        None => incoming.arrived_at,
+    };
+    let usual = Priority::usual(body.entry.is_some());
+    let priority = body.priority.or(asked).unwrap_or(usual);
     Ok(SubmissionRequest {
         id,
         user,
-        problem: ProblemId(fields.needed("problem")?),
-        language: fields.thing("language")?,
-        entry_point: fields.name("entryPoint")?,
-        source: fields.source(bounds)?,
-        entry,
+        problem: body.problem,
+        language: body.language,
+        entry_point: body.entry_point,
+        source: body.source,
+        entry: body.entry,
         priority: priority.min(bounds.producer(&producer).highest),
         arrived_at: incoming.arrived_at,
         received_at,
@@ -106,7 +115,7 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
         message_id,
         reply,
         traceparent: opened.traceparent.filter(|text| is_traceparent(text)),
-        at: opened.root,
+        at,
         tenant,
     })
 }
@@ -195,41 +204,23 @@ fn derived_id(producer: &str, source: Option<&str>, message_id: &str) -> Submiss
     SubmissionId(Uuid::new_v5(&space, message_id.as_bytes()))
 }
 
-fn user(fields: &mut Fields<'_>, tenant: &TenantId) -> Result<UserId, Problem> {
-    match fields.text("user")? {
+fn user(named: Option<String>, tenant: &TenantId, at: &str) -> Result<UserId, Problem> {
+    match named {
         None => Ok(UserId(tenant.0.clone())),
         Some(user) if is_name(&user) => Ok(UserId(user)),
-        Some(_) => Err(fields.problem(
-            Code::InvalidRequest,
-            "user",
-            "user should be 1 to 64 letters, digits, '.', '_', '-', '@' or ':'",
-        )),
-    }
-}
-
-fn id(fields: &mut Fields<'_>) -> Result<Option<SubmissionId>, Problem> {
-    let Some(text) = fields.text("id")? else {
-        return Ok(None);
-    };
-    match Uuid::try_parse(&text) {
-        Ok(id) if !id.is_nil() && id.get_version_num() != DERIVED => Ok(Some(SubmissionId(id))),
-        _ => Err(fields.problem(
-            Code::InvalidId,
-            "id",
-            "id should be a UUID, of another version than 5; without it one is made of message_id",
-        )),
-    }
-}
-
-fn entry(fields: &mut Fields<'_>) -> Result<Option<(ContestId, TeamId)>, Problem> {
-    match (fields.thing("contest")?, fields.thing("team")?) {
-        (None, None) => Ok(None),
-        (Some(contest), Some(team)) => Ok(Some((ContestId(contest), TeamId(team)))),
-        (contest, _) => {
-            let missing = if contest.is_some() { "team" } else { "contest" };
-            let sentence = "contest and team come together";
-            Err(fields.problem(Code::InvalidRequest, missing, sentence))
+        Some(_) => {
+            let sentence = format!("user should be {NAME_RULE}");
+            Err(Problem::new(Code::InvalidRequest, sentence).at(format!("{at}/user")))
         }
+    }
+}
+
+fn named_id(text: &str, at: &str) -> Result<SubmissionId, Problem> {
+    const RULE: &str =
+        "id should be a UUID, of another version than 5; without it one is made of message_id";
+    match Uuid::try_parse(text) {
+        Ok(id) if !id.is_nil() && id.get_version_num() != DERIVED => Ok(SubmissionId(id)),
+        _ => Err(Problem::new(Code::InvalidId, RULE).at(format!("{at}/id"))),
     }
 }
 

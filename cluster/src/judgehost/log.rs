@@ -84,9 +84,9 @@ impl Shared {
         };
         held.leaving = true;
         let of = held.envelope.as_ref().clone();
-        // A judge error counts against this host, unless the host only lacks something or the judgement was cancelled.
+        // A judge error counts against this host, unless the host only lacks something.
         match (report.verdict, &report.staff_message) {
-            (Verdict::Je, Some(reason)) if report.message != "cancelled" => {
+            (Verdict::Je, Some(reason)) => {
                 if self
                     .lacking(&held.envelope, held.package.as_deref())
                     .is_some()

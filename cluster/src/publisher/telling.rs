@@ -69,6 +69,11 @@ impl Telling {
         self.waiting.send(letter).is_ok()
     }
 
+    /// Whether nothing is on its way.
+    pub(super) fn has_told(&self) -> bool {
+        self.room.available_permits() == BYTES as usize
+    }
+
     /// Waits until nothing is on its way.
     pub(super) async fn told(&self) {
         // Nobody closes it.

@@ -42,6 +42,11 @@ impl<F: Clone + Eq + Hash> Repair<F> {
     /// The stream showed this fact there, and it is folded and durable.
     pub fn seen(&mut self, fact: &F, offset: u64) {
         self.unseen.remove(fact);
+        self.passed(offset);
+    }
+
+    /// The stream showed anything there, and it is folded and durable.
+    pub fn passed(&mut self, offset: u64) {
         self.reached_end |= self.end.is_none_or(|end| offset >= end);
     }
 

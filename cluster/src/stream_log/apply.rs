@@ -1,7 +1,7 @@
 //! The loop that keeps a replica at the end of the stream.
 //!
 //! **Invariants**: nothing is acknowledged, shown or answered before it is on disk; every attachment begins with the check that
-//! this is the stream the replica knows; what cannot be read is logged as an error and passed over, for it will not get better.
+//! this is the stream the replica knows; what cannot be read is logged as an error and passed over, until a version that can read it does so (`rereading.rs`).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,7 +14,7 @@ use super::attach::{self, Attached};
 use super::detached::Detached;
 use super::folding::fold;
 use super::reader::{QUIET, Reader};
-use super::{Shared, StreamLog, catching_up, repair};
+use super::{Shared, StreamLog, catching_up, repair, rereading};
 use crate::broker::Purpose;
 use crate::rules::replica::Finding;
 use crate::transfer::Transfer;
@@ -43,6 +43,11 @@ pub async fn run(log: StreamLog, peers: Option<Transfer>) {
                 Err(error) => break error,
             }
         };
+        if matches!(error, Detached::ReadAgain) {
+            // With it end the consumers that waited meanwhile.
+            let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
+            continue;
+        }
         // A peer's snapshot has other deferred submissions.
         knows_turns = !matches!(error, Detached::Bridged);
         let lasted = began.elapsed();
@@ -85,6 +90,9 @@ async fn attached(
     shared.note_unusable(None);
     let mut repair = None;
     match finding {
+        Finding::Resumed if rereading::make_up(shared, connection).await? => {
+            return Err(Detached::ReadAgain);
+        }
         Finding::Resumed => {}
         Finding::Regressed => {
             tracing::error!("the stream is not the one this replica knows: repairing it");

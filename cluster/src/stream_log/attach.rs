@@ -94,7 +94,7 @@ async fn forget(shared: &Shared) -> Result<(), Detached> {
         .map_err(|error| Detached::Store(error.to_string()))
 }
 
-async fn consume(
+pub(super) async fn consume(
     shared: &Shared,
     connection: &Connection,
     at: Attach,

@@ -23,6 +23,8 @@ pub(crate) enum Detached {
     /// The stream was read in chunks to where it ended: the rest comes over AMQP.
     #[error("caught up with it")]
     CaughtUp,
+    #[error("what an older version passed over was read")]
+    ReadAgain,
     /// The stream cannot be read in chunks.
     #[error("no chunks can be had")]
     NoChunks(#[from] ChunksError),

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actors::in_full;
-use actors::store::{Deferral, Replicated, StoreError};
+use actors::store::{Aside, Deferral, Replicated, StoreError};
 use judging::events::Event;
 use judging::ids::{ContentHash, SubmissionId};
 
@@ -12,6 +12,9 @@ use super::detached::Detached;
 use super::reader::Received;
 use super::{Shared, repair};
 use crate::messages::{Envelope, StreamMessage};
+
+/// Names in AMQP have at most 255 bytes, so no gateway writes a longer note; a judgehost could.
+const MAX_NOTE_BYTES: usize = 4096;
 
 /// What a message means for this replica, which its content alone does not tell. It is found out once, before the group is folded, and kept
 /// in case the store fails and the group is folded again.
@@ -115,7 +118,10 @@ impl Contents {
     ) -> Result<Meaning, Detached> {
         let mut meaning = Meaning::default();
         match &received.message {
-            None | Some(StreamMessage::Progress(_) | StreamMessage::Released(_)) => {}
+            None
+            | Some(
+                StreamMessage::Progress(_) | StreamMessage::Released(_) | StreamMessage::Record(_),
+            ) => {}
             Some(StreamMessage::Accepted(envelope)) => {
                 self.first(envelope);
                 // While this replica repairs the stream it takes all that counts there, whoever has the idempotency key here.
@@ -177,7 +183,10 @@ impl Shared {
             }
             None
             | Some(
-                StreamMessage::Judged(_) | StreamMessage::Artifact(_) | StreamMessage::Progress(_),
+                StreamMessage::Judged(_)
+                | StreamMessage::Artifact(_)
+                | StreamMessage::Progress(_)
+                | StreamMessage::Record(_),
             ) => (Vec::new(), None),
         };
         Ok(Replicated {
@@ -185,9 +194,24 @@ impl Shared {
             at: received.written_at(self),
             events,
             deferral,
+            aside: received.message.as_ref().and_then(|said| self.aside(said)),
             restored: meaning.restored,
             decides: meaning.decides,
         })
+    }
+
+    /// A record, or where this gateway has to send a verdict.
+    fn aside(&self, message: &StreamMessage) -> Option<Aside> {
+        match message {
+            StreamMessage::Record(set) => Some(Aside::Record(set.clone())),
+            StreamMessage::Judged(judged)
+                if judged.of.reply.is_some() && judged.of.via == self.name =>
+            {
+                let note = judged.of.job_note().bytes();
+                (note.len() <= MAX_NOTE_BYTES).then(|| Aside::Note(judged.of.id(), note))
+            }
+            _ => None,
+        }
     }
 
     /// The event of an envelope; nothing when a file of it is nowhere.

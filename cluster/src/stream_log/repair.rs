@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::event_log::EventLog;
-use futures_util::StreamExt;
-use futures_util::stream;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use judging::events::Event;
 use judging::ids::SubmissionId;
+use judging::records::RecordSet;
 
 use super::Shared;
 use super::detached::Detached;
@@ -99,7 +99,14 @@ impl Repair {
     /// Publishes what the stream did not show.
     async fn publish(&self, shared: &Arc<Shared>) -> Result<HashSet<Fact>, Detached> {
         let log = shared.store.log();
-        let (mut cursor, mut missing) = (0, HashSet::new());
+        // Records first: they say who may see the rest.
+        let records = shared.store.records(None);
+        let mut records = records.map_err(|error| Detached::Store(error.to_string()))?;
+        let fact = |set: &RecordSet| Fact::Record(set.hash());
+        records.retain(|set| !self.shown.has(fact(set)));
+        let mut missing: HashSet<Fact> = records.iter().map(fact).collect();
+        publish_records(shared, records).await?;
+        let mut cursor = 0;
         loop {
             let events = log.read(cursor, CHUNK);
             let events = events.map_err(|error| Detached::Store(error.to_string()))?;
@@ -166,6 +173,17 @@ impl Repair {
         let artifacts = large.into_iter().map(StreamMessage::Artifact);
         Ok(Some((fact, artifacts.chain([message]).collect())))
     }
+}
+
+/// Publishes writes of records again, to the stream alone.
+pub(crate) async fn publish_records(shared: &Shared, sets: Vec<RecordSet>) -> Result<(), Detached> {
+    let now = shared.clock.now();
+    let send = |set| publish_all(shared, vec![StreamMessage::Record(set)], now);
+    stream::iter(sets)
+        .map(send)
+        .buffered(AT_ONCE)
+        .try_collect()
+        .await
 }
 
 /// Publishes the messages of one fact, one after the other.

@@ -14,6 +14,7 @@ use crate::messages::{Envelope, StreamMessage};
 pub(super) enum Fact {
     Accepted(SubmissionId),
     Judged(JudgementId),
+    Record(ContentHash),
 }
 
 /// What the stream showed so far.
@@ -22,6 +23,7 @@ pub(super) struct Shown {
     /// What was accepted first under each id.
     accepted: HashMap<SubmissionId, ContentHash>,
     judged: HashSet<JudgementId>,
+    records: HashSet<ContentHash>,
     /// Large files; a submission whose own are missing does not count.
     artifacts: HashSet<ContentHash>,
     /// The submission that came first with an idempotency key, by tenant and key.
@@ -51,6 +53,11 @@ impl Shown {
                 self.artifacts.insert(ContentHash::of(content));
                 Some(Vec::new())
             }
+            StreamMessage::Record(set) => {
+                let hash = set.hash();
+                let first = self.records.insert(hash);
+                Some(Vec::from_iter(first.then_some(Fact::Record(hash))))
+            }
             StreamMessage::Released(_) | StreamMessage::Progress(_) => Some(Vec::new()),
         }
     }
@@ -59,6 +66,7 @@ impl Shown {
     pub(super) fn has(&self, fact: Fact) -> bool {
         match fact {
             Fact::Accepted(id) => self.accepted.contains_key(&id),
+            Fact::Record(hash) => self.records.contains(&hash),
             Fact::Judged(id) => self.judged.contains(&id),
         }
     }

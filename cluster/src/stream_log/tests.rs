@@ -73,6 +73,7 @@ async fn what_only_repeated_an_idempotency_key_is_known() {
         at: Timestamp(1),
         events: vec![Event::SubmissionAccepted(Box::new(submission.clone()))],
         deferral: None,
+        aside: None,
         restored: false,
         decides: false,
     });

@@ -56,6 +56,7 @@ impl Turns {
             }
             StreamMessage::Released(_)
             | StreamMessage::Artifact(_)
+            | StreamMessage::Record(_)
             | StreamMessage::Progress(_) => {}
         }
     }

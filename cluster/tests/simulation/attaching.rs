@@ -3,9 +3,9 @@
 use cluster::rules::repair::Repair;
 use cluster::rules::replica::{Attach, Finding, attach, confirm_gap, first_delivery};
 
-use crate::broker::{Entry, Op};
+use crate::broker::{Entry, Op, Route};
 use crate::core::Core;
-use crate::facts::FactId;
+use crate::facts::Body;
 use crate::gateway::{Gateway, GatewayTimer, Reading};
 use crate::mutation::Mutation;
 use crate::replica::Replica;
@@ -24,7 +24,7 @@ impl Gateway {
         if finding == Finding::Regressed && !core.broken(Mutation::NoAnchorCheck) {
             return self.begin_repair(last, core);
         }
-        if stored.is_none() && self.replica.log.is_empty() {
+        if stored.is_none() && self.replica.log.is_empty() && self.replica.records.is_empty() {
             // A fresh gateway prefers what a peer decided to deciding it again from the stream.
             self.reading = Reading::Snapshot { last };
             return self.wake(GatewayTimer::Snapshot, 50, core);
@@ -59,14 +59,7 @@ impl Gateway {
             }
             _ => return true,
         };
-        let first = first.map(|entry| {
-            let anchor = if core.broken(Mutation::AnchorNamesFact) {
-                FactId::of(&entry.message.fact()).name()
-            } else {
-                entry.message.nonce.to_string()
-            };
-            (entry.offset, anchor)
-        });
+        let first = first.map(|entry| (entry.offset, entry.message.anchor(core)));
         let seen = first
             .as_ref()
             .map(|(offset, anchor)| (*offset, anchor.as_str()));
@@ -138,12 +131,18 @@ impl Gateway {
         self.replica.repairing = !core.broken(Mutation::RepairForgotten);
         let own = self.replica.log.clone();
         self.repair = Some(Repair::new(own, last));
+        self.begin_repair_of_records(last, core);
         self.read_stream(Attach::FromStart, last, core);
         self.reading = Reading::Yes;
         self.repair_due(core);
     }
 
     pub(crate) fn repair_due(&mut self, core: &mut Core) {
+        if self.repair.is_some() {
+            for set in self.repair_of_records.due(core.now) {
+                self.publish(Route::Repair, Body::Record(set), None, core);
+            }
+        }
         let due = self.repair.as_mut().map(|repair| repair.due(core.now));
         let due = due.unwrap_or_default();
         if core.broken(Mutation::RepairEndsEarly) && !due.is_empty() {
@@ -158,7 +157,7 @@ impl Gateway {
 
     /// Ends a repair that is done.
     pub(crate) fn repaired(&mut self) {
-        if self.repair.as_ref().is_some_and(Repair::is_done) {
+        if self.repair.as_ref().is_some_and(Repair::is_done) && self.repair_of_records.is_done() {
             self.repair = None;
             self.replica.repairing = false;
         }

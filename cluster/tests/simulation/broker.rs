@@ -494,7 +494,7 @@ impl Broker {
 
 /// Names of the facts a stream shows, those included that others bring along.
 pub(crate) fn facts_of(stream: &[Entry]) -> std::collections::HashSet<FactId> {
-    let each = stream.iter().map(|entry| entry.message.fact());
+    let each = stream.iter().filter_map(|entry| entry.message.fact());
     each.flat_map(|fact| [FactId::of(&fact), FactId::accepted(fact.submission())])
         .collect()
 }

@@ -26,6 +26,8 @@ pub(crate) struct Check {
     queued: BTreeSet<(SubmissionId, u64)>,
     /// How many messages of a job lie in queues, delivered or not.
     copies: BTreeMap<(JudgementId, u64), u64>,
+    /// Of each key the latest write that a replica had durable at some moment.
+    pub(crate) records: crate::records::Records,
     pub(crate) counts: Counts,
 }
 
@@ -41,6 +43,7 @@ pub(crate) struct Counts {
     pub(crate) repairs: u64,
     pub(crate) snapshots: u64,
     pub(crate) duplicates: u64,
+    pub(crate) records: u64,
 }
 
 impl Check {
@@ -58,7 +61,7 @@ impl Check {
             }) => {
                 self.judged.insert((*judgement, *payload));
             }
-            Body::Fact(_) | Body::Job(_) => {}
+            Body::Fact(_) | Body::Job(_) | Body::Record(_) => {}
         }
     }
 
@@ -149,5 +152,6 @@ impl Counts {
         self.repairs += other.repairs;
         self.snapshots += other.snapshots;
         self.duplicates += other.duplicates;
+        self.records += other.records;
     }
 }

@@ -2,11 +2,15 @@
 
 use std::rc::Rc;
 
-use cluster::rules::fold::Fact as FactOf;
+use crate::model::Fact as FactOf;
 use cluster::rules::passing::Passed;
 use judging::ids::{JudgementId, SubmissionId};
+use judging::records::RecordSet;
 use judging::submissions::Priority;
 use uuid::Uuid;
+
+use crate::core::Core;
+use crate::mutation::Mutation;
 
 /// A verdict names the content it is about, so that one about other content is noticed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +62,7 @@ pub(crate) struct Job {
 pub(crate) enum Body {
     Job(Job),
     Fact(Fact),
+    Record(RecordSet),
 }
 
 /// One publish.
@@ -74,13 +79,22 @@ pub(crate) type Shared = Rc<Message>;
 
 impl Message {
     /// How the stream reads it: a job is the acceptance of its submission.
-    pub(crate) fn fact(&self) -> Fact {
-        match &self.body {
+    pub(crate) fn fact(&self) -> Option<Fact> {
+        Some(match &self.body {
             Body::Job(job) => FactOf::Accepted {
                 submission: job.judgement.submission,
                 payload: job.payload,
             },
             Body::Fact(fact) => fact.clone(),
+            Body::Record(_) => return None,
+        })
+    }
+
+    /// What a replica recognises it by.
+    pub(crate) fn anchor(&self, core: &Core) -> String {
+        match self.fact() {
+            Some(fact) if core.broken(Mutation::AnchorNamesFact) => FactId::of(&fact).name(),
+            _ => self.nonce.to_string(),
         }
     }
 }

@@ -122,6 +122,7 @@ impl World {
         let mut facts = spared.iter().flat_map(|it| it.replica.facts.keys());
         let kept = if self.core.profile.power_cuts {
             facts.all(|id| others.iter().any(|it| it.replica.facts.contains_key(id)))
+                && self.records_are_kept(Some(gateway))
         } else {
             let reached = |it: &&crate::gateway::Gateway| it.replica.position.clone();
             !self.expired
@@ -169,7 +170,7 @@ impl World {
                 .iter()
                 .any(|it| it.replica.facts.contains_key(id))
         };
-        if !self.core.check.ever_durable.iter().all(on_disk) {
+        if !self.core.check.ever_durable.iter().all(on_disk) || !self.records_are_kept(None) {
             return; // a wiped gateway has not come back: the stream is the last copy
         }
         let all = self.broker.stream.len();

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use crate::model::{Folded, State};
 use actors::pool::PoolKind;
 use cluster::rules::Millis;
 use cluster::rules::delivery::put_away_early;
-use cluster::rules::fold::{Folded, State};
 use cluster::rules::journal::Journal;
 use cluster::rules::leadership::{Leadership, TICK_EVERY};
 use cluster::rules::passing::Resting;
@@ -13,6 +13,7 @@ use cluster::rules::presence::{Presence, Role};
 use cluster::rules::repair::Repair;
 use cluster::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
 use judging::ids::JudgementId;
+use judging::records::RecordSet;
 
 use crate::asks::Asks;
 use crate::broker::{Entry, Op, Queue, Route, Word};
@@ -83,6 +84,8 @@ pub(crate) struct Gateway {
     /// The stream begins too late for this replica, so only a peer can help.
     pub(crate) gap: bool,
     pub(crate) repair: Option<Repair<FactId>>,
+    /// Its other part, while `repair` is under way.
+    pub(crate) repair_of_records: Repair<RecordSet>,
     pub(crate) asks: Asks,
     pub(crate) watchers: Watchers,
     pub(crate) publishing: BTreeMap<u64, (Millis, Purpose)>,
@@ -120,6 +123,7 @@ impl Gateway {
             consumer: 0,
             gap: false,
             repair: None,
+            repair_of_records: Repair::new(Vec::new(), None),
             asks: Asks::default(),
             watchers: Watchers::default(),
             publishing: BTreeMap::new(),
@@ -241,9 +245,11 @@ impl Gateway {
     }
 
     fn journaled(&mut self, tag: u64, message: Shared, core: &mut Core) {
-        let fact = message.fact();
-        let folded = self.replica.state.has(&fact);
-        let name = FactId::of(&fact).name();
+        let (name, folded) = match (&message.body, message.fact()) {
+            (Body::Record(set), _) => (crate::records::name(set), self.replica.has_record(set)),
+            (_, Some(fact)) => (FactId::of(&fact).name(), self.replica.state.has(&fact)),
+            (_, None) => return,
+        };
         if self.journal.delivered(tag, &name, folded, core.now) {
             self.acknowledge(tag, core);
         } else {
@@ -270,8 +276,8 @@ impl Gateway {
     }
 
     fn echo_early(&mut self, entries: &[Entry], core: &mut Core) {
-        for entry in entries {
-            let id = FactId::of(&entry.message.fact());
+        for fact in entries.iter().filter_map(|entry| entry.message.fact()) {
+            let id = FactId::of(&fact);
             if self.asks.get_mut(id).is_some_and(|ask| ask.confirmed) {
                 self.settle_ask(id, core);
             }
@@ -283,15 +289,26 @@ impl Gateway {
             return;
         }
         for entry in entries {
+            self.repair_of_records.passed(entry.offset);
+            if let Body::Record(set) = &entry.message.body {
+                self.fold_record(entry, set, core);
+                self.repair_of_records.seen(set, entry.offset);
+                self.repair
+                    .iter_mut()
+                    .for_each(|it| it.passed(entry.offset));
+            }
+            let Some(fact) = entry.message.fact() else {
+                continue;
+            };
             let reached = self.replica.position.as_ref().map(|at| at.offset);
             let (id, folded) = if reached.is_some_and(|reached| entry.offset <= reached) {
-                (FactId::of(&entry.message.fact()), Folded::Duplicate)
+                (FactId::of(&fact), Folded::Duplicate)
             } else {
-                self.replica.fold(entry, core)
+                self.replica.fold(entry, fact.clone(), core)
             };
-            self.folded(id, &entry.message.fact(), folded, core);
+            self.folded(id, &fact, folded, core);
             if let Some(repair) = &mut self.repair {
-                let brought = FactId::accepted(entry.message.fact().submission());
+                let brought = FactId::accepted(fact.submission());
                 repair.seen(&brought, entry.offset);
                 repair.seen(&id, entry.offset);
             }
@@ -303,11 +320,15 @@ impl Gateway {
         }
     }
 
-    fn folded(&mut self, id: FactId, fact: &Fact, folded: Folded, core: &mut Core) {
-        for tag in self.journal.folded(&id.name()) {
+    pub(crate) fn leaves_journal(&mut self, name: &str, core: &mut Core) {
+        for tag in self.journal.folded(name) {
             self.journal_bodies.remove(&tag);
             self.acknowledge(tag, core);
         }
+    }
+
+    fn folded(&mut self, id: FactId, fact: &Fact, folded: Folded, core: &mut Core) {
+        self.leaves_journal(&id.name(), core);
         if folded == Folded::Applied {
             let owed: Vec<JudgementId> = self
                 .replica
@@ -368,6 +389,7 @@ impl Gateway {
             }
         }
         self.repair_due(core);
+        self.write_record(core);
         self.look_after(core);
         if let Some(session) = self.session {
             let resting = self.resting.values().map(|(job, _)| job.judgement);

@@ -13,10 +13,13 @@ mod facts;
 mod faults;
 mod gateway;
 mod judgehost;
+#[path = "../common/model.rs"]
+mod model;
 mod mutation;
 mod passing;
 mod publishing;
 mod random;
+mod records;
 mod replica;
 mod rest;
 mod watching;

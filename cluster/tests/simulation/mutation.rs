@@ -49,10 +49,14 @@ pub(crate) enum Mutation {
     GapUnnoticed,
     /// A hole in a stream made anew is taken for the work of retention.
     GapIsBelieved,
+    /// A write of a record that the stream shows again undoes later ones.
+    RepeatedWriteCounts,
+    /// A repair leaves records out.
+    RecordsNotRepaired,
 }
 
 /// All of them.
-pub(crate) const ALL: [Mutation; 23] = [
+pub(crate) const ALL: [Mutation; 25] = [
     Mutation::AckBeforeConfirm,
     Mutation::AckOnAnyChannel,
     Mutation::LastVerdictWins,
@@ -76,4 +80,6 @@ pub(crate) const ALL: [Mutation; 23] = [
     Mutation::SinceIsBelieved,
     Mutation::GapUnnoticed,
     Mutation::GapIsBelieved,
+    Mutation::RepeatedWriteCounts,
+    Mutation::RecordsNotRepaired,
 ];

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use cluster::rules::fold::{Entry, Folded, State};
+use crate::model::{Entry, Folded, State};
 use cluster::rules::replica::Position;
 use judging::ids::SubmissionId;
 
@@ -10,6 +10,7 @@ use crate::broker::Entry as StreamEntry;
 use crate::core::Core;
 use crate::facts::{Fact, FactId, Verdict, acceptance};
 use crate::mutation::Mutation;
+use crate::records::Records;
 
 /// Everything on disk.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +19,7 @@ pub(crate) struct Replica {
     /// What changed something, in order: the first has number 1.
     pub(crate) log: Vec<FactId>,
     pub(crate) facts: HashMap<FactId, Fact>,
+    pub(crate) records: Records,
     pub(crate) position: Option<Position>,
     /// A repair is under way.
     pub(crate) repairing: bool,
@@ -25,14 +27,14 @@ pub(crate) struct Replica {
 
 impl Replica {
     /// Folds one entry of the stream, in the same transaction as its position.
-    pub(crate) fn fold(&mut self, entry: &StreamEntry, core: &mut Core) -> (FactId, Folded) {
-        let fact = entry.message.fact();
+    pub(crate) fn fold(
+        &mut self,
+        entry: &StreamEntry,
+        fact: Fact,
+        core: &mut Core,
+    ) -> (FactId, Folded) {
         let id = FactId::of(&fact);
-        let anchor = if core.broken(Mutation::AnchorNamesFact) {
-            id.name()
-        } else {
-            entry.message.nonce.to_string()
-        };
+        let anchor = entry.message.anchor(core);
         self.position = Some(Position {
             offset: entry.offset,
             anchor,

@@ -37,7 +37,7 @@ impl World {
         if !self.clients.iter().all(done) {
             return Some("a client has no answer".to_owned());
         }
-        self.disagreement()
+        self.disagreement().or_else(|| self.lacks_a_record())
     }
 
     /// Replicas that differ, a stream that lacks something, watchers that missed something: for a moment that is no breach.
@@ -112,7 +112,9 @@ impl World {
         if !self.expired {
             let mut fresh = Replica::default();
             for entry in &self.broker.stream {
-                fresh.fold(entry, core);
+                if let Some(fact) = entry.message.fact() {
+                    fresh.fold(entry, fact, core);
+                }
             }
             if fresh.state.submissions != state {
                 core.check.fail(|| {

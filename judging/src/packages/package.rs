@@ -77,6 +77,12 @@ pub struct ProblemPackage {
 }
 
 impl ProblemPackage {
+    /// The memory limit, if the package names one: only such a limit decides which pool judges.
+    #[must_use]
+    pub fn memory_given(&self) -> Option<u64> {
+        self.limits.memory_given.then_some(self.limits.memory_bytes)
+    }
+
     /// What this package needs that is not judged yet; empty when it can be judged.
     #[must_use]
     pub fn unsupported(&self) -> Vec<Unsupported> {

@@ -1,5 +1,6 @@
 //! Rows of gateways and judgehosts, and what else they do together.
 
+mod cancelling;
 mod doctor;
 mod draining;
 mod fairness;
@@ -8,8 +9,11 @@ mod judgehosts;
 mod leaders;
 mod looks;
 mod poison;
+mod records;
 mod refusals;
+mod released;
 mod replicas;
+mod replies;
 mod socket;
 mod streams;
 mod unlike;

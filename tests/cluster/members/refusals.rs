@@ -2,14 +2,16 @@
 
 use std::process::Command;
 
-use lapin::BasicProperties;
-use lapin::types::FieldTable;
 use serde_json::{Value, json};
 
-use crate::common::http::post;
+use super::replies::{order, told_of};
+use crate::common::feed::Feed;
+use crate::common::http::{get, post};
+use crate::common::packages::Package;
 use crate::common::server::GAVEL;
-use crate::stand::wire::{Answer, Wire};
-use crate::stand::{PATIENCE, Stand, client, until};
+use crate::stand::member::Member;
+use crate::stand::wire::Wire;
+use crate::stand::{PATIENCE, Stand, until};
 
 const CONTEST: &str = "
 name: Refusals
@@ -29,6 +31,17 @@ fn table() -> Vec<(Value, &'static str)> {
         ),
         (json!({"problem": "no", "source": ""}), "unknown_problem"),
         (json!({}), "invalid_request"),
+        (json!({"source": 7}), "invalid_request"),
+        (json!({"files": {}}), "invalid_request"),
+        (json!({"files": [7]}), "invalid_request"),
+        (json!({"problem": null, "source": ""}), "invalid_request"),
+        (json!({"language": null, "source": ""}), "invalid_request"),
+        (json!({"priority": "now", "source": ""}), "invalid_request"),
+        (json!({"files": [file("a b.py", "")]}), "invalid_file_name"),
+        (
+            json!({"language": "absent", "source": ""}),
+            "language_unavailable",
+        ),
         (json!({"source": "", "files": []}), "invalid_request"),
         (json!({"files": []}), "invalid_request"),
         (json!({"files": [{"name": "a.py"}]}), "invalid_request"),
@@ -69,33 +82,38 @@ fn whole(mut body: Value) -> Value {
 }
 
 /// The code and the sentence that a producer is told.
-fn told(wire: &Wire, stand: &Stand, user: &str, body: &Value) -> (String, String) {
-    let queue = format!("gavel.reply.{user}.{}", client::random());
-    wire.declare(&queue, FieldTable::default());
-    let properties = BasicProperties::default()
-        .with_content_type("application/json".into())
-        .with_delivery_mode(2)
-        .with_user_id(user.into())
-        .with_message_id(client::random().into())
-        .with_reply_to(queue.as_str().into());
-    let exchange = stand.topology.intake_exchange();
-    let body = body.to_string();
-    let answer = wire.publish(&exchange, "submit.test", properties, body.as_bytes());
-    assert_eq!(answer, Answer::Stored);
-    let mut reply = None;
-    until("the producer is told", PATIENCE, || {
-        reply = wire.take(&queue);
-        reply.is_some()
-    });
-    wire.delete_queue(&queue);
-    let reply: Value = serde_json::from_slice(&reply.unwrap().1).unwrap();
+fn told(wire: &Wire, stand: &Stand, body: &Value) -> (String, String) {
+    let reply = told_of(wire, &order(wire, stand, body), "rejected");
     let text = |field: &str| reply["error"][field].as_str().unwrap().to_owned();
     (text("code"), text("detail"))
 }
 
-#[test]
-fn every_way_in_refuses_with_one_code_and_one_sentence() {
-    let stand = Stand::new();
+/// A language whose interpreter is nowhere.
+const ABSENT: &str = r#"
+id = "absent"
+name = "Absent"
+extensions = ["absent"]
+source.default = "main.absent"
+artifact = "sources"
+programs.it = ["/nowhere/absent"]
+version.args = ["{it}", "-V"]
+entry = { kind = "file", label = "Main file" }
+run.args = ["{it}", "{entry}"]
+self_test.source = "nothing"
+"#;
+
+/// What all ways in are configured with. A source that is too large has to fit into a message, which has at most 256 KiB.
+fn settings(stand: &Stand) -> Vec<(String, String)> {
+    let languages = stand.dir.join("languages").display().to_string();
+    vec![
+        ("GAVEL_HTTP_MAX_SOURCE".into(), "64KiB".into()),
+        ("GAVEL_LANGUAGES_DIR".into(), languages),
+    ]
+}
+
+fn server(stand: &Stand) -> Member {
+    std::fs::create_dir(stand.dir.join("languages")).unwrap();
+    std::fs::write(stand.dir.join("languages/absent.toml"), ABSENT).unwrap();
     let contests = stand.dir.join("contests");
     std::fs::create_dir(&contests).unwrap();
     for (id, start) in [
@@ -106,54 +124,103 @@ fn every_way_in_refuses_with_one_code_and_one_sentence() {
         let text = format!("id: {id}\nstart_time: {start}{CONTEST}");
         std::fs::write(contests.join(format!("{id}.yaml")), text).unwrap();
     }
-    let mut start = stand.member("gateway", "g1");
-    // A source that is too large has to fit into a message, which has at most 256 KiB.
-    for argument in ["--set", "http.max_source=64KiB", "--contests"] {
-        start.arguments.push(argument.to_owned());
+    let mut start = stand.member("serve", "s1");
+    start
+        .arguments
+        .extend(["--contests".to_owned(), contests.display().to_string()]);
+    start.env = settings(stand);
+    let server = stand.start(start);
+    server.ready();
+    until("all languages are tried out", PATIENCE * 5, || {
+        super::looks::system(&server)["cluster"]["members"][1]["testing"] == false
+    });
+    server
+}
+
+fn command(stand: &Stand, arguments: &[&str]) -> String {
+    let mut command = Command::new(GAVEL);
+    command
+        .env_clear()
+        .envs(std::env::vars().filter(|(name, _)| !name.starts_with("GAVEL_")));
+    let output = command
+        .args(arguments)
+        .current_dir(&stand.dir)
+        .envs(settings(stand))
+        .env("XDG_CACHE_HOME", &stand.dir)
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+/// What `gavel judge` says to the same, where files and flags can say it.
+fn judge(stand: &Stand, body: &Value) -> Option<String> {
+    let is_plain = body["problem"] == "sum" && body.as_object()?.len() == 3;
+    let language = body["language"].as_str().filter(|_| is_plain)?;
+    let lone = body["source"].as_str().filter(|text| !text.contains('\0'));
+    let lone = lone.map(|text| json!([{"name": "a.py", "content": text}]));
+    let mut arguments = vec!["judge", "--language", language, "problems/sum"];
+    for file in lone.as_ref().unwrap_or(&body["files"]).as_array()? {
+        let name = file["name"].as_str().filter(|name| !name.contains('/'))?;
+        std::fs::write(stand.dir.join(name), file["content"].as_str()?).unwrap();
+        arguments.push(name);
     }
-    start.arguments.push(contests.display().to_string());
-    let gateway = stand.start(start);
-    gateway.ready();
-    let wire = stand.wire();
-    let url = &stand.broker.urls()[0];
-    let user = url.split("//").nth(1).unwrap().split(':').next().unwrap();
+    (arguments.len() > 4).then(|| command(stand, &arguments))
+}
+
+/// What `gavel verify` says to the same. Files of a jury are held to the rules of packages, which leaves their language.
+fn verify(stand: &Stand, body: &Value) -> Option<String> {
+    (body["language"] == "absent").then(|| {
+        Package::new(&stand.dir, "jury", 64).testcase("secret/1", "1", "1");
+        let accepted = stand.dir.join("jury/submissions/accepted");
+        std::fs::rename(accepted.join("sum.py"), accepted.join("sum.absent")).unwrap();
+        command(stand, &["verify", "--json", "jury"])
+    })
+}
+
+#[test]
+fn every_way_in_refuses_with_one_code_and_one_sentence() {
+    let stand = Stand::new();
+    let (server, wire) = (server(&stand), stand.wire());
+    let mut by_commands = 0;
     for (body, code) in table() {
         let body = whole(body);
         let shown: String = body.to_string().chars().take(200).collect();
-        let answer = post(gateway.url(), "/api/v1/submissions", &body, &[]);
-        let answer = answer.json();
+        let answer = post(server.url(), "/api/v1/submissions", &body, &[]).json();
         assert_eq!(answer["code"], code, "{shown}: {answer}");
         let sentence = answer["message"].as_str().unwrap().to_owned();
-        let expected = (code.to_owned(), sentence);
-        assert_eq!(told(&wire, &stand, user, &body), expected, "{shown}");
+        for said in judge(&stand, &body)
+            .into_iter()
+            .chain(verify(&stand, &body))
+        {
+            let line = format!("{sentence} ({code})");
+            assert!(said.contains(&line), "{line:?} is not in {said}");
+            by_commands += 1;
+        }
+        assert_eq!(
+            told(&wire, &stand, &body),
+            (code.to_owned(), sentence),
+            "{shown}"
+        );
     }
-}
+    assert_eq!(by_commands, 7);
 
-/// On the command line there are files, which have a name before each sentence.
-#[test]
-fn the_command_line_refuses_with_the_same_sentence() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let dir = tempfile::tempdir().unwrap();
-    for (language, name, content) in [
-        ("klingon", "a.py", "1"),
-        ("python3", "a b.py", "1"),
-        ("python3", "a.py", "\u{0}"),
-        ("python3", "a.py", &"x".repeat(300_000)),
+    let mut feed = Feed::connect(server.url());
+    let nobodys = uuid::Uuid::now_v7().to_string();
+    for (route, field, id, code) in [
+        ("submissions", "submissionId", "7", "invalid_id"),
+        (
+            "submissions",
+            "submissionId",
+            &nobodys,
+            "submission_not_found",
+        ),
+        ("contests", "contestId", "nowhere", "contest_not_found"),
     ] {
-        let body = json!({"problem": "sum", "language": language, "files": [{"name": name, "content": content}]});
-        let answer = post(gateway.url(), "/api/v1/submissions", &body, &[]).json();
-        let sentence = answer["message"].as_str().unwrap();
-        std::fs::write(dir.path().join(name), content).unwrap();
-        let judged = Command::new(GAVEL)
-            .args(["judge", "--language", language])
-            .arg(stand.dir.join("problems/sum"))
-            .arg(dir.path().join(name))
-            .env("XDG_CACHE_HOME", dir.path())
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&judged.stderr);
-        assert_eq!(judged.status.code(), Some(2), "{said}");
-        assert!(said.contains(sentence), "{sentence:?} is not in {said}");
+        let answer = get(server.url(), &format!("/api/v1/{route}/{id}")).json();
+        assert_eq!(answer["code"], code);
+        feed.send(&json!({"type": "subscribe", "payload": {field: id}}));
+        let expected = json!({"code": code, "message": answer["message"]});
+        assert_eq!(feed.next().unwrap()["payload"], expected);
     }
 }

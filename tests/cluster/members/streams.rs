@@ -22,18 +22,13 @@ fn long(mark: &str) -> Program {
     }
 }
 
-fn submit_long(stand: &Stand, what: &str, many: u32) -> Vec<Acknowledged> {
+pub(super) fn submit_long(stand: &Stand, what: &str, many: u32) -> Vec<Acknowledged> {
     let one = |at| stand.submit(&long(&format!("{what} {at}")));
     (0..many).map(one).collect()
 }
 
-#[test]
-fn row_20_a_gap_is_bridged_by_a_peer() {
-    let _row = row(
-        20,
-        "retention took what a gateway has not read: a peer's snapshot bridges it",
-    );
-    let stand = Stand::new();
+/// Lets the stream keep 100 kB; answers with the name of the policy.
+pub(super) fn keep_little(stand: &Stand) -> String {
     // Whole segments are dropped; those of production have 50 MB, which is more than a test wants to fill.
     let pattern = format!("^{}$", stand.topology.events());
     let policy = r#"{"max-length-bytes":100000,"stream-max-segment-size-bytes":20000}"#;
@@ -47,6 +42,18 @@ fn row_20_a_gap_is_bridged_by_a_peer() {
         policy,
     ];
     stand.broker.ctl(1, &command);
+    prefix
+}
+
+#[test]
+fn row_20_a_gap_is_bridged_by_a_peer() {
+    let _row = row(
+        20,
+        "retention took what a gateway has not read: a peer's snapshot bridges it",
+    );
+    let stand = Stand::new();
+
+    let prefix = keep_little(&stand);
     let (first, mut second) = (stand.gateway("g1"), stand.gateway("g2"));
     let _host = stand.judgehost("j1");
     let mut taken = submit_long(&stand, "early", 4);

@@ -17,8 +17,12 @@ use crate::stand::{PATIENCE, Stand, until, verdict};
 const PROBLEMS: &str = "/api/v1/problems";
 
 /// Uploads a package whose only testcase wants this answer to 20 + 22; gives its hash.
-fn upload(stand: &Stand, gateway: &Member, problem: &str, answer: &str) -> String {
-    let dir = stand.dir.join("uploads").join(answer);
+pub(super) fn upload(stand: &Stand, gateway: &Member, problem: &str, answer: &str) -> String {
+    let dir = stand
+        .dir
+        .join("uploads")
+        .join(&gateway.start.name)
+        .join(answer);
     let package = Package::new(&dir, problem, 64);
     package.testcase("secret/01", "20 22\n", answer);
     let archive = zipped(&dir.join(problem), "");
@@ -29,7 +33,7 @@ fn upload(stand: &Stand, gateway: &Member, problem: &str, answer: &str) -> Strin
 }
 
 /// The versions of a problem as a gateway lists them, the active one marked.
-fn versions(gateway: &Member, problem: &str) -> Vec<(String, bool)> {
+pub(super) fn versions(gateway: &Member, problem: &str) -> Vec<(String, bool)> {
     let reply = get(gateway, &format!("{PROBLEMS}/{problem}/versions"));
     if reply.status == 404 {
         return Vec::new();
@@ -43,7 +47,7 @@ fn versions(gateway: &Member, problem: &str) -> Vec<(String, bool)> {
 }
 
 /// Waits until all list these versions, the first one active.
-fn all_have(gateways: &[&Member], problem: &str, expected: &[&str]) {
+pub(super) fn all_have(gateways: &[&Member], problem: &str, expected: &[&str]) {
     let began = Instant::now();
     let expected: Vec<_> = expected
         .iter()

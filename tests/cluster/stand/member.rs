@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 use rustix::process::Signal;
 
 use super::client::{self, Reply};
-use crate::common::server::GAVEL;
 
 /// Where the gateways are, by name: they change their ports when they are started again.
 pub(crate) type Directory = Arc<Mutex<BTreeMap<String, String>>>;
@@ -25,6 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(crate) struct Start {
     /// `gateway`, `judgehost` or `serve`.
     pub(crate) role: &'static str,
+    /// Today's, unless a test of upgrades says otherwise.
+    pub(crate) program: PathBuf,
     pub(crate) name: String,
     pub(crate) data: PathBuf,
     /// Where it logs to.
@@ -202,7 +203,7 @@ fn spawn(start: &Start) -> (Child, String) {
     let log = &start.log;
     std::fs::create_dir_all(&start.data).unwrap();
     let file = File::options().create(true).append(true).open(log);
-    let mut command = Command::new(GAVEL);
+    let mut command = Command::new(&start.program);
     command
         .arg(start.role)
         .args(["--name", &start.name])

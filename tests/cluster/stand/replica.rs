@@ -26,6 +26,8 @@ pub(crate) struct Replica {
     pub(crate) events: BTreeMap<String, Vec<(u64, String)>>,
     /// The last sequence number.
     pub(crate) last_seq: u64,
+    /// The digest of its records; the first release has none.
+    pub(crate) records: Option<String>,
 }
 
 impl Replica {
@@ -51,11 +53,12 @@ impl Replica {
             }
         }
         let events = events(base, &submissions);
-        let last_seq = get("/api/v1/system")["store"]["lastSeq"].as_u64().unwrap();
+        let store = &get("/api/v1/system")["store"];
         Self {
             submissions,
             events,
-            last_seq,
+            last_seq: store["lastSeq"].as_u64().unwrap(),
+            records: store["records"].as_str().map(str::to_owned),
         }
     }
 
@@ -89,6 +92,11 @@ impl Replica {
         if self.last_seq != other.last_seq {
             let (one, two) = (self.last_seq, other.last_seq);
             found.push(format!("last sequence numbers: {one} and {two}"));
+        }
+        if let (Some(one), Some(two)) = (&self.records, &other.records)
+            && one != two
+        {
+            found.push(format!("records: {one} and {two}"));
         }
         found.sort();
         found.dedup();

@@ -79,8 +79,11 @@ async fn cancelling_ends_both() {
     while !world.story(id).contains(&"compiled true".to_owned()) {
         world.log.grown.notified().await;
     }
-    assert!(world.scheduler.send(CancelSubmission(id)).await.unwrap());
-    assert_eq!(world.verdict(id).await.message, "cancelled");
+    let cancel = CancelSubmission(judging::ids::JudgementId {
+        submission: id,
+        generation: 1,
+    });
+    assert!(world.scheduler.send(cancel).await.unwrap());
     // Waits until the last sandbox is gone.
     world.pool.shut().await;
 }

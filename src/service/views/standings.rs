@@ -1,5 +1,6 @@
 //! What a contest's scoreboard looks like on the wire; also read by `gavel watch`.
 
+use actors::scoreboard::BoardSnapshot;
 use judging::contests::{Contest, ContestProblem, Phase};
 use judging::scoreboards::{Row, View};
 use serde::{Deserialize, Serialize};
@@ -13,7 +14,7 @@ use super::times;
 pub(crate) struct StandingsView {
     pub(crate) contest_id: String,
     /// `public` or `jury`.
-    #[serde(default = "super::contests::public")]
+    #[serde(default = "public")]
     #[schema(value_type = String, example = "public")]
     pub(crate) view: View,
     pub(crate) name: String,
@@ -47,7 +48,7 @@ pub(crate) enum ScoreboardMessage {
     #[serde(rename_all = "camelCase")]
     Delta {
         contest_id: String,
-        #[serde(default = "super::contests::public")]
+        #[serde(default = "public")]
         #[schema(value_type = String, example = "public")]
         view: View,
         #[schema(value_type = Vec<Object>)]
@@ -92,4 +93,58 @@ impl From<&Contest> for ContestView {
             teams: contest.teams.clone(),
         }
     }
+}
+
+/// The board that is meant where none is named.
+pub(crate) fn public() -> View {
+    View::Public
+}
+
+/// A snapshot with what the contest says about itself.
+pub(in crate::service) fn standings(
+    contest: &Contest,
+    snapshot: &BoardSnapshot,
+    freeze_notice: Option<String>,
+) -> StandingsView {
+    StandingsView {
+        contest_id: contest.id.to_string(),
+        view: snapshot.view,
+        name: contest.name.clone(),
+        seq: snapshot.seq,
+        phase: contest.phase(times::now()),
+        start_time: times::iso(contest.start),
+        end_time: times::iso(contest.end()),
+        freeze_notice,
+        problems: contest.problems.clone(),
+        rows: snapshot.rows.clone(),
+    }
+}
+
+/// All contests.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ContestList {
+    /// By id.
+    pub(crate) contests: Vec<ContestView>,
+    /// Files that describe no contest.
+    pub(crate) broken: Vec<BrokenContest>,
+    /// What somebody should know about those that are read, such as a problem that is not there.
+    pub(crate) warnings: Vec<ContestWarning>,
+}
+
+/// Something about a contest that may be a mistake.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ContestWarning {
+    /// The contest's id.
+    pub(crate) contest: String,
+    /// What it is.
+    pub(crate) message: String,
+}
+
+/// A file that describes no contest.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct BrokenContest {
+    /// Its name.
+    pub(crate) file: String,
+    /// What is wrong with it.
+    pub(crate) message: String,
 }

@@ -12,7 +12,7 @@ use judging::ids::{JudgementId, SubmissionId};
 
 /// A fact of the stream, reduced to what decides. `V` is a verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fact<V> {
+pub(crate) enum Fact<V> {
     /// A submission passed admission. `payload` stands for its content.
     Accepted {
         /// Which.
@@ -40,7 +40,7 @@ pub enum Fact<V> {
 
 impl<V> Fact<V> {
     /// The submission this is about.
-    pub fn submission(&self) -> SubmissionId {
+    pub(crate) fn submission(&self) -> SubmissionId {
         match self {
             Self::Accepted { submission, .. } => *submission,
             Self::Judged { judgement, .. } | Self::Rejudge { judgement, .. } => {
@@ -52,7 +52,7 @@ impl<V> Fact<V> {
 
 /// What an event did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Folded {
+pub(crate) enum Folded {
     /// It changed the state.
     Applied,
     /// The same was there before.
@@ -63,20 +63,20 @@ pub enum Folded {
 
 /// One submission in a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry<V> {
+pub(crate) struct Entry<V> {
     /// Hash of what was handed in.
-    pub payload: u64,
+    pub(crate) payload: u64,
     /// By generation; `None` while it is pending.
-    pub verdicts: BTreeMap<u32, Option<V>>,
+    pub(crate) verdicts: BTreeMap<u32, Option<V>>,
 }
 
 /// The state of a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct State<V> {
+pub(crate) struct State<V> {
     /// Every submission.
-    pub submissions: BTreeMap<SubmissionId, Entry<V>>,
+    pub(crate) submissions: BTreeMap<SubmissionId, Entry<V>>,
     /// Verdicts that came second.
-    pub duplicate_verdicts: u64,
+    pub(crate) duplicate_verdicts: u64,
 }
 
 impl<V> Default for State<V> {
@@ -90,7 +90,7 @@ impl<V> Default for State<V> {
 
 impl<V: Clone + PartialEq> State<V> {
     /// Folds one event.
-    pub fn fold(&mut self, fact: &Fact<V>) -> Folded {
+    pub(crate) fn fold(&mut self, fact: &Fact<V>) -> Folded {
         let (Fact::Accepted { payload, .. }
         | Fact::Judged { payload, .. }
         | Fact::Rejudge { payload, .. }) = fact;
@@ -134,7 +134,7 @@ impl<V: Clone + PartialEq> State<V> {
 
     /// Whether folding this event would change nothing, because its effect is there.
     #[must_use]
-    pub fn has(&self, fact: &Fact<V>) -> bool {
+    pub(crate) fn has(&self, fact: &Fact<V>) -> bool {
         let entry = self.submissions.get(&fact.submission());
         match fact {
             Fact::Accepted { .. } => entry.is_some(),
@@ -149,13 +149,13 @@ impl<V: Clone + PartialEq> State<V> {
 
     /// The verdict of a judgement, once it is there.
     #[must_use]
-    pub fn verdict(&self, judgement: JudgementId) -> Option<&V> {
+    pub(crate) fn verdict(&self, judgement: JudgementId) -> Option<&V> {
         let entry = self.submissions.get(&judgement.submission)?;
         entry.verdicts.get(&judgement.generation)?.as_ref()
     }
 
     /// Everything that is owed a verdict.
-    pub fn pending(&self) -> impl Iterator<Item = JudgementId> + '_ {
+    pub(crate) fn pending(&self) -> impl Iterator<Item = JudgementId> + '_ {
         self.submissions.iter().flat_map(|(submission, entry)| {
             let open = entry
                 .verdicts

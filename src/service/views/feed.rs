@@ -1,17 +1,15 @@
-//! Events on the wire: `{"type", "seq", "at", "payload"}`, the same bytes for every session that follows the topic.
+//! Events on the wire: `{"type", "seq", "at", "payload"}`, the same bytes for all sessions of one audience.
 
-use actors::scoreboard::View;
-use actors::sessions::{Content, Frame};
+use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
 use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use serde::Serialize;
+use utoipa::ToSchema;
 
-use super::shapes::{CompileView, ProvenanceView, RunView};
-use super::standings::ScoreboardMessage;
-use super::{contests, times};
-use crate::system::System;
+use super::shapes::{CancelledView, CompileView, ProvenanceView, RunView};
+use super::{Seen, times};
 
 /// One message from the server.
 #[derive(Serialize)]
@@ -22,9 +20,9 @@ struct Envelope<P> {
     payload: P,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct Queued<'a> {
+pub(super) struct Queued<'a> {
     submission_id: String,
     problem: &'a str,
     language: &'a str,
@@ -44,18 +42,18 @@ struct Of<P> {
     what: P,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct Started<'a> {
+pub(super) struct Started<'a> {
     judgehost: &'a str,
     attempt: u32,
     testcase_count: u32,
 }
 
 /// The verdict. The runs and the compiler's words were events of their own; in a cluster those are not kept, so there it has both.
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct Verdict<'a> {
+pub(super) struct Verdict<'a> {
     verdict: &'static str,
     score: Option<f64>,
     message: &'a str,
@@ -71,15 +69,29 @@ struct Verdict<'a> {
     compile: Option<CompileView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     runs: Option<Vec<RunView>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cancelled: Option<CancelledView>,
 }
 
-/// Writes an event as clients see it.
-fn to_json(sequenced: &Sequenced, in_cluster: bool) -> String {
-    let Sequenced { seq, at, event } = sequenced;
-    match event {
-        Event::SubmissionAccepted(submission) => {
-            envelope("submission_queued", *seq, *at, queued(submission))
+/// Writes an event as an audience sees it. The public gets no progress, which would tell how far a program came.
+pub(in crate::service) fn event(
+    sequenced: &Sequenced,
+    audience: Audience,
+    in_cluster: bool,
+) -> Option<String> {
+    let (seq, at) = (sequenced.seq, sequenced.at);
+    Some(match &sequenced.event {
+        Event::SubmissionAccepted(submission) => envelope(
+            "submission_queued",
+            seq,
+            at,
+            Seen::by(audience, queued(submission)),
+        ),
+        Event::Judged(report) => {
+            let what = Seen::by(audience, verdict(report, in_cluster));
+            envelope("verdict", seq, at, of(report.judgement, what))
         }
+        _ if audience == Audience::Public => return None,
         Event::JudgingStarted {
             judgement,
             judgehost,
@@ -91,57 +103,18 @@ fn to_json(sequenced: &Sequenced, in_cluster: bool) -> String {
                 attempt: *attempt,
                 testcase_count: *testcase_count,
             };
-            envelope("judging_started", *seq, *at, of(*judgement, what))
+            let what = Seen::by(audience, what);
+            envelope("judging_started", seq, at, of(*judgement, what))
         }
-        Event::Compiled { judgement, compile } => envelope(
-            "compiled",
-            *seq,
-            *at,
-            of(*judgement, CompileView::from(compile)),
-        ),
-        Event::RunJudged { judgement, run } => envelope(
-            "run_judged",
-            *seq,
-            *at,
-            of(*judgement, RunView::from(run.as_ref())),
-        ),
-        Event::Judged(report) => {
-            let verdict = verdict(report, in_cluster);
-            envelope("verdict", *seq, *at, of(report.judgement, verdict))
+        Event::Compiled { judgement, compile } => {
+            let what = Seen::part(audience, "compile.", CompileView::from(compile));
+            envelope("compiled", seq, at, of(*judgement, what))
         }
-    }
-}
-
-/// Writes a frame as clients see it.
-pub(crate) fn frame_to_json(frame: &Frame, system: &System) -> String {
-    let at = times::now();
-    match &frame.content {
-        Content::Event(sequenced) => to_json(sequenced, system.cluster.is_some()),
-        Content::BoardSnapshot(snapshot) => match system.contests.by_id.get(&snapshot.contest_id) {
-            Some(contest) => {
-                let notice = system
-                    .boards
-                    .freeze_notice(&contest.id)
-                    .filter(|_| snapshot.view == View::Public);
-                let standings = contests::standings(contest, snapshot, notice);
-                envelope(
-                    "scoreboard",
-                    frame.seq,
-                    at,
-                    ScoreboardMessage::Snapshot { standings },
-                )
-            }
-            None => envelope("scoreboard", frame.seq, at, snapshot.as_ref()),
-        },
-        Content::BoardDelta(delta) => {
-            let message = ScoreboardMessage::Delta {
-                contest_id: delta.contest_id.to_string(),
-                view: delta.view,
-                rows: delta.rows.clone(),
-            };
-            envelope("scoreboard", frame.seq, at, message)
+        Event::RunJudged { judgement, run } => {
+            let what = Seen::part(audience, "runs.", RunView::from(run.as_ref()));
+            envelope("run_judged", seq, at, of(*judgement, what))
         }
-    }
+    })
 }
 
 /// Writes any message of the feed.
@@ -185,6 +158,7 @@ fn verdict(report: &VerdictReport, is_whole: bool) -> Verdict<'_> {
     Verdict {
         verdict: report.verdict.code(),
         score: report.score,
+        cancelled: report.cancellation().map(Into::into),
         message: &report.message,
         run_count: report.runs.len(),
         testcase_count: report.testcase_count,

@@ -3,7 +3,9 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::evidence::{Evidence, Exit, Stop};
-use judging::judgements::{Attachment, CompileReport, Provenance, RunReport, VerdictReport};
+use judging::judgements::{
+    Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
+};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -37,8 +39,10 @@ pub(crate) struct SubmissionView {
     pub(crate) contest: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) team: Option<String>,
+    #[serde(default)]
     pub(crate) user: String,
     /// `high`, `normal` or `low`.
+    #[serde(default)]
     pub(crate) priority: String,
     /// When it was received, ISO 8601 in UTC.
     pub(crate) received_at: String,
@@ -57,6 +61,7 @@ pub(crate) struct SubmissionView {
     /// Null until compiling ended.
     pub(crate) compile: Option<CompileView>,
     /// In judging order, those made so far.
+    #[serde(default)]
     pub(crate) runs: Vec<RunView>,
     /// Testcases of the problem; null until judging began.
     pub(crate) testcase_count: Option<u32>,
@@ -73,6 +78,27 @@ pub(crate) struct SubmissionView {
     /// Where the verdict came from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) provenance: Option<ProvenanceView>,
+    /// Who cancelled it, and when; its verdict is `JE` then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) cancelled: Option<CancelledView>,
+}
+
+/// Who cancelled a submission, and when.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub(crate) struct CancelledView {
+    #[serde(default)]
+    pub(crate) by: String,
+    /// ISO 8601 in UTC.
+    pub(crate) at: String,
+}
+
+impl From<Cancellation> for CancelledView {
+    fn from(cancellation: Cancellation) -> Self {
+        Self {
+            by: cancellation.by.0,
+            at: times::iso(cancellation.at),
+        }
+    }
 }
 
 /// How compiling went.
@@ -85,6 +111,7 @@ pub(crate) struct CompileView {
     pub(crate) cpu_ms: f64,
     pub(crate) wall_ms: f64,
     /// Whether the program came from the cache.
+    #[serde(default)]
     pub(crate) cached: bool,
 }
 
@@ -201,6 +228,7 @@ impl SubmissionView {
             started_at: None,
             ended_at: None,
             provenance: None,
+            cancelled: None,
         }
     }
 
@@ -210,6 +238,7 @@ impl SubmissionView {
         self.generation = report.judgement.generation;
         self.verdict = Some(report.verdict.to_string());
         self.score = report.score;
+        self.cancelled = report.cancellation().map(Into::into);
         self.message = Some(report.message.clone());
         self.staff_message.clone_from(&report.staff_message);
         self.compile = report.compile.as_ref().map(CompileView::from);

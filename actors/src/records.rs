@@ -1,0 +1,164 @@
+//! Reading and writing [records](judging::records) as typed values, on one machine and in a cluster alike.
+//!
+//! **Invariant**: when a write is answered, it is durable here and has counted.
+
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, TryFutureExt};
+use judging::records::{MAX_BYTES, RecordSet};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::sync::watch;
+
+use crate::event_log::LogError;
+use crate::store::{Store, StoreError};
+
+/// Writes of one value at most; each but the first means that somebody else has written the same key meanwhile.
+const TRIES: usize = 16;
+
+/// Where writes go: the store itself, or the stream that it is the fold of.
+pub trait RecordLog: Send + Sync + 'static {
+    /// Resolves when the write was folded into the store and that is durable.
+    fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>>;
+}
+
+/// Why a record was not read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum RecordError {
+    /// A member of the cluster would not act on it.
+    #[error("gateway {member} does not read records of the kind {kind}: upgrade it or stop it")]
+    UpgradeUnfinished {
+        /// Its name.
+        member: String,
+        /// What it does not read.
+        kind: String,
+    },
+    /// It has more than [`MAX_BYTES`].
+    #[error("a record has at most {MAX_BYTES} bytes")]
+    TooLarge,
+    /// The log did not take it, or did not say so.
+    #[error("failed to write a record")]
+    Write(#[source] LogError),
+    /// The store failed.
+    #[error("failed to read a record")]
+    Read(#[source] StoreError),
+    /// The value is not of the type of its kind.
+    #[error("a record is not what its kind says")]
+    Value(#[source] serde_json::Error),
+}
+
+/// The records; cheap to clone.
+#[derive(Clone)]
+pub struct Records {
+    store: Store,
+    log: Arc<dyn RecordLog>,
+}
+
+impl Records {
+    /// Those of a store that is the fold of `log`.
+    pub fn new(store: &Store, log: impl RecordLog) -> Self {
+        Self {
+            store: store.clone(),
+            log: Arc::new(log),
+        }
+    }
+
+    /// The value under a kind and a key.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn get<T: DeserializeOwned>(
+        &self,
+        kind: &str,
+        key: &str,
+    ) -> Result<Option<T>, RecordError> {
+        let set = self.known(kind, key)?.filter(|set| !set.value.is_empty());
+        set.as_ref().map(value).transpose()
+    }
+
+    /// The values of a kind whose keys have a `beginning`, by key.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn all<T: DeserializeOwned>(
+        &self,
+        kind: &str,
+        beginning: &str,
+    ) -> Result<Vec<(String, T)>, RecordError> {
+        let sets = self.store.records(Some((kind, beginning)));
+        let sets = sets.map_err(RecordError::Read)?.into_iter();
+        sets.filter(|set| !set.value.is_empty())
+            .map(|set| value(&set).map(|value| (set.key, value)))
+            .collect()
+    }
+
+    /// Writes a value.
+    ///
+    /// # Errors
+    /// [`RecordError`]; after [`RecordError::Write`] it may count all the same.
+    pub async fn set(
+        &self,
+        kind: &str,
+        key: &str,
+        value: &impl Serialize,
+    ) -> Result<(), RecordError> {
+        let value = serde_json::to_string(value).map_err(RecordError::Value)?;
+        self.write(kind, key, value).await
+    }
+
+    /// Deletes a value.
+    ///
+    /// # Errors
+    /// As [`Records::set`].
+    pub async fn delete(&self, kind: &str, key: &str) -> Result<(), RecordError> {
+        self.write(kind, key, String::new()).await
+    }
+
+    /// As [`Store::watch_records`].
+    #[must_use]
+    pub fn watch(&self) -> watch::Receiver<u64> {
+        self.store.watch_records()
+    }
+
+    fn known(&self, kind: &str, key: &str) -> Result<Option<RecordSet>, RecordError> {
+        self.store.record(kind, key).map_err(RecordError::Read)
+    }
+
+    async fn write(&self, kind: &str, key: &str, value: String) -> Result<(), RecordError> {
+        let mut set = RecordSet {
+            kind: kind.to_owned(),
+            key: key.to_owned(),
+            value,
+            revision: 0,
+        };
+        if set.bytes() > MAX_BYTES {
+            return Err(RecordError::TooLarge);
+        }
+        let mut known = self.known(kind, key)?;
+        for _ in 0..TRIES {
+            set.revision = RecordSet::revision_after(known.as_ref(), self.store.clock().now());
+            self.log.append(set.clone()).await?;
+            known = self.known(kind, key)?;
+            if known.as_ref().is_some_and(|known| known.value == set.value) {
+                return Ok(());
+            }
+        }
+        Err(RecordError::Write(LogError::Busy))
+    }
+}
+
+impl RecordLog for Store {
+    fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
+        self.keep_records(vec![set])
+            .map_err(RecordError::Write)
+            .boxed()
+    }
+}
+
+fn value<T: DeserializeOwned>(set: &RecordSet) -> Result<T, RecordError> {
+    serde_json::from_str(&set.value).map_err(RecordError::Value)
+}

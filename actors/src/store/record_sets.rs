@@ -1,0 +1,140 @@
+//! The table of [records](judging::records): of each kind and key the write that counts, deletions too, so that an older write cannot
+//! come back.
+//!
+//! **Invariants**: a record takes no sequence number, so gateways count events alike whether they read records or not; one of an unknown
+//! kind is kept like any other.
+
+use bincode::{Decode, Encode};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use judging::ids::ContentHash;
+use judging::records::{KINDS, RecordSet};
+use tokio::sync::watch;
+
+use super::codec::{Record, decode_among};
+use super::database::Table;
+use super::fold::Batch;
+use super::reads::read;
+use super::replica::Replication;
+use super::{Store, StoreError, keys};
+use crate::event_log::LogError;
+
+/// `records/<kind><key>`.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(super) struct RecordRow {
+    pub(super) kind: String,
+    pub(super) key: String,
+    pub(super) value: String,
+    pub(super) revision: u64,
+}
+
+impl Record for RecordRow {
+    const VERSION: u8 = 1;
+}
+
+impl From<RecordRow> for RecordSet {
+    fn from(row: RecordRow) -> Self {
+        Self {
+            kind: row.kind,
+            key: row.key,
+            value: row.value,
+            revision: row.revision,
+        }
+    }
+}
+
+/// Folds one write. Whether it counts.
+pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {
+    let key = keys::record(&set.kind, &set.key);
+    let known = batch.value(Table::Records, &key)?;
+    let known = known.and_then(|value| among(&value));
+    if !set.replaces(known.as_ref()) {
+        return Ok(false);
+    }
+    if !KINDS.contains(&set.kind.as_str()) {
+        tracing::warn!(
+            kind = set.kind,
+            "a record of an unknown kind is kept for a newer version"
+        );
+        metrics::counter!("gavel_records_unknown_total").increment(1);
+    }
+    let mut all = digest(batch.value(Table::Meta, keys::RECORDS)?.as_deref());
+    for hash in known.iter().chain([&set]).map(RecordSet::hash) {
+        all.iter_mut()
+            .zip(hash.0)
+            .for_each(|(all, one)| *all ^= one);
+    }
+    batch
+        .writes
+        .insert(Table::Meta.key(keys::RECORDS), Some(all.to_vec()));
+    let row = RecordRow {
+        kind: set.kind,
+        key: set.key,
+        value: set.value,
+        revision: set.revision,
+    };
+    batch.put(Table::Records, key, &row)?;
+    batch.changes_records = true;
+    Ok(true)
+}
+
+fn among(value: &[u8]) -> Option<RecordSet> {
+    decode_among::<RecordRow>("records", value).map(Into::into)
+}
+
+fn digest(stored: Option<&[u8]>) -> [u8; 32] {
+    stored
+        .and_then(|bytes| bytes.try_into().ok())
+        .unwrap_or_default()
+}
+
+impl Store {
+    /// Folds writes of records that have no place in a stream, or one that was read before. Resolves when they are durable.
+    pub fn keep_records(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
+        let bytes = sets.iter().map(RecordSet::bytes).sum();
+        let kept = self.replication(Replication::Records(sets), bytes, |_| {});
+        kept.map(|kept| kept.map(drop)).boxed()
+    }
+
+    /// The write that counts under a kind and a key, which may be a deletion.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn record(&self, kind: &str, key: &str) -> Result<Option<RecordSet>, StoreError> {
+        let key = keys::record(kind, key);
+        let row = self
+            .shared
+            .with(|db| read::<RecordRow>(db, Table::Records, &key));
+        Ok(row?.map(Into::into))
+    }
+
+    /// The writes that count of a kind and of keys with a beginning, or all; by key, deletions included.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn records(&self, only: Option<(&str, &str)>) -> Result<Vec<RecordSet>, StoreError> {
+        let prefix = only.map_or_else(Vec::new, |(kind, key)| keys::record(kind, key));
+        self.shared.with(|db| {
+            let rows = db.prefix(Table::Records, &prefix);
+            rows.filter_map(|row| row.map(|(_, value)| among(&value)).transpose())
+                .collect()
+        })
+    }
+
+    /// Sixteen letters that are the same for stores with the same records.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn records_digest(&self) -> Result<String, StoreError> {
+        let stored = self.shared.with(|db| db.get(Table::Meta, keys::RECORDS))?;
+        let mut text = ContentHash(digest(stored.as_deref())).to_string();
+        text.truncate(16);
+        Ok(text)
+    }
+
+    /// Counts up whenever records may have changed, before their writer is answered.
+    #[must_use]
+    pub fn watch_records(&self) -> watch::Receiver<u64> {
+        self.shared.records.subscribe()
+    }
+}

@@ -1,0 +1,100 @@
+//! Uploads and deletions of packages as records: what is on this disk and not in the log is written, what is in the log is heard.
+//!
+//! **Invariant**: the disk comes first, so an upload needs no broker, and what was uploaded before there were records is not lost.
+
+use std::time::Duration;
+
+use actors::in_full;
+use actors::problems::{Entry, Inventory};
+use actors::records::{RecordError, Records};
+use judging::records::PACKAGE;
+use tokio::sync::{Notify, watch};
+
+use super::sharing::{ShareError, Sharing, blocking};
+
+/// After a failure, and while an upgrade is unfinished.
+const AGAIN: Duration = Duration::from_secs(1);
+
+impl Sharing {
+    /// Keeps this gateway's uploaded packages as the records say, for ever. When `gateways` come, what is lacking is tried again at once.
+    pub async fn run_with(self, records: Records, gateways: watch::Receiver<Vec<String>>) {
+        let wanted = Notify::new();
+        tokio::join!(
+            self.fetch_all(&wanted),
+            self.hear_records(&records, gateways, &wanted),
+            self.write_records(&records)
+        );
+    }
+
+    async fn hear_records(
+        &self,
+        records: &Records,
+        mut gateways: watch::Receiver<Vec<String>>,
+        wanted: &Notify,
+    ) {
+        let (mut changes, mut heard) = (records.watch(), Inventory::default());
+        loop {
+            if let Err(error) = self.hear_news(records, &mut heard).await {
+                tracing::warn!(
+                    error = in_full(&error),
+                    "failed to take over uploads; again"
+                );
+                tokio::time::sleep(AGAIN).await;
+                continue;
+            }
+            wanted.notify_one();
+            tokio::select! {
+                Ok(()) = changes.changed() => {}
+                Ok(()) = gateways.changed() => heard = Inventory::default(),
+                else => return,
+            }
+        }
+    }
+
+    async fn hear_news(&self, records: &Records, heard: &mut Inventory) -> Result<(), ShareError> {
+        let all = recorded(records)?;
+        let news = Inventory::from(Vec::from_iter(all.beyond(heard)));
+        let library = self.library.clone();
+        if blocking(move || Ok(library.hear(&news)?)).await? {
+            (self.changed)();
+        }
+        *heard = all;
+        Ok(())
+    }
+
+    async fn write_records(&self, records: &Records) {
+        let Ok(mut own) = self.library.inventory() else {
+            return;
+        };
+        let mut changes = records.watch();
+        loop {
+            let here = own.borrow_and_update().clone();
+            if let Err(error) = write(records, &here).await {
+                tracing::debug!(error = in_full(&error), "uploads are not in the log yet");
+                tokio::time::sleep(AGAIN).await;
+                continue;
+            }
+            tokio::select! {
+                Ok(()) = changes.changed() => {}
+                Ok(()) = own.changed() => {}
+                else => return,
+            }
+        }
+    }
+}
+
+fn recorded(records: &Records) -> Result<Inventory, RecordError> {
+    let all = records.all::<Entry>(PACKAGE, "")?.into_iter();
+    Ok(Vec::from_iter(all.map(|(_, entry)| entry)).into())
+}
+
+async fn write(records: &Records, here: &Inventory) -> Result<(), RecordError> {
+    for entry in here.entries() {
+        let key = format!("{}/{}", entry.problem, entry.hash);
+        let known = records.get::<Entry>(PACKAGE, &key)?;
+        if known.is_none_or(|known| known.mark < entry.mark) {
+            records.set(PACKAGE, &key, &entry).await?;
+        }
+    }
+    Ok(())
+}

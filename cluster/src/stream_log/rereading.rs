@@ -1,0 +1,53 @@
+//! Makes up for what an older version passed over: before the replica reads on, it reads the stream again up to its position and folds the
+//! records there. Submissions and verdicts are left alone, or those that the janitor has deleted would come back.
+
+use std::time::{Duration, Instant};
+
+use lapin::Connection;
+
+use super::Shared;
+use super::attach::{consume, reached};
+use super::detached::Detached;
+use super::reader::{Reader, Received};
+use crate::messages::StreamMessage;
+use crate::rules::replica::Attach;
+
+/// How long the stream may give nothing although it has more.
+const SILENCE: Duration = Duration::from_secs(10);
+
+/// Whether there was something to make up for.
+pub(super) async fn make_up(shared: &Shared, connection: &Connection) -> Result<bool, Detached> {
+    let is_needed = shared.store.has_passed_over().map_err(of_store)?;
+    let Some(position) = reached(shared)?.filter(|_| is_needed) else {
+        return Ok(false);
+    };
+    let until = position.offset;
+    tracing::info!(
+        until,
+        "an older version filled this replica: reading the stream again"
+    );
+    let consumer = consume(shared, connection, Attach::FromStart).await?;
+    let mut reader = Reader::over_amqp(consumer, None);
+    let (mut read, mut heard) = (None, Instant::now());
+    while read < Some(until) {
+        let group = reader.group().await?;
+        match group.last() {
+            Some(last) => (read, heard) = (Some(last.position.offset), Instant::now()),
+            None if heard.elapsed() > SILENCE => return Err(Detached::Silent),
+            None => continue,
+        }
+        let record = |received: &Received| match &received.message {
+            Some(StreamMessage::Record(set)) => Some(set.clone()),
+            _ => None,
+        };
+        let sets = group.iter().filter_map(record).collect();
+        shared.store.keep_records(sets).await.map_err(of_store)?;
+        reader.done_with(group).await?;
+    }
+    shared.store.understood().await.map_err(of_store)?;
+    Ok(true)
+}
+
+fn of_store(error: impl ToString) -> Detached {
+    Detached::Store(error.to_string())
+}

@@ -1,0 +1,116 @@
+//! Records: all gateways write the same few keys at once, under clocks that differ. The rule of which write counts is the real one.
+
+use std::collections::BTreeMap;
+
+use cluster::rules::repair::Repair;
+use cluster::rules::replica::Position;
+use judging::ids::Timestamp;
+use judging::records::RecordSet;
+
+use crate::broker::{Entry, Route};
+use crate::core::Core;
+use crate::facts::Body;
+use crate::faults::QUIET_AT;
+use crate::gateway::Gateway;
+use crate::mutation::Mutation;
+use crate::replica::Replica;
+use crate::world::World;
+
+/// The writes that count, by key.
+pub(crate) type Records = BTreeMap<String, RecordSet>;
+
+/// Names a write.
+pub(crate) fn name(set: &RecordSet) -> String {
+    format!("{}/{}/{}", set.key, set.revision, set.value)
+}
+
+fn keep(records: &mut Records, set: &RecordSet) {
+    if set.replaces(records.get(&set.key)) {
+        records.insert(set.key.clone(), set.clone());
+    }
+}
+
+impl Replica {
+    /// Whether a write, or a later one, is on disk.
+    pub(crate) fn has_record(&self, set: &RecordSet) -> bool {
+        !set.replaces(self.records.get(&set.key))
+    }
+}
+
+impl Gateway {
+    /// Now and then sets or deletes a record.
+    pub(crate) fn write_record(&mut self, core: &mut Core) {
+        if core.now > QUIET_AT || !core.random.permille(200) {
+            return;
+        }
+        let key = core.random.below(4).to_string();
+        let clock = Timestamp(core.now as i64 + 3000 * self.index as i64);
+        let set = RecordSet {
+            kind: "any".to_owned(),
+            revision: RecordSet::revision_after(self.replica.records.get(&key), clock),
+            key,
+            value: if core.random.permille(300) {
+                String::new()
+            } else {
+                core.nonce().to_string()
+            },
+        };
+        self.publish(Route::Event, Body::Record(set), None, core);
+    }
+
+    /// A write is on disk, with its position.
+    pub(crate) fn fold_record(&mut self, entry: &Entry, set: &RecordSet, core: &mut Core) {
+        let reached = self.replica.position.as_ref().map(|at| at.offset);
+        if reached < Some(entry.offset) {
+            self.replica.position = Some(Position {
+                offset: entry.offset,
+                anchor: entry.message.anchor(core),
+            });
+            if core.broken(Mutation::RepeatedWriteCounts) {
+                self.replica.records.remove(&set.key);
+            }
+            keep(&mut self.replica.records, set);
+            keep(&mut core.check.records, set);
+            core.check.counts.records += 1;
+        }
+        self.leaves_journal(&name(set), core);
+    }
+
+    /// Begins to give the stream the records back that it lacks.
+    pub(crate) fn begin_repair_of_records(&mut self, last: Option<u64>, core: &Core) {
+        let own = self.replica.records.values().cloned();
+        let own = own.filter(|_| !core.broken(Mutation::RecordsNotRepaired));
+        self.repair_of_records = Repair::new(own.collect(), last);
+    }
+}
+
+impl World {
+    /// Whether each write that was ever on a disk, or a later one, is on that of another gateway than `without`.
+    pub(crate) fn records_are_kept(&self, without: Option<usize>) -> bool {
+        let others = || self.gateways.iter().filter(|it| Some(it.index) != without);
+        self.core
+            .check
+            .records
+            .values()
+            .all(|set| others().any(|it| it.replica.has_record(set)))
+    }
+
+    /// Who lacks the latest write of a key that anybody has seen: a gateway, or the stream.
+    pub(crate) fn lacks_a_record(&self) -> Option<String> {
+        let latest = &self.core.check.records;
+        if let Some(other) = self
+            .gateways
+            .iter()
+            .find(|it| it.replica.records != *latest)
+        {
+            return Some(format!("gateway {} has other records", other.index));
+        }
+        let mut shown = Records::new();
+        for entry in &self.broker.stream {
+            if let Body::Record(set) = &entry.message.body {
+                keep(&mut shown, set);
+            }
+        }
+        (!self.expired && shown != *latest).then(|| "the stream has other records".to_owned())
+    }
+}

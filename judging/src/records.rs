@@ -1,0 +1,64 @@
+//! Records: every durable decision that is neither a submission nor a verdict, as a value under a kind and a key.
+//!
+//! **Invariant**: which of two writes counts depends on them alone, so a write that the log shows again (a repeated publish, a repair)
+//! undoes no later one. A writer that finds its write outdated in the log writes anew; so of the writes that were answered, the last one
+//! in the log counts.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{ContentHash, Timestamp};
+
+/// Kind, key and value together, at most.
+pub const MAX_BYTES: usize = 64 << 10;
+
+/// What was done last to a version of an uploaded package, under `PROBLEM/HASH`.
+pub const PACKAGE: &str = "package";
+/// The kinds that this version acts on. It keeps the others.
+pub const KINDS: &[&str] = &[PACKAGE];
+
+/// One write of a record.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct RecordSet {
+    /// What it is about.
+    pub kind: String,
+    /// Which one, within its kind.
+    pub key: String,
+    /// JSON; empty deletes.
+    pub value: String,
+    /// Above that of every write that its writer knew.
+    pub revision: u64,
+}
+
+impl RecordSet {
+    /// The revision of a write after the `known` one. The time orders writes that knew nothing of each other, as on both sides of a lost
+    /// stream.
+    #[must_use]
+    pub fn revision_after(known: Option<&Self>, now: Timestamp) -> u64 {
+        let next = known.map_or(1, |known| known.revision.saturating_add(1));
+        next.max(u64::try_from(now.0).unwrap_or(0))
+    }
+
+    /// Whether it takes the place of what is `known` under its kind and key.
+    #[must_use]
+    pub fn replaces(&self, known: Option<&Self>) -> bool {
+        known.is_none_or(|known| (self.revision, &self.value) > (known.revision, &known.value))
+    }
+
+    /// Its size, to be held against [`MAX_BYTES`].
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.kind.len() + self.key.len() + self.value.len()
+    }
+
+    /// Names this write.
+    #[must_use]
+    pub fn hash(&self) -> ContentHash {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(&self.revision.to_le_bytes());
+        for part in [&self.kind, &self.key, &self.value] {
+            hasher.update(&(part.len() as u64).to_le_bytes());
+            hasher.update(part.as_bytes());
+        }
+        ContentHash(*hasher.finalize().as_bytes())
+    }
+}

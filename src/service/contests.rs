@@ -1,0 +1,75 @@
+//! Contests and their scoreboards, for who may see them.
+
+use actors::scoreboard::{BoardSnapshot, View};
+use judging::contests::Contest;
+use judging::ids::ContestId;
+
+use super::views::standings::{
+    BrokenContest, ContestList, ContestView, ContestWarning, StandingsView, standings,
+};
+use super::{Caller, Refusal, Service};
+
+impl Service {
+    /// The contests that a caller sees; for operators also what is wrong with their files.
+    pub(crate) fn contests(&self, caller: &Caller) -> Result<ContestList, Refusal> {
+        let all = self.parts.contests.by_id.values();
+        let mut list = ContestList {
+            contests: all.map(|contest| ContestView::from(&**contest)).collect(),
+            broken: Vec::new(),
+            warnings: Vec::new(),
+        };
+        if caller.is_operator() {
+            let (contests, problems) = (&self.parts.contests, &self.parts.problems);
+            for (path, message) in &contests.broken {
+                let file = path.file_name().unwrap_or_default().display().to_string();
+                let message = message.clone();
+                list.broken.push(BrokenContest { file, message });
+            }
+            for (contest, message) in contests.warnings(|id| problems.get(id).is_some()) {
+                let contest = contest.to_string();
+                list.warnings.push(ContestWarning { contest, message });
+            }
+        }
+        Ok(list)
+    }
+
+    /// One contest.
+    pub(crate) fn contest(&self, caller: &Caller, id: &ContestId) -> Result<ContestView, Refusal> {
+        self.watched(caller, id, View::Public).map(Into::into)
+    }
+
+    /// A scoreboard as it is now.
+    pub(crate) fn scoreboard(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        view: View,
+    ) -> Result<StandingsView, Refusal> {
+        self.watched(caller, id, view)?;
+        let snapshot = self.parts.boards.snapshot(id, view);
+        let shown = snapshot.and_then(|snapshot| self.standings(&snapshot));
+        shown.ok_or(Refusal::NoContest)
+    }
+
+    /// A contest whose board a caller may see in this view.
+    pub(super) fn watched(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        view: View,
+    ) -> Result<&Contest, Refusal> {
+        let contest = self.parts.contests.by_id.get(id);
+        let contest = contest.ok_or(Refusal::NoContest)?;
+        if view == View::Jury && !caller.is_operator() {
+            return Err(caller.may_not("see the jury's scoreboard"));
+        }
+        Ok(contest)
+    }
+
+    pub(super) fn standings(&self, snapshot: &BoardSnapshot) -> Option<StandingsView> {
+        let contest = self.parts.contests.by_id.get(&snapshot.contest_id)?;
+        let notice = self.parts.boards.freeze_notice(&contest.id);
+        let notice = notice.filter(|_| snapshot.view == View::Public);
+        Some(standings(contest, snapshot, notice))
+    }
+}

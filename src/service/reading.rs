@@ -1,0 +1,185 @@
+//! Reading submissions for a caller: one, a list, the sources. One that the caller may not see is not there.
+
+use std::time::Duration;
+
+use actors::store::{Filter, State, Store, StoreError, SubmissionView as Stored};
+use judging::events::Event;
+use judging::ids::{LanguageId, SubmissionId};
+
+use super::rights::Sight;
+use super::views::lists::{Sources, SubmissionPage, line, source_view};
+use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
+use super::views::{Seen, sees, times};
+use super::{Caller, Refusal, Service};
+
+/// A page unless said otherwise.
+const USUAL_PAGE: usize = 50;
+/// Largest page.
+const PAGE: usize = 200;
+/// Events of one submission: every run of every attempt; a bound on what one answer costs.
+const EVENTS: usize = 20_000;
+/// How long a reader waits for what another gateway knew.
+const CATCHING_UP: Duration = Duration::from_secs(5);
+
+/// Reads the id of a submission.
+pub(crate) fn submission_id(text: &str) -> Result<SubmissionId, Refusal> {
+    text.parse().map_err(|_| Refusal::InvalidId)
+}
+
+impl Service {
+    /// A submission's verdict with the evidence, or how far it has come.
+    pub(crate) async fn read(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        let (found, sight) = self.find(caller, id)?;
+        let view = self.blocking(move |store| whole(store, found)).await?;
+        Ok(Seen::by(sight.audience, view))
+    }
+
+    /// The files of a submission.
+    pub(crate) async fn sources(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<Sources>, Refusal> {
+        let (_, sight) = self.find(caller, id)?;
+        if !sees(sight.audience, "", "files") {
+            return Err(caller.may_not("read the sources of others"));
+        }
+        let found = self.blocking(move |store| store.submission(id)).await?;
+        let files = found.ok_or(Refusal::NoSubmission)?.files.into_iter();
+        let files = files
+            .map(|file| source_view(file.name, file.content))
+            .collect();
+        Ok(Seen::by(sight.audience, Sources { files }))
+    }
+
+    /// One page of the submissions that a caller sees, newest first.
+    pub(crate) async fn list(
+        &self,
+        caller: &Caller,
+        mut filter: Filter,
+        mut before: Option<u64>,
+        limit: Option<usize>,
+    ) -> Result<SubmissionPage, Refusal> {
+        let limit = limit.unwrap_or(USUAL_PAGE);
+        if !(1..=PAGE).contains(&limit) {
+            return Err(Refusal::invalid(format!("limit is between 1 and {PAGE}")));
+        }
+        if let Some(named) = &mut filter.language
+            && let Some(language) = self.parts.catalogue.get(named.as_str())
+        {
+            *named = LanguageId(language.id.clone());
+        }
+        let (mut submissions, mut last) = (Vec::new(), 0);
+        loop {
+            // The store looks at a bounded number at once, so that whoever gives up waiting costs nothing more.
+            let (asked, most) = (filter.clone(), limit.max(USUAL_PAGE) + 1);
+            let page = self
+                .blocking(move |store| store.list(&asked, before, most))
+                .await?;
+            let seen = page
+                .items
+                .into_iter()
+                .filter_map(|one| self.seen(caller, one));
+            for (found, sight) in seen.filter(|(_, sight)| sight.may_filter(&filter)) {
+                if submissions.len() == limit {
+                    let next = Some(last.to_string());
+                    return Ok(SubmissionPage { submissions, next });
+                }
+                last = found.seq;
+                submissions.push(Seen::by(sight.audience, line(found)));
+            }
+            before = page.next;
+            // Where the store stopped would tell others of submissions that they may not see.
+            if before.is_none() || caller.is_operator() && !submissions.is_empty() {
+                let next = before.map(|place| place.to_string());
+                return Ok(SubmissionPage { submissions, next });
+            }
+        }
+    }
+
+    /// Waits a moment until this replica has read as far as another one had.
+    pub(crate) async fn read_up_to(&self, offset: u64) -> Result<(), Refusal> {
+        let mut reached = self.parts.log.watch();
+        let reached = reached.wait_for(|reached| *reached >= offset);
+        match tokio::time::timeout(CATCHING_UP, reached).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) | Err(_) => Err(Refusal::Behind),
+        }
+    }
+
+    /// A submission that a caller may see, and how much of it.
+    pub(super) fn find(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<(Stored, Sight), Refusal> {
+        let found = self.parts.store.view(id)?;
+        let seen = found.and_then(|found| self.seen(caller, found));
+        seen.ok_or(Refusal::NoSubmission)
+    }
+
+    fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Sight)> {
+        let contest = found.submission.contest.as_ref();
+        let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
+        let sight = caller.sight(&found.submission, contest.map(AsRef::as_ref), times::now())?;
+        if sight.frozen {
+            found.state = State::Queued;
+        }
+        Some((found, sight))
+    }
+
+    /// Reads the store on a thread that may block.
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let store = self.parts.store.clone();
+        let read = tokio::task::spawn_blocking(move || read(&store)).await;
+        Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
+    }
+}
+
+/// A submission with everything known about it.
+fn whole(store: &Store, found: Stored) -> Result<SubmissionView, StoreError> {
+    let view = SubmissionView::queued(&found.submission);
+    match found.state {
+        State::Queued => Ok(view),
+        State::Judging { .. } => under_way(store, view, found.submission.id),
+        State::Judged(summary) => Ok(match store.judgement(summary.judgement)? {
+            Some(report) => view.with_verdict(&report),
+            None => view,
+        }),
+    }
+}
+
+/// What the newest attempt has made so far.
+fn under_way(
+    store: &Store,
+    mut view: SubmissionView,
+    id: SubmissionId,
+) -> Result<SubmissionView, StoreError> {
+    view.status = Status::Judging;
+    for sequenced in store.events_of(id, 0, EVENTS)? {
+        match &sequenced.event {
+            Event::JudgingStarted {
+                judgement,
+                testcase_count,
+                ..
+            } => {
+                view.generation = judgement.generation;
+                view.testcase_count = Some(*testcase_count);
+                view.started_at = Some(times::iso(sequenced.at));
+                view.compile = None;
+                view.runs.clear();
+            }
+            Event::Compiled { compile, .. } => view.compile = Some(CompileView::from(compile)),
+            Event::RunJudged { run, .. } => view.runs.push(RunView::from(run.as_ref())),
+            Event::SubmissionAccepted(_) | Event::Judged(_) => (),
+        }
+    }
+    Ok(view)
+}

@@ -1,0 +1,55 @@
+//! What operators are told of the store and of admission.
+
+use actors::admission::GateStatus;
+use judging::ids::{ContestId, ProblemId};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::{Caller, Refusal, Service};
+
+/// The database.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct StoreView {
+    last_seq: u64,
+    bytes_on_disk: u64,
+    waiting_appends: usize,
+    /// A digest: the same for gateways with the same records.
+    records: String,
+}
+
+impl Service {
+    /// The state of the store and of admission.
+    pub(crate) fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
+        if !caller.is_operator() {
+            return Err(caller.may_not("see the state of the server"));
+        }
+        let store = &self.parts.store;
+        let view = StoreView {
+            last_seq: self.parts.log.last_seq(),
+            bytes_on_disk: store.bytes_on_disk(),
+            waiting_appends: store.waiting_appends(),
+            records: store.records_digest().unwrap_or_default(),
+        };
+        Ok((view, self.parts.reception.gate().status()))
+    }
+
+    /// A contest that has a problem, and how many submissions to it have no verdict. Blocks.
+    pub(crate) fn use_of(
+        &self,
+        caller: &Caller,
+        problem: &ProblemId,
+    ) -> Result<(Option<&ContestId>, usize), Refusal> {
+        if !caller.is_operator() {
+            return Err(caller.may_not("change problems"));
+        }
+        let mut contests = self.parts.contests.by_id.values();
+        let contest = contests.find(|one| one.problems.iter().any(|has| has.id == *problem));
+        let mut waiting = 0;
+        for pending in self.parts.store.pending()? {
+            let found = self.parts.store.view(pending.judgement.submission)?;
+            waiting += usize::from(found.is_some_and(|view| view.submission.problem == *problem));
+        }
+        Ok((contest.map(|contest| &contest.id), waiting))
+    }
+}

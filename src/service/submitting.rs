@@ -1,0 +1,152 @@
+//! Taking drafts in.
+
+use std::time::Duration;
+
+use actors::admission::{self, Receipt, RefusalKind};
+use actors::judge::ANSWERS;
+use cluster::messages::Envelope;
+use judging::drafts::{self, Code};
+use judging::ids::{LanguageId, ProblemId, SubmissionId};
+use judging::submissions::Submission;
+
+use super::{Caller, Draft, Refusal, Service};
+
+/// When a package that is on its way may have come.
+const ARRIVAL: Duration = Duration::from_secs(1);
+
+/// A submission that is on disk and will be judged.
+pub(crate) struct Taken {
+    pub(crate) problem: ProblemId,
+    pub(crate) language: LanguageId,
+    pub(crate) receipt: Receipt,
+}
+
+impl Service {
+    /// Takes a draft in: when the answer comes, it is on disk and will be judged.
+    ///
+    /// # Errors
+    /// The [`Refusal`] for who asks.
+    pub(crate) async fn submit(&self, caller: &Caller, draft: Draft) -> Result<Taken, Refusal> {
+        let submission = self.submission(caller, draft)?;
+        let (problem, language) = (submission.problem.clone(), submission.language.clone());
+        let receipt = match self.may_be_new(&submission) {
+            Ok(()) => self.take(caller, submission).await?,
+            // What was taken before the contest ended is repeated after it.
+            Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
+        };
+        Ok(Taken {
+            problem,
+            language,
+            receipt,
+        })
+    }
+
+    /// Takes a draft in that may have come before under the same id, here or at another gateway.
+    pub(crate) async fn submit_by_id(
+        &self,
+        caller: &Caller,
+        draft: Draft,
+    ) -> Result<Receipt, Refusal> {
+        let submission = self.submission(caller, draft)?;
+        let own = Envelope::pack(submission.clone()).0;
+        if let Some(receipt) = self.under_the_id_of(&own)? {
+            return Ok(Receipt {
+                repeated: true,
+                ..receipt
+            });
+        }
+        self.may_be_new(&submission)?;
+        let receipt = self.take(caller, submission).await?;
+        // Another gateway may have taken a copy of it a moment before, or another content under this id.
+        Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))
+    }
+
+    /// Takes in a program of a package's jury. Its files are held to the rules of packages, which allow folders and any size.
+    pub(crate) async fn submit_of_jury(
+        &self,
+        caller: &Caller,
+        draft: Draft,
+    ) -> Result<Receipt, Refusal> {
+        if !caller.is_operator() {
+            return Err(caller.may_not("verify a package"));
+        }
+        let mut language = self.spoken(&draft)?;
+        if draft.body.language.as_deref() == Some(ANSWERS) {
+            // By this name a judge tells answers from a program of the jury that prints them.
+            language.id = ANSWERS.into();
+        }
+        self.take(caller, draft.into_submission(caller, language))
+            .await
+    }
+
+    /// Whether the disk has room for more submissions.
+    pub(crate) fn has_room(&self) -> bool {
+        self.parts.store.has_room()
+    }
+
+    /// Whether an id is surely new, so that a draft with it needs room.
+    pub(crate) fn is_new(&self, id: SubmissionId) -> bool {
+        matches!(self.parts.store.has_submission(id), Ok(false))
+    }
+
+    fn under_the_id_of(&self, own: &Envelope) -> Result<Option<Receipt>, Refusal> {
+        let (store, id) = (&self.parts.store, own.id());
+        let Some(known) = store.submission(id)? else {
+            return Ok(None);
+        };
+        let repeated = known.received_at != own.head().received_at;
+        if !Envelope::pack(known).0.repeats(own) {
+            return Err(Refusal::NotNow(admission::Refusal {
+                code: "id_conflict",
+                kind: RefusalKind::Conflict,
+                message: format!("submission {id} has another content"),
+                retry_after: None,
+            }));
+        }
+        Ok(Some(Receipt {
+            submission: id,
+            seq: store.view(id)?.map_or(0, |view| view.seq),
+            repeated,
+        }))
+    }
+
+    async fn take(&self, caller: &Caller, submission: Submission) -> Result<Receipt, Refusal> {
+        let reception = &self.parts.reception;
+        Ok(reception.accept(submission, &caller.limits).await?)
+    }
+
+    /// Whether a submission may be taken now: its problem exists, somebody has its language, and its team may take part. What was taken before
+    /// stays taken.
+    fn may_be_new(&self, submission: &Submission) -> Result<(), Refusal> {
+        let problem = &submission.problem;
+        let Some(package) = self.parts.problems.get(problem) else {
+            return Err(self.unknown(problem));
+        };
+        if !package.kind.submit_answer {
+            self.parts.speakers.check(&submission.language)?;
+        }
+        let (Some(contest), Some(team)) = (&submission.contest, &submission.team) else {
+            return Ok(());
+        };
+        let Some(found) = self.parts.contests.by_id.get(contest) else {
+            let sentence = Refusal::NoContest.to_string();
+            return Err(drafts::Refusal::new(Code::UnknownContest, sentence).into());
+        };
+        let admitted = found.admits(team, problem, submission.received_at);
+        admitted.map_err(|refusal| drafts::Refusal::from(refusal).into())
+    }
+
+    fn unknown(&self, problem: &ProblemId) -> Refusal {
+        if self.parts.problems.expects(problem) {
+            return Refusal::NotNow(admission::Refusal {
+                code: "busy",
+                kind: RefusalKind::Unavailable,
+                message: "the package of this problem is on its way from another gateway"
+                    .to_owned(),
+                retry_after: Some(ARRIVAL),
+            });
+        }
+        let sentence = "there is no problem with this id; see /api/v1/problems";
+        drafts::Refusal::new(Code::UnknownProblem, sentence).into()
+    }
+}

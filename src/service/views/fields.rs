@@ -1,0 +1,144 @@
+//! Who sees which field of a submission: alone, in lists, and in events.
+//!
+//! **Invariant**: a field without a line here is for staff alone, and fails a test.
+
+use judging::audiences::Audience::{self, Owner, Public, Staff};
+use serde::ser::Error;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
+
+/// Each field by its path, with the first audience that sees it.
+pub(super) const FIELDS: &[(&str, Audience)] = &[
+    ("id", Public),
+    ("submissionId", Public),
+    ("status", Public),
+    ("problem", Public),
+    ("language", Public),
+    ("contest", Public),
+    ("contestId", Public),
+    ("team", Public),
+    ("teamId", Public),
+    ("receivedAt", Public),
+    ("generation", Public),
+    ("verdict", Public),
+    ("score", Public),
+    ("cancelled", Public),
+    ("cancelled.at", Public),
+    ("user", Owner),
+    ("entryPoint", Owner),
+    ("priority", Owner),
+    ("message", Owner),
+    ("testcaseCount", Owner),
+    ("runCount", Owner),
+    ("timeLimitMs", Owner),
+    ("memoryLimitBytes", Owner),
+    ("startedAt", Owner),
+    ("endedAt", Owner),
+    ("cpuMs", Owner),
+    ("memoryBytes", Owner),
+    ("cancelled.by", Owner),
+    ("compile", Owner),
+    ("compile.success", Owner),
+    ("compile.message", Owner),
+    ("compile.cpuMs", Owner),
+    ("compile.wallMs", Owner),
+    ("runs", Owner),
+    ("runs.ordinal", Owner),
+    ("runs.testcase", Owner),
+    ("runs.verdict", Owner),
+    ("runs.cpuMs", Owner),
+    ("runs.wallMs", Owner),
+    ("runs.memoryBytes", Owner),
+    ("runs.message", Owner),
+    ("runs.score", Owner),
+    ("runs.evidence", Owner),
+    ("runs.evidence.exitCode", Owner),
+    ("runs.evidence.signal", Owner),
+    ("runs.evidence.stopped", Owner),
+    ("runs.evidence.oomKills", Owner),
+    ("runs.evidence.outputBytes", Owner),
+    ("files", Owner),
+    ("files.name", Owner),
+    ("files.content", Owner),
+    ("files.contentBase64", Owner),
+    ("staffMessage", Staff),
+    ("judgehost", Staff),
+    ("attempt", Staff),
+    // It tells that somebody else has handed in the same source.
+    ("compile.cached", Staff),
+    ("runs.judgeMessage", Staff),
+    ("runs.attachments", Staff),
+    ("runs.attachments.name", Staff),
+    ("runs.attachments.text", Staff),
+    ("runs.attachments.base64", Staff),
+    ("provenance", Staff),
+    ("provenance.judgehost", Staff),
+    ("provenance.pool", Staff),
+    ("provenance.wall", Staff),
+    ("provenance.fallback", Staff),
+    ("provenance.timeFactor", Staff),
+    ("provenance.languageVersion", Staff),
+    ("provenance.package", Staff),
+    ("provenance.validator", Staff),
+    ("provenance.attempt", Staff),
+];
+
+/// A view that is written with the fields of its audience only.
+pub(crate) struct Seen<T> {
+    whole: T,
+    audience: Audience,
+    /// The beginning of the paths of its fields.
+    at: &'static str,
+}
+
+impl<T> Seen<T> {
+    pub(in crate::service) fn by(audience: Audience, whole: T) -> Self {
+        Self::part(audience, "", whole)
+    }
+
+    /// A part of a submission that is sent by itself: `runs.` or `compile.`.
+    pub(super) fn part(audience: Audience, at: &'static str, whole: T) -> Self {
+        Self {
+            whole,
+            audience,
+            at,
+        }
+    }
+
+    /// All of it, if its audience is staff.
+    pub(crate) fn whole(self) -> Option<T> {
+        (self.audience == Staff).then_some(self.whole)
+    }
+}
+
+impl<T: Serialize> Serialize for Seen<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if self.audience == Staff {
+            return self.whole.serialize(serializer);
+        }
+        let mut value = serde_json::to_value(&self.whole).map_err(S::Error::custom)?;
+        cut(&mut value, self.at, self.audience);
+        value.serialize(serializer)
+    }
+}
+
+/// Whether an audience sees the field `name` below `at`.
+pub(in crate::service) fn sees(audience: Audience, at: &str, name: &str) -> bool {
+    let line = FIELDS
+        .iter()
+        .find(|(path, _)| path.strip_prefix(at) == Some(name));
+    audience >= line.map_or(Staff, |(_, first)| *first)
+}
+
+fn cut(value: &mut Value, at: &str, audience: Audience) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| cut(item, at, audience)),
+        Value::Object(fields) => fields.retain(|name, value| {
+            if value.is_object() || value.is_array() {
+                cut(value, &format!("{at}{name}."), audience);
+            }
+            sees(audience, at, name)
+        }),
+        _ => {}
+    }
+}

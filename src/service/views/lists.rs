@@ -1,0 +1,114 @@
+//! What lists of submissions, and their sources, look like on the wire.
+
+use actors::store::State;
+use judging::submissions::Submission;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::shapes::{CancelledView, Status};
+use super::{Seen, times};
+
+/// One page, newest first.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct SubmissionPage {
+    #[schema(value_type = Vec<SubmissionLine>)]
+    pub(crate) submissions: Vec<Seen<SubmissionLine>>,
+    /// Pass it as `before` to get the next page; null at the end.
+    pub(crate) next: Option<String>,
+}
+
+/// A submission as lists show it.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SubmissionLine {
+    id: String,
+    status: Status,
+    problem: String,
+    language: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    contest: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    team: Option<String>,
+    #[schema(required = false)]
+    user: String,
+    received_at: String,
+    verdict: Option<&'static str>,
+    score: Option<f64>,
+    /// CPU time of the slowest run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cpu_ms: Option<f64>,
+    /// Peak memory of the hungriest run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_bytes: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cancelled: Option<CancelledView>,
+}
+
+/// The sources of a submission.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Sources {
+    pub(crate) files: Vec<SourceView>,
+}
+
+/// One file: `content` when it is UTF-8, else `contentBase64`.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SourceView {
+    name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content_base64: Option<String>,
+}
+
+pub(in crate::service) fn line(view: actors::store::SubmissionView) -> SubmissionLine {
+    let Submission {
+        id,
+        problem,
+        language,
+        contest,
+        team,
+        user,
+        received_at,
+        ..
+    } = view.submission;
+    let summary = match &view.state {
+        State::Judged(summary) => Some(summary),
+        State::Queued | State::Judging { .. } => None,
+    };
+    SubmissionLine {
+        id: id.to_string(),
+        status: match view.state {
+            State::Queued => Status::Queued,
+            State::Judging { .. } => Status::Judging,
+            State::Judged(_) => Status::Done,
+        },
+        problem: problem.0,
+        language: language.0,
+        contest: contest.map(|id| id.0),
+        team: team.map(|id| id.0),
+        user: user.0,
+        received_at: times::iso(received_at),
+        verdict: summary.map(|summary| summary.verdict.code()),
+        score: summary.and_then(|summary| summary.score),
+        cpu_ms: summary.map(|summary| times::millis(summary.longest_cpu)),
+        memory_bytes: summary.map(|summary| summary.peak_memory_bytes),
+        cancelled: summary.and_then(|summary| summary.cancelled.clone().map(Into::into)),
+    }
+}
+
+pub(in crate::service) fn source_view(name: String, content: Vec<u8>) -> SourceView {
+    use base64::Engine;
+    let (content, content_base64) = match String::from_utf8(content) {
+        Ok(text) => (Some(text), None),
+        Err(error) => {
+            let encoded = base64::engine::general_purpose::STANDARD.encode(error.as_bytes());
+            (None, Some(encoded))
+        }
+    };
+    SourceView {
+        name,
+        content,
+        content_base64,
+    }
+}

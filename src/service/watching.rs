@@ -1,0 +1,174 @@
+//! Following submissions and scoreboards for a caller: what it may subscribe to, and the frames of its audience.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use actors::sessions::{Content, Frame, Inbox, Session, SubscribeError, Topic};
+use bytestring::ByteString;
+use judging::audiences::Audience;
+use judging::events::Event;
+use judging::ids::SubmissionId;
+use judging::judgements::VerdictReport;
+
+use super::rights::Sight;
+use super::views::standings::ScoreboardMessage;
+use super::views::{feed, times};
+use super::{Caller, Refusal, Service};
+
+/// Events of one submission that are read at once.
+const PIECE: usize = 1000;
+
+/// What one caller follows.
+pub(crate) struct Watch {
+    service: Arc<Service>,
+    caller: Caller,
+    session: Session,
+    /// Of the submissions among its topics; `None` for one that is not here yet.
+    sights: HashMap<SubmissionId, Option<Sight>>,
+}
+
+impl Service {
+    /// Opens a watch without topics. What its inbox yields is shown by [`Watch::text`].
+    pub(crate) fn watch(self: &Arc<Self>, caller: Caller) -> (Watch, Inbox) {
+        let (session, inbox) = self.parts.hub.open();
+        let watch = Watch {
+            service: Arc::clone(self),
+            caller,
+            session,
+            sights: HashMap::new(),
+        };
+        (watch, inbox)
+    }
+
+    /// Waits for the whole verdict of a submission, for staff; `step` is shown each event before it.
+    pub(crate) async fn verdict(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+        mut step: impl FnMut(&Event),
+    ) -> Result<VerdictReport, Refusal> {
+        if self.find(caller, id)?.1.audience != Audience::Staff {
+            return Err(caller.may_not("see all of a verdict"));
+        }
+        let (mut grown, mut since) = (self.parts.log.watch(), 0);
+        loop {
+            grown.borrow_and_update();
+            let events = self.parts.store.events_of(id, since, PIECE)?;
+            for one in &events {
+                since = one.seq;
+                match &one.event {
+                    Event::Judged(report) => return Ok(report.as_ref().clone()),
+                    event => step(event),
+                }
+            }
+            if events.len() < PIECE {
+                grown.changed().await.map_err(|_| Refusal::StoreAway)?;
+            }
+        }
+    }
+
+    fn encode(&self, frame: &Frame, audience: Audience) -> Option<String> {
+        let message = match &frame.content {
+            Content::Event(event) => return feed::event(event, audience, self.is_replica()),
+            Content::BoardSnapshot(snapshot) => ScoreboardMessage::Snapshot {
+                standings: self.standings(snapshot)?,
+            },
+            Content::BoardDelta(delta) => ScoreboardMessage::Delta {
+                contest_id: delta.contest_id.to_string(),
+                view: delta.view,
+                rows: delta.rows.clone(),
+            },
+        };
+        Some(feed::envelope(
+            "scoreboard",
+            frame.seq,
+            times::now(),
+            message,
+        ))
+    }
+}
+
+impl Watch {
+    /// Follows a submission from its beginning unless `since` says otherwise; a board begins with a snapshot. Answers with a submission
+    /// that is not here, but which another gateway may have just taken in: see [`Watch::give_up`].
+    pub(crate) fn subscribe(
+        &mut self,
+        topic: Topic,
+        since: Option<u64>,
+    ) -> Result<Option<SubmissionId>, Refusal> {
+        let id = match &topic {
+            Topic::Submission(id) => *id,
+            Topic::Board(contest, view) => {
+                self.service.watched(&self.caller, contest, *view)?;
+                self.session
+                    .subscribe(topic, since.filter(|since| *since > 0))?;
+                return Ok(None);
+            }
+        };
+        let sight = match self.service.find(&self.caller, id) {
+            Ok((_, sight)) => Some(sight),
+            Err(Refusal::NoSubmission) if self.service.is_replica() => None,
+            Err(refusal) => return Err(refusal),
+        };
+        self.session.subscribe(topic, Some(since.unwrap_or(0)))?;
+        self.sights.insert(id, sight);
+        Ok(sight.is_none().then_some(id))
+    }
+
+    /// Follows a topic no more.
+    pub(crate) fn unsubscribe(&mut self, topic: &Topic) {
+        self.session.unsubscribe(topic);
+        if let Topic::Submission(id) = topic {
+            self.sights.remove(id);
+        }
+    }
+
+    /// Ends the subscription to a submission that has not come, and refuses it after all.
+    pub(crate) fn give_up(&mut self, id: SubmissionId) -> Result<(), Refusal> {
+        if self.sights.contains_key(&id)
+            && let Err(Refusal::NoSubmission) = self.service.find(&self.caller, id)
+        {
+            self.unsubscribe(&Topic::Submission(id));
+            return Err(Refusal::NoSubmission);
+        }
+        Ok(())
+    }
+
+    /// A frame as this caller is sent it, if at all; made once for each audience.
+    pub(crate) fn text(&mut self, frame: &Frame) -> Option<ByteString> {
+        let audience = match &frame.content {
+            Content::Event(one) => {
+                let sight = self.sight(one.event.submission())?;
+                let is_shown = !sight.frozen || matches!(one.event, Event::SubmissionAccepted(_));
+                is_shown.then_some(sight.audience)?
+            }
+            // Each view of a board has frames of its own.
+            Content::BoardSnapshot(_) | Content::BoardDelta(_) => Audience::Public,
+        };
+        frame.encoded(audience, |frame| {
+            self.service.encode(frame, audience).map(ByteString::from)
+        })
+    }
+
+    /// The number from which it can go on at another gateway.
+    pub(crate) fn resumable(&self) -> u64 {
+        self.session.resumable()
+    }
+
+    fn sight(&mut self, id: SubmissionId) -> Option<Sight> {
+        let sight = self.sights.get_mut(&id)?;
+        if sight.is_none() {
+            *sight = Some(self.service.find(&self.caller, id).ok()?.1);
+        }
+        *sight
+    }
+}
+
+impl From<SubscribeError> for Refusal {
+    fn from(error: SubscribeError) -> Self {
+        match error {
+            SubscribeError::UnknownContest => Self::NoContest,
+            SubscribeError::TooManyTopics => Self::TooManyTopics,
+        }
+    }
+}

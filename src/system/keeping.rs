@@ -1,0 +1,176 @@
+//! The half of a system that keeps facts and shows them: the store, all that follows its log, and the service before them.
+
+use std::sync::Arc;
+
+use actix::Addr;
+use actors::admission::{Admission, AdmissionGate, Reception};
+use actors::event_log::EventLog;
+use actors::janitor::Janitor;
+use actors::problems::ProblemLibrary;
+use actors::records::Records;
+use actors::scoreboard::{Boards, ScoreboardActor};
+use actors::sessions::{Hub, SessionHub};
+use actors::store::{Store, StoreConfig};
+use anyhow::Context;
+use cluster::gateway::StreamRecords;
+use sandboxes::languages::Catalogue;
+
+use super::judging::{self, Half, Judging};
+use super::{live, pools, settings};
+use crate::amqp::{Gateway, GatewayParts, Wire};
+use crate::config::model::Http;
+use crate::contests::{self, Contests};
+use crate::service::{Parts, Service, Speakers};
+
+/// Messages that wait for an actor that follows the log: pings, and planted failures.
+const FOLLOWER_MAILBOX: usize = 16;
+
+/// The half.
+pub(super) struct Keeping {
+    pub(super) store: Store,
+    pub(super) log: Arc<dyn EventLog>,
+    pub(super) hub: Arc<Hub>,
+    pub(super) cluster: Option<Gateway>,
+    gate: Arc<AdmissionGate>,
+    boards: Arc<Boards>,
+    contests: Arc<Contests>,
+    _followers: Followers,
+}
+
+/// Actors that nobody sends anything to: an actor whose last address is dropped ends.
+struct Followers {
+    _admission: Addr<Admission>,
+    _scoreboard: Addr<ScoreboardActor>,
+    _sessions: Addr<SessionHub>,
+    _janitor: Addr<Janitor>,
+}
+
+impl Half<'_> {
+    /// Starts the half that keeps facts and shows them: the store and everything that follows its log.
+    pub(super) fn keeping(&self, wire: Option<Arc<Wire>>) -> anyhow::Result<Keeping> {
+        let Half {
+            config,
+            supervision,
+            clock,
+            problems,
+            ..
+        } = *self;
+        let contests = Arc::new(contests::load(
+            &config.paths.contests,
+            &config.paths.data,
+            clock.now(),
+        ));
+        for (contest, warning) in contests.warnings(|problem| problems.get(problem).is_some()) {
+            tracing::warn!(%contest, "{warning}");
+        }
+        warn_of_scores(&contests, problems);
+        let mut settings = StoreConfig::new(&config.paths.data);
+        settings.cache_bytes = config.store.cache.0;
+        if !self.launch.in_background {
+            // It is thrown away with its last verdict.
+            settings.reserve_bytes = 0;
+        }
+        let store = Store::open(settings, supervision, Arc::clone(clock))
+            .context("failed to open the store")?;
+        let cluster = wire
+            .map(|wire| {
+                let routing = pools::routing(config)?;
+                let clock = Arc::clone(clock);
+                anyhow::Ok(Gateway::new(wire, &store, clock, problems, routing))
+            })
+            .transpose()?;
+        let log: Arc<dyn EventLog> = match &cluster {
+            Some(gateway) => Arc::new(gateway.log.clone()),
+            None => Arc::new(store.log()),
+        };
+        let gate = Arc::new(AdmissionGate::new(
+            config.admission.clone(),
+            &store,
+            Arc::clone(clock),
+        ));
+        let admission = Admission::new(Arc::clone(&gate), Arc::clone(&log));
+        let boards = Boards::new(Arc::clone(clock));
+        let all = contests.by_id.values().cloned().collect();
+        let scoreboard = ScoreboardActor::new(Arc::clone(&boards), all, &store, Arc::clone(&log));
+        let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
+        let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
+        let janitor = Janitor::new(config.retention.clone(), &store, Arc::clone(clock));
+        Ok(Keeping {
+            _followers: Followers {
+                _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
+                _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
+                _sessions: supervision.supervise("sessions", FOLLOWER_MAILBOX, |_| sessions),
+                _janitor: supervision.supervise("janitor", FOLLOWER_MAILBOX, |_| janitor),
+            },
+            contests,
+            store,
+            log,
+            gate,
+            boards,
+            hub,
+            cluster,
+        })
+    }
+
+    /// Opens the door, also for what comes through the broker.
+    pub(super) fn service(
+        &self,
+        keeping: &Keeping,
+        judging: Option<&Judging>,
+        catalogue: &Catalogue,
+        http: &Http,
+    ) -> anyhow::Result<Arc<Service>> {
+        let Keeping {
+            store, log, gate, ..
+        } = keeping;
+        let gateway = keeping.cluster.as_ref();
+        let records = match gateway {
+            Some(gateway) => {
+                let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.wire.members));
+                Records::new(store, StreamRecords { log, members })
+            }
+            None => Records::new(store, store.clone()),
+        };
+        let service = Service::new(Parts {
+            reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
+            store: store.clone(),
+            log: Arc::clone(log),
+            boards: Arc::clone(&keeping.boards),
+            hub: Arc::clone(&keeping.hub),
+            problems: self.problems.clone(),
+            catalogue: catalogue.clone(),
+            contests: Arc::clone(&keeping.contests),
+            speakers: Speakers {
+                pools: judging.map(|half| half.pools.clone()),
+                members: gateway.map(|gateway| Arc::clone(&gateway.wire.members)),
+            },
+            stop: gateway.map_or_else(
+                || live::stop_here(judging),
+                |it| live::stop_anywhere(&it.wire),
+            ),
+            usual: settings::bounds(http),
+        });
+        if let Some(gateway) = gateway {
+            gateway.start(GatewayParts {
+                config: self.config,
+                service: Arc::clone(&service),
+                problems: self.problems,
+                records: &records,
+                gate: Arc::clone(gate),
+                problems_changed: judging::measure(judging),
+            })?;
+        }
+        Ok(service)
+    }
+}
+
+/// Contests know solved problems, and no scores.
+fn warn_of_scores(contests: &Contests, problems: &ProblemLibrary) {
+    let listed = contests.by_id.values().flat_map(|one| &one.problems);
+    for problem in listed {
+        let package = problems.get(&problem.id);
+        if package.is_some_and(|package| package.kind.scoring) {
+            tracing::warn!(problem = %problem.id, "a contest has a scoring problem: there, who scores anything has solved it");
+        }
+    }
+}

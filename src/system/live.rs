@@ -1,0 +1,88 @@
+//! What the halves of a process say on the live exchange, and what they do about what they hear there.
+
+use std::sync::Arc;
+
+use actors::scheduler::CancelSubmission;
+use cluster::gateway::{News, cancellation};
+use judging::events::Event;
+
+use super::keeping::Keeping;
+use super::{Judging, System};
+use crate::amqp::{self, Wire};
+use crate::service::Stop;
+
+/// Tells the scheduler of this process, if it has one.
+pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
+    let scheduler = judging.map(|half| half.scheduler.clone());
+    Arc::new(move |judgement| {
+        if let Some(scheduler) = &scheduler {
+            tokio::spawn(scheduler.send(CancelSubmission(judgement)));
+        }
+    })
+}
+
+/// Tells all judgehosts. One that misses it is told again when it says that it has the judgement.
+pub(super) fn stop_anywhere(wire: &Wire) -> Stop {
+    let (publisher, topology) = (wire.publisher.clone(), wire.topology.clone());
+    let name = wire.name.clone();
+    Arc::new(move |judgement| publisher.transient(cancellation(&topology, &name, judgement)))
+}
+
+impl System {
+    /// Lets each half say that it is there, and hear the others.
+    pub(super) fn be_heard(&self, wire: &Wire) -> anyhow::Result<()> {
+        let mut halves = Vec::new();
+        if let (Some(keeping), Some(gateway)) = (&self.keeping, self.gateway()) {
+            halves.push(amqp::gateway_says(
+                gateway,
+                keeping.store.clone(),
+                &self.problems,
+            ));
+        }
+        if let Some(half) = &self.judging
+            && let Some(jobs) = half.jobs.clone()
+        {
+            halves.push(amqp::host_says(wire.name.clone(), half.pools.clone(), jobs));
+        }
+        let stopping = self.stopping.subscribe();
+        let announce = move || {
+            let draining = *stopping.borrow();
+            halves.iter().map(|says| says(draining)).collect()
+        };
+        let stop = stop_here(self.judging());
+        let show = self
+            .keeping
+            .as_ref()
+            .map(|half| showing(half, stop_anywhere(wire)));
+        let news = move |news| match (news, &show) {
+            (News::Cancelled(judgement), _) => stop(judgement),
+            (news, Some(show)) => show(news),
+            (_, None) => {}
+        };
+        wire.be_heard(Arc::new(announce), self.keeping.is_some(), Arc::new(news))
+    }
+}
+
+/// Shows the progress of judgehosts, and stops those that work on what was cancelled.
+fn showing(keeping: &Keeping, stop: Stop) -> impl Fn(News) + use<> {
+    let (store, hub) = (keeping.store.clone(), Arc::clone(&keeping.hub));
+    move |news| match news {
+        News::Held(judgement)
+        | News::Progress(
+            Event::JudgingStarted { judgement, .. }
+            | Event::Compiled { judgement, .. }
+            | Event::RunJudged { judgement, .. },
+            _,
+        ) if store.is_cancelled(judgement) => stop(judgement),
+        News::Progress(event, at) => {
+            if let Event::JudgingStarted {
+                judgement, attempt, ..
+            } = &event
+            {
+                store.note_begun(*judgement, *attempt);
+            }
+            hub.publish_live(event, at);
+        }
+        News::Held(_) | News::Cancelled(_) => {}
+    }
+}

@@ -1,0 +1,51 @@
+//! Cancelling at one gateway what another process judges, or will.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::looks::{duplicates, view};
+use crate::common::http::post;
+use crate::common::left::descendants;
+use crate::stand::client::{Acknowledged, Program};
+use crate::stand::{PATIENCE, Stand, until};
+
+#[test]
+fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
+    let stand = Stand::new();
+    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    let endless = |mark| stand.submit(&Program::asleep(mark, 4321.0));
+    let cancel = |taken: Acknowledged| {
+        let path = format!("/api/v1/submissions/{}/cancel", taken.id);
+        until("it is cancelled", PATIENCE, || {
+            post(second.url(), &path, &json!({}), &[("x-gavel-user", "ada")]).status == 200
+        });
+        Acknowledged {
+            verdict: "JE",
+            ..taken
+        }
+    };
+    // No judgehost is there to hear of this one.
+    let mut taken = vec![cancel(endless("unheard"))];
+    let host = stand.judgehost("j1");
+    let sleeps = || {
+        descendants(host.pid())
+            .iter()
+            .any(|(_, line)| line.contains("sleep 4321"))
+    };
+    taken.push(stand.submit(&Program::right("behind it")));
+    stand.all_agree(&[&first], &taken);
+
+    let many = ["a", "b", "c", "d", "e"].map(endless);
+    until("it runs", PATIENCE, sleeps);
+    taken.extend(many.into_iter().rev().map(cancel));
+    // By its limits it could sleep for twenty seconds.
+    until("the sandboxes are dead", Duration::from_secs(5), || {
+        !sleeps()
+    });
+    taken.push(stand.submit(&Program::right("afterwards")));
+    stand.all_agree(&[&first, &second], &taken);
+    assert_eq!(view(&first, &taken[0].id)["cancelled"]["by"], "ada");
+    assert!(!sleeps());
+    assert_eq!(duplicates(&first), 0.0, "nobody judged them to the end");
+}

@@ -1,0 +1,122 @@
+//! Records that several gateways write at once: all end with the same, whatever happens to the stream.
+
+use lapin::BasicProperties;
+use serde_json::{Value, json};
+
+use super::looks::system;
+use super::streams::{keep_little, submit_long};
+use super::uploads::{upload, versions};
+use crate::common::http::delete;
+use crate::stand::member::Member;
+use crate::stand::rows::row;
+use crate::stand::{PATIENCE, Stand, until};
+
+/// The digest of no records.
+pub(super) const NONE: &str = "0000000000000000";
+
+pub(super) fn digest(gateway: &Member) -> Value {
+    system(gateway)["store"]["records"].clone()
+}
+
+/// All upload and delete versions of one problem at once; each leaves three of its own, and they share one.
+pub(super) fn write_at_once(stand: &Stand, gateways: &[&Member], problem: &str) {
+    std::thread::scope(|scope| {
+        for gateway in gateways {
+            scope.spawn(move || {
+                for round in 0..4 {
+                    let own = format!("{}-{round}", gateway.start.name);
+                    let hash = upload(stand, gateway, problem, &own);
+                    upload(stand, gateway, problem, "shared");
+                    if round == 1 {
+                        let path = format!("/api/v1/problems/{problem}/versions/{hash}");
+                        assert_eq!(delete(gateway.url(), &path).status, 204);
+                    }
+                }
+            });
+        }
+    });
+}
+
+/// Waits until all have the same records, and so many versions of a problem in the same order.
+pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
+    until("all have the same records", PATIENCE, || {
+        let state = |one: &Member| (digest(one), versions(one, problem));
+        let first = state(gateways[0]);
+        let listed = system(gateways[0]);
+        let members = listed["cluster"]["members"].as_array().unwrap().iter();
+        let is_asked = |it: &&Value| gateways.iter().any(|one| it["name"] == one.start.name);
+        let mut inventories: Vec<_> = members
+            .filter(is_asked)
+            .map(|it| &it["inventory"])
+            .collect();
+        inventories.dedup();
+        let is_whole = first.0 != NONE && first.1.len() == many && inventories.len() == 1;
+        is_whole && gateways.iter().all(|one| state(one) == first)
+    });
+    digest(gateways[0])
+}
+
+/// Publishes a record of a kind that only a later version knows, which no gateway could write again from its packages.
+pub(super) fn of_the_future(stand: &Stand, routing_key: &str) {
+    let set = json!({"kind": "future", "key": routing_key, "value": "1", "revision": 1});
+    let kind = BasicProperties::default().with_type("record.set.v1".into());
+    let (exchange, body) = (stand.topology.exchange(), set.to_string());
+    stand
+        .wire()
+        .publish(&exchange, routing_key, kind, body.as_bytes());
+}
+
+#[test]
+fn row_30_records_survive_a_lost_stream() {
+    let _row = row(
+        30,
+        "gateways write records at once and the stream is deleted: all end with the same",
+    );
+    let stand = Stand::new();
+    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    // Judgehosts may publish under the first key.
+    of_the_future(&stand, "ev.judged");
+    of_the_future(&stand, "ev.record");
+    first.logs("a record of an unknown kind is kept", PATIENCE);
+    write_at_once(&stand, &[&first, &second], "before");
+    agree(&[&first, &second], "before", 7);
+    assert_eq!(first.metric("gavel_records_unknown_total"), 1.0);
+
+    stand.wire().delete_queue(&stand.topology.events());
+    write_at_once(&stand, &[&first, &second], "meanwhile");
+    for gateway in [&first, &second] {
+        gateway.logs("the stream has everything again", PATIENCE);
+    }
+    let all = agree(&[&first, &second], "meanwhile", 7);
+    drop((first, second));
+    let alone = stand.gateway("g3");
+    until("the stream alone has them", PATIENCE, || {
+        digest(&alone) == all
+    });
+}
+
+#[test]
+fn row_30_records_outlive_the_retention_of_the_stream() {
+    let _row = row(
+        30,
+        "retention took records: they come by a snapshot, or from a peer that is back",
+    );
+    let stand = Stand::new();
+    let policy = keep_little(&stand);
+    let (mut first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    of_the_future(&stand, "ev.record");
+    write_at_once(&stand, &[&first, &second], "early");
+    let all = agree(&[&first, &second], "early", 7);
+    submit_long(&stand, "filling", 60);
+    let third = stand.gateway("g3");
+    assert!(third.log().contains("a peer's snapshot was taken over"));
+    assert_eq!(agree(&[&third, &first], "early", 7), all);
+
+    first.kill();
+    drop((second, third));
+    let lonely = stand.gateway("g4");
+    assert_eq!(digest(&lonely), NONE);
+    first.start_again();
+    assert_eq!(agree(&[&lonely, &first], "early", 7), all);
+    stand.broker.ctl(1, &["clear_policy", &policy]);
+}

@@ -1,0 +1,97 @@
+//! The first released version beside today's: `deploy/test upgrade` builds it.
+
+use serde_json::json;
+
+use super::looks::view;
+use super::records::{NONE, agree, digest, of_the_future, write_at_once};
+use super::uploads::{all_have, upload, versions};
+use crate::common::http::post;
+use crate::common::server::GAVEL;
+use crate::stand::client::Program;
+use crate::stand::load::Load;
+use crate::stand::member::Member;
+use crate::stand::{PATIENCE, Stand, until, verdict};
+
+fn released(stand: &Stand, role: &'static str, name: &str) -> Member {
+    let mut start = stand.member(role, name);
+    let program = std::env::var_os("GAVEL_TEST_RELEASED");
+    start.program = program
+        .expect("GAVEL_TEST_RELEASED is what deploy/released prints")
+        .into();
+    let member = stand.start(start);
+    member.ready();
+    member
+}
+
+fn upgrade(member: &mut Member) {
+    assert!(member.terminate(PATIENCE).success());
+    member.start.program = GAVEL.into();
+    member.start_again();
+    member.ready();
+}
+
+#[test]
+fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
+    let stand = Stand::new();
+    let [mut first, mut last] = ["g1", "g2"].map(|name| released(&stand, "gateway", name));
+    let mut host = released(&stand, "judgehost", "j1");
+    let early = upload(&stand, &first, "early", "42");
+    let taken = [Program::right("old"), Program::wrong("old")].map(|one| stand.submit(&one));
+    let before = stand.all_agree(&[&first, &last], &taken);
+
+    // One opens the old store, one reads the old stream.
+    upgrade(&mut first);
+    let fresh = stand.gateway("g3");
+    let after = stand.all_agree(&[&first, &fresh, &last], &taken);
+    assert_eq!(
+        (after.submissions, after.events),
+        (before.submissions, before.events)
+    );
+
+    let load = Load::start(&stand.directory, std::time::Duration::from_millis(300));
+    write_at_once(&stand, &[&first, &fresh, &last], "mixed");
+    until("uploads travel the old way", PATIENCE, || {
+        [&first, &fresh, &last]
+            .iter()
+            .all(|one| versions(one, "mixed").len() == 10)
+    });
+    assert_eq!([digest(&first), digest(&fresh)], [NONE, NONE]);
+    let id = stand.submit(&Program::asleep("cancelled", 5.0)).id;
+    let cancelled = post(
+        first.url(),
+        &format!("/api/v1/submissions/{id}/cancel"),
+        &json!({}),
+        &[],
+    );
+    assert_eq!(cancelled.status, 200, "{cancelled:?}");
+    assert_eq!(verdict(&last, &id, PATIENCE), "JE");
+
+    upgrade(&mut last);
+    upgrade(&mut host);
+    let all = [&first, &fresh, &last];
+    write_at_once(&stand, &all, "late");
+    agree(&all, "late", 10);
+    agree(&all, "mixed", 10);
+    all_have(&all, "early", &[&early]);
+    assert_eq!(view(&last, &id), cancelled.json());
+    stand.nothing_lost(&all, &load.stop());
+}
+
+#[test]
+fn what_a_gateway_passed_over_is_read_before_it_is_ready() {
+    let stand = Stand::new();
+    let (first, mut late) = (stand.gateway("g1"), released(&stand, "gateway", "g2"));
+    of_the_future(&stand, "ev.record");
+    let id = stand.submit(&Program::right("behind the record")).id;
+    for gateway in [&first, &late] {
+        view(gateway, &format!("{id}?min_offset=1"));
+    }
+    let all = digest(&first);
+    assert_ne!(all, NONE);
+    drop(first);
+    for _ in 0..2 {
+        upgrade(&mut late);
+        assert_eq!(digest(&late), all);
+        assert_eq!(late.log().matches("reading the stream again").count(), 1);
+    }
+}
