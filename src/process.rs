@@ -2,5 +2,6 @@
 
 pub(crate) mod logging;
 pub(crate) mod open_files;
+pub(crate) mod renewed;
 pub(crate) mod service_manager;
 pub(crate) mod signals;

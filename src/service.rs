@@ -4,6 +4,7 @@
 //! **Invariants**: an edge translates. It looks neither at a draft's files nor for its problem, language or contest, and it has no way to the
 //! store; what it gets to show is made for its caller's audience.
 
+pub(crate) mod access;
 mod caller;
 mod cancelling;
 mod contests;
@@ -28,7 +29,8 @@ use actors::store::Store;
 use judging::drafts::Bounds;
 use sandboxes::languages::Catalogue;
 
-pub(crate) use self::caller::Caller;
+use self::access::Access;
+pub(crate) use self::caller::{Caller, Rights, Role, Scope};
 pub(crate) use self::cancelling::Stop;
 pub(crate) use self::draft::Draft;
 pub(crate) use self::languages::{Speakers, off_here};
@@ -41,6 +43,9 @@ use crate::contests::Contests;
 
 /// What submissions are held against, where they go, and where they are read.
 pub(crate) struct Parts {
+    pub(crate) access: Arc<Access>,
+    /// Whether the public may read problems that are in no contest.
+    pub(crate) public_problems: bool,
     pub(crate) reception: Reception,
     pub(crate) store: Store,
     pub(crate) log: Arc<dyn EventLog>,
@@ -63,6 +68,11 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn new(parts: Parts) -> Arc<Self> {
         Arc::new(Self { parts })
+    }
+
+    /// Where callers are told apart.
+    pub(crate) fn access(&self) -> &Arc<Access> {
+        &self.parts.access
     }
 
     /// Whether other gateways take submissions, too.

@@ -13,10 +13,12 @@ use actors::toolchains::ToolchainState;
 use anyhow::Context;
 use cluster::broker::BrokerState;
 use cluster::transfer::Secret;
+use ipnet::IpNet;
 use sandboxes::languages::Catalogue;
 use tokio::sync::{Notify, watch};
 
 use crate::amqp::{Gateway, Wire};
+use crate::config::access::network;
 use crate::config::model::{Config, Http, WebSocket};
 use crate::http::cluster::ClusterState;
 use crate::process::service_manager;
@@ -85,6 +87,8 @@ pub(crate) struct Launch {
 pub(crate) struct System {
     /// Limits of the HTTP server.
     pub(crate) http: Http,
+    /// Whose word on a client's address counts.
+    pub(crate) proxies: Vec<IpNet>,
     /// Limits of WebSocket sessions.
     pub(crate) websocket: WebSocket,
 
@@ -166,6 +170,12 @@ impl System {
         let system = Self {
             service: keeping.as_ref().map(service).transpose()?,
             http,
+            proxies: config
+                .http
+                .trusted_proxies
+                .iter()
+                .filter_map(|it| network(it))
+                .collect(),
             websocket: config.websocket.clone(),
             catalogue,
             open_sessions: Arc::default(),

@@ -1,58 +1,73 @@
 //! `accept`: durable `202`s per second over 64 connections, against a bare actix server that echoes the same body.
-//! Judging is off, so that only accepting is measured, and 1,000 submissions wait before it begins.
+//! Judging is off, so that only accepting is measured, and 1,000 submissions wait before it begins. One server is open, one checks a key.
 
 use std::time::Duration;
 
 use serde_json::json;
 
-use super::children::Server;
+use super::children::{Server, admin};
 use super::figures::{Figure, Output, median, percentile};
-use super::http_load;
+use super::http_load::{self, Load};
 use super::problems;
 
 const CONNECTIONS: usize = 64;
 const ROUNDS: usize = 5;
 
-/// Measures both servers, alternating.
+/// Measures the three servers in turns.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
-    let dir = tempfile::tempdir()?;
-    problems::write_sum(&dir.path().join("problems"))?;
-    let gavel = Server::gavel(
-        dir.path(),
-        &[problems::OPEN_ADMISSION, &["pools.judging=false"]].concat(),
-    )?;
-    let bare = Server::bare()?;
+    let dirs = [tempfile::tempdir()?, tempfile::tempdir()?];
+    let [open, closed] = dirs.each_ref().map(|dir| {
+        problems::write_sum(&dir.path().join("problems"))?;
+        Server::gavel(
+            dir.path(),
+            &[problems::OPEN_ADMISSION, &["pools.judging=false"]].concat(),
+        )
+    });
+    admin(dirs[1].path(), "init")?;
+    let key = format!(
+        "Authorization: Bearer {}\r\n",
+        admin(dirs[1].path(), "key add")?
+    );
     let body = json!({"problem": problems::SUM, "language": "c", "source": problems::SUM_SOURCE})
         .to_string();
-    let accept = http_load::post("/api/v1/submissions", &body);
-    let echo = http_load::post("/echo", &body);
-    http_load::run_count(gavel.address, &accept, 202, CONNECTIONS, 1_000)?;
-    let round = Duration::from_secs(4) / output.divisor;
-    let (mut floors, mut figures) = (Vec::new(), Vec::new());
-    let (mut floor_latencies, mut latencies) = (Vec::new(), Vec::new());
-    for _ in 0..ROUNDS {
-        let load = http_load::run(bare.address, &echo, 202, CONNECTIONS, round)?;
-        floors.push(load.per_second);
-        floor_latencies.extend(load.latencies_ms);
-        let load = http_load::run(gavel.address, &accept, 202, CONNECTIONS, round)?;
-        figures.push(load.per_second);
-        latencies.extend(load.latencies_ms);
+    let mut all = [
+        (Server::bare()?, http_load::post("/echo", &body)),
+        (open?, http_load::post("/api/v1/submissions", &body)),
+        (
+            closed?,
+            http_load::post_with("/api/v1/submissions", &key, &body),
+        ),
+    ]
+    .map(|(server, request)| (server, request, Vec::new(), Vec::new()));
+    for (server, request, ..) in &all {
+        http_load::run_count(server.address, request, 202, CONNECTIONS, 1_000)?;
     }
-    let figure = Figure::new(
-        "accept",
-        "64 connections, 1000 queued",
-        "1/s",
-        median(&mut floors),
-        median(&mut figures),
-    );
-    output.show(&figure)?;
+    let round = Duration::from_secs(4) / output.divisor;
+    for _ in 0..ROUNDS {
+        for (server, request, rates, latencies) in &mut all {
+            let Load {
+                per_second,
+                latencies_ms,
+            } = http_load::run(server.address, request, 202, CONNECTIONS, round)?;
+            rates.push(per_second);
+            latencies.extend(latencies_ms);
+        }
+    }
+    let [floor, open, closed] = all.each_mut().map(|(_, _, rates, _)| median(rates));
+    for (case, rate) in [
+        ("64 connections, 1000 queued", open),
+        ("64 connections, with a key", closed),
+    ] {
+        output.show(&Figure::new("accept", case, "1/s", floor, rate))?;
+    }
     // the same answers, as latencies: floor and figure are medians
+    let [(.., floor), (.., open), _] = &mut all;
     let figure = Figure::new(
         "accept",
         "64 connections, latency",
         "ms",
-        median(&mut floor_latencies),
-        median(&mut latencies),
+        median(floor),
+        median(open),
     );
-    output.show(&figure.with_p99(percentile(&mut latencies, 0.99)))
+    output.show(&figure.with_p99(percentile(open, 0.99)))
 }

@@ -193,3 +193,14 @@ fn announced(mut lines: Lines) -> anyhow::Result<SocketAddr> {
     }
     bail!("the server ended before it listened")
 }
+
+/// Runs `gavel admin` for the server whose data is below `dir`; what it prints.
+pub(super) fn admin(dir: &Path, line: &str) -> anyhow::Result<String> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg("admin").args(line.split(' ')).env_clear();
+    let output = command.arg("--data").arg(dir.join("data")).output()?;
+    if !output.status.success() {
+        bail!("{}", String::from_utf8_lossy(&output.stderr));
+    }
+    Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+}

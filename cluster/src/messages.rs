@@ -205,7 +205,7 @@ impl Wake {
         Self {
             problem: head.problem.clone(),
             package: job.package,
-            program: Some((head.user.clone(), head.language.clone())),
+            program: Some((head.full_user(), head.language.clone())),
             unable: BTreeSet::new(),
         }
     }

@@ -111,7 +111,7 @@ check_broker() { deploy/rabbitmq.d/check one_node without_streams definitions; }
 # replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
 # the power of, nor minutes. --failures has them all, and nothing else.
 ROWS=(row_02 row_14 row_21_a_stream row_24 row_25 row_28_a_judgehost the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot refusals:: cancelling:: replies:: row_30_records_survive)
+  what_is_uploaded what_one_judgehost_cannot access:: secrets:: refusals:: cancelling:: replies:: row_30_records_survive)
 tests_cluster() {
   local name=test-cluster broker leave_out='' targets=()
   # Tests run as root where the walls need it, and so must the broker that they end and start again.

@@ -15,14 +15,3 @@ impl Audience {
     /// All of them, in order.
     pub const ALL: [Self; 3] = [Self::Public, Self::Owner, Self::Staff];
 }
-
-/// What somebody is to a server.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    /// Nobody that it knows.
-    Public,
-    /// Somebody who submits for itself.
-    User,
-    /// Who runs it.
-    Operator,
-}

@@ -13,8 +13,20 @@ pub const MAX_BYTES: usize = 64 << 10;
 
 /// What was done last to a version of an uploaded package, under `PROBLEM/HASH`.
 pub const PACKAGE: &str = "package";
+/// That there are accounts, and since when; one record.
+pub const SITE: &str = "site";
+/// A tenant, under its name.
+pub const TENANT: &str = "tenant";
+/// The tenant of a user of the broker, under that user's name.
+pub const PRODUCER: &str = "producer";
+/// An account, under `NAME/TENANT`.
+pub const ACCOUNT: &str = "account";
+/// An API key, under the hash of its token.
+pub const KEY: &str = "key";
+/// A session of a browser, under `NAME/TENANT/PLACE`.
+pub const SESSION: &str = "session";
 /// The kinds that this version acts on. It keeps the others.
-pub const KINDS: &[&str] = &[PACKAGE];
+pub const KINDS: &[&str] = &[PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, KEY, SESSION];
 
 /// One write of a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -1,7 +1,7 @@
 //! YAML files as maps of loosely typed values: what people write by hand is read generously.
 //!
 //! **Invariant:** text stays as it was typed. YAML takes `0012`, `1.10`, `No` and `0x3f` for numbers and booleans; here these are numbers
-//! and booleans only to who asks for one ([`number`], [`whole`], [`flag`]).
+//! and booleans only to who asks for one (`number`, `whole`, `flag`).
 
 use std::fmt;
 
@@ -23,6 +23,18 @@ pub(crate) fn parse(text: &str) -> Result<Map<String, Value>, String> {
 pub(crate) fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
     let value = serde_saphyr::from_str_with_options(text, options());
     map(value.map_err(|error| error.to_string())?)
+}
+
+/// Reads a YAML document that is a list of maps.
+///
+/// # Errors
+/// That it is none, and where; the text is not quoted.
+pub fn parse_list(text: &str) -> Result<Vec<Map<String, Value>>, String> {
+    let node = serde_saphyr::from_str_with_options(text, options()).map_err(|error| {
+        let line = error.location().map_or(1, |at| at.line());
+        format!("not valid YAML in line {line}")
+    })?;
+    serde_json::from_value(as_typed(node, text)).map_err(|_| "not a list of maps".to_owned())
 }
 
 fn map(value: Value) -> Result<Map<String, Value>, String> {
@@ -226,7 +238,7 @@ pub(crate) fn flag(value: &Value) -> Option<bool> {
 }
 
 /// A scalar as text; numbers and booleans as they print.
-pub(crate) fn text(value: &Value) -> Option<String> {
+pub fn text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),

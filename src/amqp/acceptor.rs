@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 use judging::drafts::{self, Body};
 use judging::ids::{SubmissionId, Timestamp};
 
-use crate::service::{Caller, Draft, Refusal, Service};
+use crate::service::{Draft, Refusal, Service};
 
 /// When to offer an order again that was refused without a time.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -68,7 +68,12 @@ impl Orders {
         self.log.note(id, note);
         let _noted = Noted(&self.log, id);
         // Producers are services: what they may send is bounded by their queue and by shedding.
-        let caller = Caller::without_limits(order.tenant.clone(), order.user.clone());
+        let caller = self
+            .service
+            .access()
+            .producer(&order.tenant, order.user.clone())
+            .await;
+        let caller = caller.map_err(|refusal| refused(refusal, arrived_at, at))?;
         let receipt = self.service.submit_by_id(&caller, draft(order)).await;
         let receipt = receipt.map_err(|refusal| refused(refusal, arrived_at, at))?;
         // Its producer may have been started anew, and then waits elsewhere.

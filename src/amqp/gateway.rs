@@ -245,7 +245,7 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
         let memory = package.as_deref().and_then(ProblemPackage::memory_given);
         let language = submission.language.as_str();
         Destination {
-            pool: routing.wanted(&submission.user, language, memory),
+            pool: routing.wanted(&submission.full_user(), language, memory),
             package: package.map(|package| package.hash),
         }
     })

@@ -1,15 +1,21 @@
-//! `gavel admin`: what operators do that is no part of serving.
+//! `gavel admin`: what operators do that is no part of serving. Secrets come from files, never from arguments, which everybody may read.
 
+mod desk;
+mod invalid;
+mod lists;
+mod show;
+
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context;
-use cluster::broker::Broker;
-use cluster::intake::parked::{self, Parked};
-use cluster::topology::Topology;
-use comfy_table::Table;
 
-use super::serve;
-use crate::amqp;
+use self::desk::{Desk, Place};
+use crate::service::access::Secret;
+use crate::service::access::accounts::{NewRights, NewUser};
+use crate::service::access::keys::NewKey;
+use crate::service::access::orders::Order;
+use crate::service::access::tenants::TenantView;
 
 /// What to do.
 #[derive(clap::Args)]
@@ -20,101 +26,225 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
+    /// Makes the first operator: from then on everybody has to prove who it is
+    Init {
+        /// The operator's name
+        #[arg(default_value = "admin")]
+        name: String,
+        #[command(flatten)]
+        password: Password,
+        #[command(flatten)]
+        place: Place,
+    },
+    /// Tenants: platforms or contests, which see nothing of each other
+    Tenant(At<Tenant>),
+    /// Accounts of people
+    User(At<User>),
+    /// API keys
+    Key(At<Key>),
+    /// Sets a new password; the account's sessions end
+    Password {
+        /// NAME or TENANT/NAME
+        login: String,
+        #[command(flatten)]
+        password: Password,
+        #[command(flatten)]
+        place: Place,
+    },
     /// Messages of other services that could not become submissions
     Invalid {
         #[command(subcommand)]
-        command: Invalid,
+        command: invalid::Invalid,
+    },
+}
+
+#[derive(clap::Args)]
+struct At<C: clap::Subcommand> {
+    #[command(subcommand)]
+    command: C,
+    #[command(flatten)]
+    place: Place,
+}
+
+#[derive(clap::Args)]
+#[group(skip)]
+struct Password {
+    /// A file with the password, or - for standard input [default: one is made and printed]
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+}
+
+#[derive(clap::Subcommand)]
+enum Tenant {
+    /// Lists them
+    List,
+    /// Makes one
+    #[command(alias = "create")]
+    Add(TenantView),
+    /// Says anew which users of the broker are its own
+    Set(TenantView),
+    /// Removes one that has no account and no key; its name stays taken
+    Remove { name: String },
+    /// Gives it what was stored before the first account
+    Adopt { name: String },
+}
+
+#[derive(clap::Subcommand)]
+enum User {
+    /// Lists them
+    List,
+    /// Makes one
+    #[command(alias = "create")]
+    Add {
+        /// NAME or TENANT/NAME
+        name: String,
+        /// Its tenant [default: operator]
+        #[arg(long)]
+        tenant: Option<String>,
+        #[command(flatten)]
+        rights: NewRights,
+        #[command(flatten)]
+        password: Password,
+    },
+    /// Makes all accounts of a list, and prints them with their passwords as CSV
+    Import {
+        /// CSV with a heading, or YAML: name, and optionally tenant, role, team, judge_of, password
+        file: PathBuf,
+        /// The tenant of those that name none [default: operator]
+        #[arg(long)]
+        tenant: Option<String>,
+    },
+    /// Changes what one may
+    Set {
+        /// NAME or TENANT/NAME
+        login: String,
+        #[command(flatten)]
+        rights: NewRights,
+    },
+    /// Removes one with its keys
+    Remove {
+        /// NAME or TENANT/NAME
+        login: String,
     },
 }
 
 #[derive(clap::Subcommand)]
-enum Invalid {
-    /// Lists them, oldest first, with the reason; they stay
-    List {
+enum Key {
+    /// Lists them
+    List,
+    /// Makes one and prints its token, once
+    #[command(alias = "create")]
+    Add {
         #[command(flatten)]
-        config: serve::Args,
-        /// How many at most
-        #[arg(long, default_value_t = 50)]
-        limit: usize,
-        /// One JSON object per line
-        #[arg(long)]
-        json: bool,
+        new: Box<NewKey>,
+        /// A file with a token that a site uses already, or - for standard input
+        #[arg(long, value_name = "FILE")]
+        token_file: Option<PathBuf>,
     },
-    /// Hands them in again, once the reason is mended. Your user of the broker has to be among amqp.trusted_producers of the gateways
-    Replay {
-        #[command(flatten)]
-        config: serve::Args,
-        /// Only the one with this message id
-        #[arg(long, value_name = "ID")]
-        message_id: Option<String>,
-        /// How many at most
-        #[arg(long, default_value_t = 1000)]
-        limit: usize,
-    },
+    /// Revokes one by its id
+    #[command(alias = "remove")]
+    Revoke { id: String },
 }
 
 /// Does it.
 ///
 /// # Errors
-/// When the configuration is wrong or the broker cannot be used.
-pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let Command::Invalid { command } = &args.command;
-    let config = match command {
-        Invalid::List { config, .. } | Invalid::Replay { config, .. } => config,
+/// When the configuration is wrong, the server or the broker cannot be reached, or it is refused.
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let (place, order) = match args.command {
+        Command::Invalid { command } => return invalid::run(&command),
+        Command::Init {
+            name,
+            password,
+            place,
+        } => (place, Order::Init(name, secret(password.password_file)?)),
+        Command::Password {
+            login,
+            password,
+            place,
+        } => (
+            place,
+            Order::SetPassword(login, secret(password.password_file)?),
+        ),
+        Command::Tenant(at) => (at.place, at.command.order()),
+        Command::Key(at) => (at.place, at.command.order()?),
+        Command::User(at) => return at.command.run(&at.place),
     };
-    let Some(config) = serve::configuration(config)? else {
-        return Ok(ExitCode::SUCCESS);
-    };
-    anyhow::ensure!(config.amqp.is_on(), "name the broker: --amqp URL");
-    let broker = Broker::new(amqp::broker_config(&config, "admin", "admin")?);
-    let topology = Topology::new(config.amqp.prefix.clone());
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .context("failed to start a runtime")?;
-    match command {
-        Invalid::List { limit, json, .. } => {
-            let found = runtime.block_on(parked::list(&broker, &topology, *limit))?;
-            show(&found, *json)?;
-        }
-        Invalid::Replay {
-            message_id, limit, ..
-        } => {
-            let only = message_id.as_deref();
-            let replayed = runtime.block_on(parked::replay(&broker, &topology, only, *limit))?;
-            anstream::println!("{replayed} handed in again");
-        }
-    }
+    give(&place, order)
+}
+
+fn give(place: &Place, order: Order) -> anyhow::Result<ExitCode> {
+    let answer = Desk::new(place)?.ask(order.clone())?;
+    show::answer(&order, &answer, place);
     Ok(ExitCode::SUCCESS)
 }
 
-fn show(found: &[Parked], json: bool) -> anyhow::Result<()> {
-    let reason = |one: &Parked| -> serde_json::Value {
-        let error = one.error.as_deref().unwrap_or("null");
-        serde_json::from_str(error).unwrap_or_default()
-    };
-    if json {
-        for one in found {
-            let line = serde_json::json!({
-                "messageId": one.message_id, "user": one.user, "bytes": one.bytes, "error": reason(one),
-            });
-            anstream::println!("{}", serde_json::to_string(&line)?);
+impl Tenant {
+    fn order(self) -> Order {
+        match self {
+            Self::List => Order::Tenants,
+            Self::Add(new) => Order::AddTenant(new),
+            Self::Set(new) => Order::SetTenant(new),
+            Self::Remove { name } => Order::RemoveTenant(name),
+            Self::Adopt { name } => Order::Adopt(name),
         }
-        return Ok(());
     }
-    let mut table = Table::new();
-    table.set_header(["message id", "user", "bytes", "code", "reason"]);
-    for one in found {
-        let reason = reason(one);
-        let text = |name: &str| reason[name].as_str().unwrap_or_default().to_owned();
-        table.add_row([
-            one.message_id.clone().unwrap_or_default(),
-            one.user.clone().unwrap_or_default(),
-            one.bytes.to_string(),
-            text("code"),
-            text("detail"),
-        ]);
+}
+
+impl Key {
+    fn order(self) -> anyhow::Result<Order> {
+        Ok(match self {
+            Self::List => Order::Keys,
+            Self::Add {
+                mut new,
+                token_file,
+            } => {
+                new.token = secret(token_file)?;
+                Order::AddKey(*new)
+            }
+            Self::Revoke { id } => Order::RevokeKey(id),
+        })
     }
-    anstream::println!("{table}");
-    Ok(())
+}
+
+impl User {
+    fn run(self, place: &Place) -> anyhow::Result<ExitCode> {
+        let order = match self {
+            Self::List => Order::Users,
+            Self::Import { file, tenant } => return lists::import(place, &file, tenant.as_deref()),
+            Self::Set { login, rights } => Order::SetUser(login, rights),
+            Self::Remove { login } => Order::RemoveUser(login),
+            Self::Add {
+                name,
+                tenant,
+                rights,
+                password,
+            } => {
+                let (tenant, name) = match name.split_once('/').filter(|_| tenant.is_none()) {
+                    Some((tenant, name)) => (Some(tenant.to_owned()), name.to_owned()),
+                    None => (tenant, name),
+                };
+                Order::AddUser(NewUser {
+                    name,
+                    tenant,
+                    role: rights.role,
+                    team: rights.team,
+                    judge_of: rights.judge_of,
+                    password: secret(password.password_file)?,
+                })
+            }
+        };
+        give(place, order)
+    }
+}
+
+fn secret(file: Option<PathBuf>) -> anyhow::Result<Option<Secret>> {
+    let Some(file) = file else { return Ok(None) };
+    let text = if file == Path::new("-") {
+        std::io::read_to_string(std::io::stdin())
+    } else {
+        judging::text::read(&file)
+    };
+    let text = text.with_context(|| format!("failed to read {}", file.display()))?;
+    Ok(Some(Secret(text.trim_end_matches(['\r', '\n']).to_owned())))
 }

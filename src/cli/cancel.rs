@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use serde_json::Value;
 
 use super::submit::ServerArgs;
-use crate::client::api::Api;
+
 use crate::service::{Refusal, submission_id};
 
 /// What to cancel.
@@ -24,7 +24,7 @@ pub(crate) struct Args {
 /// When the server cannot be reached, or refuses for another reason.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.in_a_line()))?;
-    let api = Api::new(&args.server.url, args.server.user.clone())?;
+    let api = args.server.api()?;
     let answer = api.ask(
         "POST",
         &format!("/api/v1/submissions/{id}/cancel"),

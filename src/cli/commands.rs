@@ -66,7 +66,7 @@ pub(crate) fn run() -> ExitCode {
         Command::Serve(args) => serve::run(&args, Role::Serve),
         Command::Gateway(args) => serve::run(&args, Role::Gateway),
         Command::Judgehost(args) => serve::run(&args, Role::Judgehost),
-        Command::Admin(args) => admin::run(&args),
+        Command::Admin(args) => admin::run(args),
         Command::Judge(args) => judge::run(&args),
         Command::Verify(args) => verify::run(&args),
         Command::Bench(args) => bench::run(args),

@@ -1,6 +1,5 @@
 //! `gavel serve`, `gateway` and `judgehost`: a process with the halves of its role, until a signal says otherwise.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -134,12 +133,7 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
 async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::Result<ExitCode> {
     let mut signals = Signals::new().context("failed to listen to signals")?;
     let counters = metrics::install().context("failed to start counting")?;
-    if role.keeps() && !config.http.listen.ip().is_loopback() {
-        tracing::warn!(
-            listen = %config.http.listen,
-            "http.behind_access_control is on: whoever reaches this address may run programs and read everything"
-        );
-    }
+
     if role.keeps() {
         built_in::stand_in(&mut config.paths)?;
     }
@@ -151,17 +145,30 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
         in_background: true,
     };
     let system = web::Data::new(System::start(&config, launch).await?);
-    let listeners = match addresses.listen(&config, &system, &counters) {
-        Ok(listening) => listening,
-        Err(error) => {
+    let listening = tokio::select! {
+        biased;
+        listening = addresses.listen(&config, &system, &counters) => listening.map_err(Err),
+        _ = signals.next() => Err(Ok(ExitCode::SUCCESS)),
+        () = system.gave_up() => Err(Ok(ExitCode::from(GAVE_UP))),
+    };
+    let listeners = match listening {
+        Ok(listeners) => listeners,
+        Err(end) => {
+            system.excuse();
             system.stop(Duration::ZERO).await;
-            return Err(error);
+            return end;
         }
     };
     if let Some(running) = &listeners.api {
-        anstream::println!("listening on http://{}", running.address);
+        let scheme = if config.http.tls.is_on() {
+            "https"
+        } else {
+            "http"
+        };
+        let url = format!("{scheme}://{}", running.address);
+        anstream::println!("listening on {url}");
         if logging::is_human(&config.log) {
-            say_languages(&system, running.address);
+            say_languages(&system, &url);
         }
     } else {
         anstream::println!("judging as {}", name(&config));
@@ -187,7 +194,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
 }
 
 /// Tells a person in one line what a log has a line for each language for.
-fn say_languages(system: &System, address: SocketAddr) {
+fn say_languages(system: &System, url: &str) {
     let Some(judging) = system.judging() else {
         return;
     };
@@ -198,6 +205,6 @@ fn say_languages(system: &System, address: SocketAddr) {
     let all = system.catalogue.languages().count();
     let installed = system.catalogue.languages().filter(is_installed).count();
     anstream::eprintln!(
-        "{installed} of {all} languages are installed; http://{address}/api/v1/languages says which work"
+        "{installed} of {all} languages are installed; {url}/api/v1/languages says which work"
     );
 }

@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::watch;
 use crate::client::api::{Api, NewFile, NewSubmission, Posted};
+use crate::client::key;
 
 /// How often a "come back later" is obeyed.
 const ATTEMPTS: u32 = 5;
@@ -57,6 +58,17 @@ pub(crate) struct ServerArgs {
     /// Who submits
     #[arg(long, env = "GAVEL_USER")]
     pub(crate) user: Option<String>,
+    /// A file with an API key that only its owner may read [default: the variable GAVEL_KEY]
+    #[arg(long, env = "GAVEL_KEY_FILE", value_name = "FILE")]
+    key_file: Option<PathBuf>,
+}
+
+impl ServerArgs {
+    /// The way to the server.
+    pub(crate) fn api(&self) -> anyhow::Result<Api> {
+        let key = key::find(self.key_file.as_deref())?;
+        Api::new(&self.url, self.user.clone(), key)
+    }
 }
 
 /// One entry of `/api/v1/languages`.
@@ -91,7 +103,7 @@ struct Languages {
 /// # Errors
 /// When a file cannot be read, or the server cannot be reached or refuses.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let api = Api::new(&args.server.url, args.server.user.clone())?;
+    let api = args.server.api()?;
     let files = args
         .files
         .iter()

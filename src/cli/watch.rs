@@ -37,7 +37,7 @@ pub(crate) struct Args {
 /// # Errors
 /// When the server cannot be reached or knows no such thing.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let api = Api::new(&args.server.url, args.server.user.clone())?;
+    let api = args.server.api()?;
     match (&args.submission, &args.contest) {
         (Some(id), _) if args.json => events(&api, &Topic::Submission(id.clone()), args.since),
         (None, Some(id)) if args.json => events(&api, &Topic::Contest(id.clone()), args.since),
@@ -50,7 +50,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 /// Prints events as they come; those of a submission end with its verdict.
 fn events(api: &Api, topic: &Topic, since: u64) -> anyhow::Result<ExitCode> {
     let mut verdict = None;
-    follow_blocking(&api.socket_url(), topic, since, &mut |event| {
+    follow_blocking(api, topic, since, &mut |event| {
         anstream::println!("{}", serde_json::to_string(&event)?);
         if event.r#type != "verdict" {
             return Ok(Next::More);
@@ -68,7 +68,7 @@ fn events(api: &Api, topic: &Topic, since: u64) -> anyhow::Result<ExitCode> {
 pub(crate) fn submission(api: &Api, id: &str) -> anyhow::Result<ExitCode> {
     let progress = Progress::new(false);
     let topic = Topic::Submission(id.to_owned());
-    follow_blocking(&api.socket_url(), &topic, 0, &mut |event| {
+    follow_blocking(api, &topic, 0, &mut |event| {
         let FeedEvent {
             r#type, payload, ..
         } = event;
@@ -139,7 +139,7 @@ fn place(provenance: &ProvenanceView) -> String {
 fn scoreboard(api: &Api, contest: &str) -> anyhow::Result<ExitCode> {
     let mut board = Board::new();
     let topic = Topic::Contest(contest.to_owned());
-    follow_blocking(&api.socket_url(), &topic, 0, &mut |event| {
+    follow_blocking(api, &topic, 0, &mut |event| {
         if event.r#type == "scoreboard" {
             board.apply(&event.payload)?;
             board.draw();

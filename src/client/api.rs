@@ -6,6 +6,8 @@ use anyhow::{Context, bail};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use ureq::http::HeaderValue;
+use ureq::tls::{Certificate, TlsConfig};
 
 /// Answers are read up to this; a submission with thousands of runs stays far below.
 const ANSWER_CAP: u64 = 64 << 20;
@@ -15,6 +17,7 @@ pub(crate) struct Api {
     agent: ureq::Agent,
     base: String,
     user: Option<String>,
+    pub(super) key: Option<HeaderValue>,
 }
 
 /// What a client posts.
@@ -73,6 +76,9 @@ impl Answer {
     /// Sentence and code of a refusal.
     pub(crate) fn refusal(&self) -> String {
         match (self.body["message"].as_str(), self.body["code"].as_str()) {
+            (Some(message), Some(code)) if self.status == 401 => {
+                format!("{message} ({code}); see GAVEL_KEY and --key-file")
+            }
             (Some(message), Some(code)) => format!("{message} ({code})"),
             _ => format!("no reason given (status {})", self.status),
         }
@@ -84,18 +90,33 @@ impl Api {
     ///
     /// # Errors
     /// When `url` is not one.
-    pub(crate) fn new(url: &str, user: Option<String>) -> anyhow::Result<Self> {
+    pub(crate) fn new(
+        url: &str,
+        user: Option<String>,
+        key: Option<HeaderValue>,
+    ) -> anyhow::Result<Self> {
         let base = url.trim_end_matches('/').to_owned();
-        if !base.starts_with("http://") {
-            bail!("{url:?} is not a server's address: expected http://HOST:PORT");
+        let is_secure = base.starts_with("https://");
+        if !base.starts_with("http://") && !is_secure {
+            bail!("{url:?} is not a server's address: expected http://HOST:PORT or https://HOST");
         }
         let agent = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .timeout_global(Some(Duration::from_secs(30)))
             .proxy(None)
+            .tls_config(if is_secure {
+                tls()
+            } else {
+                TlsConfig::default()
+            })
             .build()
             .new_agent();
-        Ok(Self { agent, base, user })
+        Ok(Self {
+            agent,
+            base,
+            user,
+            key,
+        })
     }
 
     /// Where its WebSocket is.
@@ -157,6 +178,9 @@ impl Api {
         for (name, value) in headers.iter().copied().chain(user) {
             request = request.header(name, value);
         }
+        if let Some(key) = &self.key {
+            request = request.header("Authorization", key);
+        }
         let response = match body {
             Some(body) => self.agent.run(request.body(body.to_string())?),
             None => self.agent.run(request.body(())?),
@@ -178,4 +202,15 @@ impl Api {
             retry_after,
         })
     }
+}
+
+/// Trusts the authorities of this machine, or those of `SSL_CERT_FILE`, as the WebSocket does.
+fn tls() -> TlsConfig {
+    // It fails where that was done before.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let found = rustls_native_certs::load_native_certs().certs;
+    let roots = found
+        .iter()
+        .map(|der| Certificate::from_der(der).to_owned());
+    TlsConfig::builder().root_certs(roots.into()).build()
 }

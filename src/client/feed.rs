@@ -6,7 +6,12 @@ use anyhow::{Context, bail};
 use futures_util::{SinkExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio_tungstenite::tungstenite::Message;
+use tokio::net::TcpStream;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::{Error, Message};
+use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
+
+use super::api::Api;
 
 /// How long a server may be away before the client gives up.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -59,7 +64,7 @@ impl Topic {
 /// # Errors
 /// When the server stays away, refuses the topic, or `each` fails.
 pub(crate) async fn follow(
-    url: &str,
+    api: &Api,
     topic: &Topic,
     mut since: u64,
     each: &mut dyn FnMut(FeedEvent) -> anyhow::Result<Next>,
@@ -68,7 +73,7 @@ pub(crate) async fn follow(
     let mut delay = Duration::from_millis(100);
     loop {
         let (before, mut heard) = (since, false);
-        match once(url, topic, &mut since, &mut heard, each).await {
+        match once(api, topic, &mut since, &mut heard, each).await {
             Ok(()) => return Ok(()),
             Err(Broken::Final(error)) => return Err(error),
             Err(Broken::Connection(error)) => {
@@ -79,7 +84,7 @@ pub(crate) async fn follow(
                     delay = Duration::from_millis(100);
                 }
                 if lost.elapsed() > PATIENCE {
-                    return Err(error.context(format!("lost the server at {url}")));
+                    return Err(error.context(format!("lost the server at {}", api.socket_url())));
                 }
                 tokio::time::sleep(delay).await;
                 delay = (delay * 2).min(Duration::from_secs(2));
@@ -94,17 +99,14 @@ enum Broken {
 }
 
 async fn once(
-    url: &str,
+    api: &Api,
     topic: &Topic,
     since: &mut u64,
     heard: &mut bool,
     each: &mut dyn FnMut(FeedEvent) -> anyhow::Result<Next>,
 ) -> Result<(), Broken> {
     let broken = |error: anyhow::Error| Broken::Connection(error);
-    let (mut socket, _) = tokio_tungstenite::connect_async(url)
-        .await
-        .with_context(|| format!("failed to connect to {url}"))
-        .map_err(broken)?;
+    let mut socket = connect(api).await?;
     socket
         .send(Message::text(topic.subscribe(*since)))
         .await
@@ -149,6 +151,31 @@ async fn once(
     }
 }
 
+/// A key or a certificate that is refused will not be better in a moment.
+async fn connect(api: &Api) -> Result<WebSocketStream<MaybeTlsStream<TcpStream>>, Broken> {
+    let url = api.socket_url();
+    let failed = |error| anyhow::Error::new(error).context(format!("failed to connect to {url}"));
+    let request = url.as_str().into_client_request();
+    let mut request = request.map_err(|error| Broken::Final(failed(error)))?;
+    if let Some(key) = &api.key {
+        request.headers_mut().insert("authorization", key.clone());
+    }
+    let error = match tokio_tungstenite::connect_async(request).await {
+        Ok((socket, _)) => return Ok(socket),
+        Err(error) => error,
+    };
+    Err(match &error {
+        Error::Http(answer) if matches!(answer.status().as_u16(), 401 | 403) => {
+            let said = serde_json::from_slice(answer.body().as_deref().unwrap_or_default());
+            Broken::Final(said.map_or_else(|_| failed(error), |said| refused(&said)))
+        }
+        Error::Io(cause) if cause.kind() == std::io::ErrorKind::InvalidData => {
+            Broken::Final(failed(error))
+        }
+        _ => Broken::Connection(failed(error)),
+    })
+}
+
 fn refused(payload: &Value) -> anyhow::Error {
     let text = |key: &str| payload[key].as_str().unwrap_or_default().to_owned();
     anyhow::anyhow!("{} ({})", text("message"), text("code"))
@@ -159,7 +186,7 @@ fn refused(payload: &Value) -> anyhow::Error {
 /// # Errors
 /// As [`follow`].
 pub(crate) fn follow_blocking(
-    url: &str,
+    api: &Api,
     topic: &Topic,
     since: u64,
     each: &mut dyn FnMut(FeedEvent) -> anyhow::Result<Next>,
@@ -168,7 +195,7 @@ pub(crate) fn follow_blocking(
         .enable_all()
         .build()
         .context("failed to start a runtime")?;
-    let outcome = runtime.block_on(follow(url, topic, since, each));
+    let outcome = runtime.block_on(follow(api, topic, since, each));
     if let Err(error) = &outcome
         && error.to_string().is_empty()
     {

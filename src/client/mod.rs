@@ -2,3 +2,4 @@
 
 pub(crate) mod api;
 pub(crate) mod feed;
+pub(crate) mod key;

@@ -1,5 +1,6 @@
 //! Values that have the right form and still cannot be meant.
 
+use super::access::{Issuer, network};
 use super::check_pools;
 use super::cluster;
 use super::machine::Machine;
@@ -9,6 +10,7 @@ use super::model::{Config, is_factor};
 pub(crate) fn problems(config: &Config, machine: &Machine) -> Vec<(String, String)> {
     let mut found = Found::default();
     http(config, &mut found);
+    access(config, &mut found);
     websocket(config, &mut found);
     admission(config, &mut found);
     found.must(
@@ -56,12 +58,7 @@ impl Found {
 
 fn http(config: &Config, found: &mut Found) {
     let http = &config.http;
-    found.must(
-        http.listen.ip().is_loopback() || http.behind_access_control,
-        "http.listen",
-        "only loopback addresses are allowed, for anyone who can connect may run programs here; where nobody can but through \
-         something that authenticates, say so: http.behind_access_control = true",
-    );
+
     found.must(http.workers <= 256, "http.workers", "at most 256");
     found.must(
         http.max_connections >= 1,
@@ -92,6 +89,34 @@ fn http(config: &Config, found: &mut Found) {
         "http.allowed_origins",
         "an origin is scheme://host[:port], nothing after it",
     );
+}
+
+fn access(config: &Config, found: &mut Found) {
+    let (http, access) = (&config.http, &config.access);
+    let url = http.public_url.trim_end_matches('/');
+    found.must(
+        url.is_empty() || url.starts_with("http") && is_origin(url),
+        "http.public_url",
+        "https://host[:port], nothing after it",
+    );
+    found.must(
+        http.trusted_proxies.iter().all(|it| network(it).is_some()),
+        "http.trusted_proxies",
+        "addresses or networks: 127.0.0.1, 10.0.0.0/8",
+    );
+    found.must(
+        http.tls.is_on() != http.tls.key.as_os_str().is_empty(),
+        "http.tls.key",
+        "it and http.tls.certificate come together",
+    );
+    found.must(
+        !access.session_lifetime.0.is_zero(),
+        "access.session_lifetime",
+        "more than zero",
+    );
+    for mistake in access.issuers.iter().filter_map(Issuer::mistake) {
+        found.must(false, "access.issuers", mistake);
+    }
 }
 
 fn websocket(config: &Config, found: &mut Found) {
@@ -198,26 +223,27 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_is_bound_unless_something_authenticates() {
-        for address in [
-            "0.0.0.0:80",
-            "192.168.1.4:8080",
-            "[::]:8080",
-            "[2001:db8::1]:80",
-        ] {
-            check(
-                |config| config.http.listen = address.parse().unwrap(),
-                &["http.listen"],
-            );
-            let said_so = |config: &mut Config| {
-                config.http.listen = address.parse().unwrap();
-                config.http.behind_access_control = true;
-            };
-            check(said_so, &[]);
-        }
-        for address in ["127.0.0.1:0", "127.8.8.8:8080", "[::1]:8080"] {
-            check(|config| config.http.listen = address.parse().unwrap(), &[]);
-        }
+    fn what_faces_the_network_is_checked() {
+        check(
+            |config| config.http.public_url = "https://a.example/".into(),
+            &[],
+        );
+        check(
+            |config| config.http.public_url = "a.example".into(),
+            &["http.public_url"],
+        );
+        check(
+            |config| config.http.trusted_proxies = vec!["::1".into(), "10.0.0.0/8".into()],
+            &[],
+        );
+        check(
+            |config| config.http.trusted_proxies = vec!["caddy".into()],
+            &["http.trusted_proxies"],
+        );
+        check(
+            |config| config.http.tls.key = "key.pem".into(),
+            &["http.tls.key"],
+        );
     }
 
     #[test]

@@ -16,7 +16,14 @@ use super::pools::{KINDS, WallKind};
 use super::{check, lines, renamed};
 
 /// Variables with our prefix that are no configuration keys: they belong to the client commands and to logging.
-const FOREIGN_VARIABLES: [&str; 4] = ["GAVEL_CONFIG", "GAVEL_URL", "GAVEL_USER", "GAVEL_LOG"];
+const FOREIGN_VARIABLES: [&str; 6] = [
+    "GAVEL_CONFIG",
+    "GAVEL_KEY",
+    "GAVEL_KEY_FILE",
+    "GAVEL_URL",
+    "GAVEL_USER",
+    "GAVEL_LOG",
+];
 
 /// Short names for what is set most often.
 const SHORT_VARIABLES: [(&str, &str); 4] = [

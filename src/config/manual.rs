@@ -8,7 +8,8 @@ use super::layers::variable_of;
 use super::model::Config;
 
 /// Where the structs of the configuration are declared.
-const SOURCES: [&str; 10] = [
+const SOURCES: [&str; 11] = [
+    "src/config/access.rs",
     "src/config/model.rs",
     "src/config/pools.rs",
     "src/config/cluster.rs",

@@ -1,5 +1,6 @@
 //! Configuration: defaults < `gavel.toml` < `GAVEL_*` < flags, every mistake reported at once.
 
+pub(crate) mod access;
 pub(crate) mod check;
 mod check_pools;
 pub(crate) mod cluster;

@@ -9,6 +9,7 @@ use actors::janitor::JanitorConfig;
 use actors::judge::Transcripts;
 use serde::{Deserialize, Serialize};
 
+use super::access::{Access, Tls};
 use super::cluster::{Amqp, Cluster};
 use super::places::Places;
 use super::pools::Pools;
@@ -24,6 +25,8 @@ pub(crate) struct Config {
     pub(crate) http: Http,
     /// WebSocket sessions.
     pub(crate) websocket: WebSocket,
+    /// Who may what.
+    pub(crate) access: Access,
     /// Who gets in, and when not.
     pub(crate) admission: AdmissionConfig,
     /// How problems are judged here.
@@ -87,8 +90,8 @@ pub(crate) struct Http {
     /// Address and port of API and WebSocket; port 0 picks a free one.
     #[serde(deserialize_with = "socket_address")]
     pub(crate) listen: SocketAddr,
-    /// Says that nobody reaches `http.listen` but through something that authenticates. Only then may it be another address than a
-    /// loopback one.
+    /// Says that nobody reaches `http.listen` but through something that authenticates. Without accounts, only then may it be another
+    /// address than a loopback one.
     pub(crate) behind_access_control: bool,
     /// Threads; 0 is one per CPU.
     pub(crate) workers: usize,
@@ -108,9 +111,16 @@ pub(crate) struct Http {
     pub(crate) keep_alive: Span,
     /// Whether `admission.quota` holds for users over HTTP; the rate limits always do.
     pub(crate) quotas: bool,
-    /// Origins besides this machine's own whose pages may call from a browser: `https://contest.example.org`.
+    /// Other origins whose pages may call from a browser: `https://contest.example.org`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) allowed_origins: Vec<String>,
+    /// Where browsers reach this server: `https://judge.example.org`.
+    pub(crate) public_url: String,
+    /// Addresses and networks whose `Forwarded` and `X-Forwarded-For` are believed.
+    #[serde(deserialize_with = "one_or_many")]
+    pub(crate) trusted_proxies: Vec<String>,
+    /// TLS.
+    pub(crate) tls: Tls,
 }
 
 impl Default for Http {
@@ -130,6 +140,9 @@ impl Default for Http {
             keep_alive: Span::secs(30),
             quotas: false,
             allowed_origins: Vec::new(),
+            public_url: String::new(),
+            trusted_proxies: Vec::new(),
+            tls: Tls::default(),
         }
     }
 }

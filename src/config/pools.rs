@@ -124,6 +124,7 @@ pub(crate) struct Pools {
     pub(crate) fallback: Vec<String>,
     /// Users you vouch for: their programs may run in the trusted pool.
     #[serde(deserialize_with = "one_or_many")]
+    /// `TENANT/USER` is one user; a bare name stands for the users of that name in all tenants.
     pub(crate) verified_users: Vec<String>,
     /// CPUs that programs of a language ask for when their pool is chosen, as `LANGUAGE=CPUS`; all others ask for half of one.
     #[serde(deserialize_with = "one_or_many")]

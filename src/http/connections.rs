@@ -13,6 +13,7 @@ use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use actix_tls::accept::rustls_0_23::TlsStream;
 use actix_web::HttpMessage;
 use actix_web::body::{BodySize, BoxBody, MessageBody};
 use actix_web::dev::{Extensions, Payload, ServiceRequest};
@@ -45,6 +46,8 @@ pub(super) struct Patience {
 /// The other end of a connection.
 struct Peer {
     socket: OwnedFd,
+    /// Then nothing can be said to it past the server.
+    is_encrypted: bool,
     patience: Patience,
     /// Requests that are not answered to the end.
     in_hand: Cell<u32>,
@@ -56,7 +59,10 @@ struct Peer {
 
 /// Holds a connection that has just been made to a patience.
 pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patience) {
-    let Some(stream) = io.downcast_ref::<TcpStream>() else {
+    let encrypted = io
+        .downcast_ref::<TlsStream<TcpStream>>()
+        .map(|tls| tls.get_ref().0);
+    let Some(stream) = encrypted.or_else(|| io.downcast_ref()) else {
         return;
     };
     let acknowledgement = patience.acknowledgement.as_millis();
@@ -77,6 +83,7 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
     };
     let peer = Rc::new(Peer {
         socket,
+        is_encrypted: encrypted.is_some(),
         patience,
         in_hand: Cell::new(0),
         naps: Cell::new(0),
@@ -123,7 +130,7 @@ impl Peer {
     fn dismiss(&self) {
         self.is_dismissed.set(true);
         // After an answer, another one that nobody asked for would be taken for that to the next request.
-        if !self.has_spoken.get() {
+        if !self.has_spoken.get() && !self.is_encrypted {
             let answer = refusal();
             // Whoever has gone need not be told.
             let _ = rustix::net::send(

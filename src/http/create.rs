@@ -12,9 +12,9 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
+use super::identity;
 use super::intake::{self, CreateBody};
-use super::{identity, origin};
-use crate::service::{Draft, Taken};
+use crate::service::{Draft, Scope, Taken};
 use crate::system::System;
 
 /// How far a replica must have read to know of it: pass it as `min_offset` to another gateway.
@@ -42,7 +42,7 @@ pub(crate) struct Accepted {
 #[utoipa::path(post, path = "/api/v1/submissions", tag = "submissions",
     params(
         ("Idempotency-Key" = Option<String>, Header, description = "makes a repeated request of the same user harmless"),
-        ("X-Gavel-User" = Option<String>, Header, description = "who submits; the client's address unless said otherwise"),
+        ("X-Gavel-User" = Option<String>, Header, description = "for whom a service submits; without accounts anybody may say, and the default is the client's address"),
     ),
     request_body = CreateBody,
     responses(
@@ -58,7 +58,9 @@ pub(crate) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    origin::check(request.headers(), &system.http.allowed_origins)?;
+    let (caller, _) = identity::identify(&system, &request).await?;
+    // Before a byte of the body is read.
+    caller.needs(Scope::Submit)?;
     check_content_type(request.headers())?;
     if system.is_draining() {
         return Err(ApiError::new(Code::Draining, "the server is stopping")
@@ -67,7 +69,7 @@ pub(crate) async fn create(
     let bytes = read(&system, &request, payload).await?;
     let mut draft = Draft::new(intake::parse(&bytes)?);
     draft.idempotency_key = idempotency_key(request.headers())?;
-    let caller = identity::caller(&request)?;
+
     let taken = system.service().submit(&caller, draft).await?;
     Ok(answer(taken))
 }

@@ -253,9 +253,10 @@ fn status_of(refusal: &Refusal) -> StatusCode {
         },
         Refusal::InvalidId => S::BAD_REQUEST,
         Refusal::Forbidden(_) => S::FORBIDDEN,
-        Refusal::NoSubmission | Refusal::NoContest => S::NOT_FOUND,
-        Refusal::AlreadyJudged => S::CONFLICT,
-        Refusal::TooManyTopics => S::TOO_MANY_REQUESTS,
+        Refusal::Unauthorized(_) => S::UNAUTHORIZED,
+        Refusal::NoSuch(_) | Refusal::NoSubmission | Refusal::NoContest => S::NOT_FOUND,
+        Refusal::AlreadyJudged | Refusal::Conflict(_) => S::CONFLICT,
+        Refusal::TooManyTopics | Refusal::TooManyLogins(_) => S::TOO_MANY_REQUESTS,
         Refusal::Behind
         | Refusal::StoreAway
         | Refusal::Unconfirmed
@@ -272,6 +273,18 @@ impl From<&JsonPayloadError> for ApiError {
             }
             JsonPayloadError::Payload(error) => error.into(),
             JsonPayloadError::ContentType => Self::wrong_media_type(),
+            JsonPayloadError::Deserialize(error) if error.is_data() => {
+                // What stands there instead may be a secret.
+                let said = error.to_string();
+                let said = match said.rsplit_once(", expected") {
+                    Some((_, rest)) if said.starts_with("invalid") => format!("expected{rest}"),
+                    _ => said,
+                };
+                Self::new(
+                    Code::InvalidRequest,
+                    format!("the body is not as it should be: {said}"),
+                )
+            }
             other => Self::new(Code::MalformedJson, other.to_string()),
         }
     }

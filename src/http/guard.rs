@@ -55,6 +55,11 @@ pub(super) async fn guard<B: MessageBody + 'static>(
         location = ?response.headers().get(header::LOCATION),
         "request answered"
     );
+    if response.status() == StatusCode::UNAUTHORIZED
+        && !response.headers().contains_key(header::WWW_AUTHENTICATE)
+    {
+        challenge(&mut response);
+    }
     let headers = response.headers_mut();
     headers.insert(REQUEST_ID, id.0);
     protect(headers);
@@ -62,6 +67,21 @@ pub(super) async fn guard<B: MessageBody + 'static>(
         body: body.boxed(),
         _in_hand: in_hand,
     }))
+}
+
+/// Says which proofs there are. Browsers are not told of Basic: they would put a dialogue of their own over the page.
+fn challenge<B>(response: &mut ServiceResponse<B>) {
+    let is_browser = response.request().headers().contains_key("sec-fetch-site");
+    let basic = r#"Basic realm="gavel", charset="UTF-8""#;
+    for scheme in (!is_browser)
+        .then_some(basic)
+        .into_iter()
+        .chain([r#"Bearer realm="gavel""#])
+    {
+        response
+            .headers_mut()
+            .append(header::WWW_AUTHENTICATE, HeaderValue::from_static(scheme));
+    }
 }
 
 fn request_id(headers: &HeaderMap) -> RequestId {

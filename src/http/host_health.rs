@@ -28,7 +28,7 @@ pub(crate) fn start(
             .app_data(counters.clone())
             .route("/healthz", web::get().to(health::healthz))
             .route("/readyz", web::get().to(ready))
-            .route("/metrics", web::get().to(metrics::metrics))
+            .route("/metrics", web::get().to(metrics::render))
     })
     .workers(1)
     .disable_signals()

@@ -1,62 +1,88 @@
-//! Who asks. Until there is access control, everybody who can connect is this machine's own user and counts as staff: quotas
-//! go by the name a client gives itself, else by its address.
-
-use std::future::{Ready, ready};
+//! Who asks: reads the proof that a request shows, and has the service make a [`Caller`] of it. A handler gets one in no other way.
 
 use actix_web::dev::Payload;
-use actix_web::http::header::HeaderName;
+use actix_web::http::header::{AUTHORIZATION, COOKIE, HeaderMap, HeaderName, UPGRADE};
 use actix_web::{FromRequest, HttpRequest, web};
-use actors::admission::{Client, Rule};
-use judging::audiences::Role;
-use judging::ids::{TenantId, UserId};
-use judging::submissions::{NAME_RULE, is_name};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use futures_util::future::LocalBoxFuture;
 
-use super::error::{ApiError, Code};
+use super::error::ApiError;
+use super::{origin, proxies};
 use crate::service::Caller;
+use crate::service::access::{Grant, Proof, Secret};
 use crate::system::System;
 
 const USER: HeaderName = HeaderName::from_static("x-gavel-user");
+/// The name of a session's cookie.
+pub(super) const SESSION: &str = "gavel_session";
+/// They say why a gateway does not get on, so they do not wait until it has read the stream.
+const DIAGNOSES: [&str; 2] = ["/api/v1/system", "/metrics"];
 
 impl FromRequest for Caller {
     type Error = ApiError;
-    type Future = Ready<Result<Self, ApiError>>;
+    type Future = LocalBoxFuture<'static, Result<Self, ApiError>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
-        ready(caller(request))
+        let request = request.clone();
+        Box::pin(async move {
+            let system = request.app_data::<web::Data<System>>();
+            let system = system.ok_or_else(|| ApiError::internal("identify", &"no system"))?;
+            Ok(identify(system, &request).await?.0)
+        })
     }
 }
 
-/// Reads who asks from a request; without access control each user is a tenant of its own.
-///
-/// # Errors
-/// [`Code::InvalidRequest`] for a name that is none.
-pub(crate) fn caller(request: &HttpRequest) -> Result<Caller, ApiError> {
-    let user = match request
-        .headers()
-        .get(USER)
-        .filter(|_| !request.method().is_safe())
-    {
-        None => request
-            .peer_addr()
-            .map_or_else(String::new, |address| address.ip().to_string()),
-        Some(name) => name
+/// Who asks, and by what.
+pub(super) async fn identify(
+    system: &System,
+    request: &HttpRequest,
+) -> Result<(Caller, Grant), ApiError> {
+    let (access, headers) = (system.service().access(), request.headers());
+    let only_reads = request.method().is_safe();
+    if !DIAGNOSES.contains(&request.path()) {
+        access.informed(only_reads).await?;
+    }
+    if !only_reads || headers.contains_key(UPGRADE) {
+        origin::check(headers, system)?;
+    }
+    let address = proxies::client(request, &system.proxies).address;
+    let (mut caller, grant) = access.identify(proof(headers), address).await?;
+    if let Some(user) = headers.get(USER) {
+        let spoken = access.speak_for(&mut caller, user.to_str().unwrap_or_default());
+        // The name decides nothing about what is read.
+        spoken.or_else(|refusal| if only_reads { Ok(()) } else { Err(refusal) })?;
+    }
+    Ok((caller, grant))
+}
+
+fn proof(headers: &HeaderMap) -> Proof<'_> {
+    if let Some(value) = headers.get(AUTHORIZATION) {
+        return value
             .to_str()
             .ok()
-            .filter(|name| is_name(name))
-            .ok_or_else(|| {
-                ApiError::new(Code::InvalidRequest, format!("X-Gavel-User is {NAME_RULE}"))
-            })?
-            .to_owned(),
-    };
-    let system = request.app_data::<web::Data<System>>();
-    let quotas = system.is_some_and(|system| system.http.quotas);
-    Ok(Caller {
-        tenant: TenantId(user.clone()),
-        user: UserId(user),
-        role: Role::Operator,
-        limits: Client {
-            quota: if quotas { Rule::Default } else { Rule::Off },
-            ..Client::default()
-        },
-    })
+            .and_then(authorization)
+            .unwrap_or(Proof::Unreadable);
+    }
+    // Cookies of other programs on this host may be any bytes.
+    let cookies = headers
+        .get_all(COOKIE)
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let mut cookies = cookies.filter_map(|one| str::from_utf8(one).ok()?.trim().split_once('='));
+    let own = cookies.find(|(name, _)| *name == SESSION);
+    own.map_or(Proof::Nothing, |(_, value)| Proof::Cookie(value))
+}
+
+fn authorization(value: &str) -> Option<Proof<'_>> {
+    let (scheme, rest) = value.split_once(' ')?;
+    if scheme.eq_ignore_ascii_case("bearer") {
+        return Some(Proof::Bearer(rest.trim()));
+    }
+    let pair = STANDARD.decode(rest.trim()).ok();
+    let pair = pair.filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+    // Older clients send Latin-1 (RFC 7617, appendix B.3).
+    let pair = String::from_utf8(pair)
+        .unwrap_or_else(|other| other.into_bytes().into_iter().map(char::from).collect());
+    let (name, password) = pair.split_once(':')?;
+    Some(Proof::Basic(name.to_owned(), Secret(password.to_owned())))
 }

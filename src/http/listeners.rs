@@ -1,14 +1,18 @@
 //! Where a process listens, by its role: clients, other members of its cluster, and whoever asks for a judgehost's health.
 
+use std::sync::Arc;
+
 use actix_web::web;
 use anyhow::Context;
 use metrics_exporter_prometheus::PrometheusHandle;
+use rustls::ServerConfig;
 
-use super::address::{BoundAddress, Unavailable};
+use super::address::BoundAddress;
 use super::server::{self, Running};
-use super::{cluster, host_health, metrics};
+use super::{admin_socket, cluster, host_health, metrics, tls};
 use crate::amqp;
 use crate::config::model::Config;
+use crate::process::service_manager;
 use crate::system::{Role, System};
 
 /// Where it will listen.
@@ -16,6 +20,7 @@ pub(crate) struct Addresses {
     api: Option<BoundAddress>,
     packages: Option<BoundAddress>,
     health: Option<BoundAddress>,
+    tls: Option<ServerConfig>,
 }
 
 /// What listens.
@@ -27,7 +32,8 @@ pub(crate) struct Listeners {
 
 impl Addresses {
     /// Binds all that a role has.
-    pub(crate) fn bind(config: &Config, role: Role) -> Result<Self, Unavailable> {
+    pub(crate) fn bind(config: &Config, role: Role) -> anyhow::Result<Self> {
+        let tls = Some(&config.http.tls).filter(|tls| role.keeps() && tls.is_on());
         let bind = |wanted: bool, address: Option<_>, setting| {
             let address = address.filter(|_| wanted);
             address
@@ -36,27 +42,32 @@ impl Addresses {
         };
         let is_gateway = role.keeps() && config.amqp.is_on();
         Ok(Self {
+            tls: tls.map(tls::open).transpose().context("http.tls")?,
             api: bind(role.keeps(), Some(config.http.listen), "--listen")?,
             packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
             health: bind(!role.keeps(), config.cluster.health, "cluster.health")?,
         })
     }
 
-    /// Begins to answer.
-    pub(crate) fn listen(
+    /// Begins to answer; a gateway that faces the network once there is an account.
+    pub(crate) async fn listen(
         self,
         config: &Config,
         system: &web::Data<System>,
         counters: &PrometheusHandle,
     ) -> anyhow::Result<Listeners> {
         metrics::keep_up(counters.clone());
+        let packages = serve_packages(config, system, self.packages)?;
+        if self.api.is_some() {
+            guard_the_door(config, system).await?;
+        }
         let api = self.api.map(BoundAddress::listen).transpose()?;
-        let api = api.map(|api| server::start(config, system, counters.clone(), api));
+        let api = api.map(|api| server::start(config, system, counters.clone(), api, self.tls));
         let health = self.health.map(BoundAddress::listen).transpose()?;
         let health = health.map(|health| host_health::start(system, counters.clone(), health));
         Ok(Listeners {
             api: api.transpose()?,
-            packages: serve_packages(config, system, self.packages)?,
+            packages,
             health: health.transpose()?,
         })
     }
@@ -73,6 +84,40 @@ impl Listeners {
             health.stop().await;
         }
     }
+}
+
+/// Lets `gavel admin` in, and returns when clients may come, too.
+async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> {
+    let (access, http) = (system.service().access(), &config.http);
+    let served = admin_socket::serve(&config.paths.data, Arc::clone(access));
+    served.context("failed to make the socket for gavel admin in the data directory")?;
+    let (listen, data) = (http.listen, config.paths.data.display());
+    let command = format!("gavel admin init --data {data}");
+    let is_local = listen.ip().is_loopback();
+    if !access.is_open()? {
+        if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
+            tracing::warn!(%listen, "passwords and keys travel in clear: see http.tls");
+        }
+    } else if is_local {
+        tracing::info!(
+            "there are no accounts: all on this machine may do everything, until {command}"
+        );
+    } else if http.behind_access_control {
+        tracing::warn!(%listen, "http.behind_access_control is on: whoever reaches this address may run programs and read everything");
+    } else {
+        let reason = format!(
+            "http.listen: {listen} is no loopback address, and without an account anyone who connects could run programs here. Make the first one: {command}"
+        );
+        anyhow::ensure!(
+            system.gateway().is_some(),
+            "{reason}\nOr, where something in front authenticates, say so: http.behind_access_control = true"
+        );
+        tracing::warn!("{reason}");
+        // Waiting is no failure to start.
+        service_manager::tell("READY=1");
+        access.closed().await;
+    }
+    Ok(())
 }
 
 /// Serves packages to judgehosts, where an address for them is configured.

@@ -3,9 +3,11 @@
 
 use std::time::Duration;
 
-use actix_web::{HttpResponse, Responder, web};
+use actix_web::{HttpResponse, web};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 
+use super::error::ApiError;
+use crate::service::{Caller, Scope};
 use crate::system::System;
 
 /// Between two drains; a busy server collects some hundred thousand samples in it.
@@ -42,10 +44,17 @@ pub(crate) fn keep_up(handle: PrometheusHandle) {
 pub(crate) async fn metrics(
     handle: web::Data<PrometheusHandle>,
     system: web::Data<System>,
-) -> impl Responder {
+    caller: Caller,
+) -> Result<HttpResponse, ApiError> {
+    caller.operates(Scope::Read)?;
     if let Some(lag) = system.gateway().and_then(|gateway| gateway.log.lag()) {
         metrics::gauge!("gavel_replica_lag_seconds").set(lag.as_secs_f64());
     }
+    Ok(render(handle).await)
+}
+
+/// All counters, for whoever asks.
+pub(super) async fn render(handle: web::Data<PrometheusHandle>) -> HttpResponse {
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")
         .body(handle.render())

@@ -1,6 +1,8 @@
 //! HTTP and WebSocket: a file per resource.
 
 pub(crate) mod address;
+mod admin;
+pub(crate) mod admin_socket;
 pub(crate) mod cluster;
 mod connections;
 pub(crate) mod contests;
@@ -17,11 +19,15 @@ pub(crate) mod metrics;
 pub(crate) mod openapi;
 pub(crate) mod origin;
 pub(crate) mod problems;
+mod proxies;
 pub(crate) mod requests;
+mod routes;
 pub(crate) mod server;
 pub(crate) mod session;
+mod signing_in;
 pub(crate) mod submissions;
 pub(crate) mod system;
+mod tls;
 pub(crate) mod uploads;
 pub(crate) mod verification;
 pub(crate) mod websocket;

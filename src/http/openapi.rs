@@ -6,8 +6,8 @@ use actix_web::{HttpResponse, Responder};
 use utoipa::OpenApi;
 
 use super::{
-    contests, create, health, languages, metrics, problems, submissions, system, uploads,
-    verification,
+    admin, contests, create, health, languages, metrics, problems, signing_in, submissions, system,
+    uploads, verification,
 };
 
 /// The document.
@@ -35,6 +35,22 @@ use super::{
         contests::read,
         contests::scoreboard,
         system::read,
+        signing_in::sign_in,
+        signing_in::sign_out,
+        signing_in::whoami,
+        admin::list_tenants,
+        admin::add_tenant,
+        admin::set_tenant,
+        admin::remove_tenant,
+        admin::adopt,
+        admin::list_users,
+        admin::add_user,
+        admin::set_user,
+        admin::remove_user,
+        admin::set_password,
+        admin::list_keys,
+        admin::add_key,
+        admin::revoke_key,
         health::healthz,
         health::readyz,
         metrics::metrics,

@@ -1,34 +1,59 @@
 //! Which pages a browser may let in. Browsers send `Origin` with every WebSocket and every POST; programs send none.
 
 use actix_web::http::Uri;
-use actix_web::http::header::{HeaderMap, ORIGIN};
+use actix_web::http::header::{HOST, HeaderMap, ORIGIN};
 
 use super::error::{ApiError, Code};
+use crate::config::model::Http;
+use crate::system::System;
 
-/// Refuses a page of a foreign site: it would act with the address of the person who visits it.
-///
-/// Pages of this machine itself are let in, and those the configuration names. The `Host` header is no help here: a page
-/// that rebinds its own name to a loopback address sends a matching one.
+/// Refuses a page of a foreign site: it would act with the address or the cookie of the person who visits it.
 ///
 /// # Errors
 /// [`Code::ForbiddenOrigin`].
-pub(crate) fn check(headers: &HeaderMap, allowed: &[String]) -> Result<(), ApiError> {
-    let Some(origin) = headers.get(ORIGIN) else {
+pub(super) fn check(headers: &HeaderMap, system: &System) -> Result<(), ApiError> {
+    let text = |name| headers.get(name).map(|it| it.to_str().unwrap_or_default());
+    let Some(origin) = text(ORIGIN) else {
         return Ok(());
     };
-    if is_allowed(origin.to_str().unwrap_or_default(), allowed) {
+    if is_allowed(
+        origin,
+        text(HOST),
+        &system.http,
+        system.service().access().is_open()?,
+    ) {
         return Ok(());
     }
     Err(ApiError::new(
         Code::ForbiddenOrigin,
-        "pages of this origin may not call this server; see http.allowed_origins",
+        "pages of this origin may not call this server; see http.public_url and http.allowed_origins",
     ))
 }
 
-/// Whether pages of an origin may call this server.
-pub(super) fn is_allowed(origin: &str, allowed: &[String]) -> bool {
-    let mut allowed = allowed.iter();
-    allowed.any(|allowed| allowed.eq_ignore_ascii_case(origin)) || is_local(origin)
+/// Those that the configuration names. An open server also lets in the pages of this machine; `Host` is no help there, for a page that
+/// rebinds its own name to a loopback address sends a matching one. With accounts it is the other way round: such a page has no cookie,
+/// and one on another port of this machine has.
+fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> bool {
+    let own = Some(http.public_url.trim_end_matches('/')).filter(|url| !url.is_empty());
+    let mut named = http.allowed_origins.iter().map(String::as_str).chain(own);
+    if named.any(|named| without_usual_port(named).eq_ignore_ascii_case(without_usual_port(origin)))
+    {
+        return true;
+    }
+    if is_open {
+        return is_local(origin);
+    }
+    let plain = origin.strip_prefix("http://").filter(|_| !http.tls.is_on());
+    own.is_none() && host.is_some() && host == origin.strip_prefix("https://").or(plain)
+}
+
+fn without_usual_port(origin: &str) -> &str {
+    let port = if origin.starts_with("https:") {
+        ":443"
+    } else {
+        ":80"
+    };
+    origin.strip_suffix(port).unwrap_or(origin)
 }
 
 fn is_local(origin: &str) -> bool {
@@ -48,36 +73,37 @@ fn is_local(origin: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use actix_web::http::header::HeaderValue;
-
     use super::*;
 
-    fn check_origin(origin: Option<&str>, expected: bool) {
-        let mut headers = HeaderMap::new();
-        if let Some(origin) = origin {
-            headers.insert(ORIGIN, HeaderValue::from_str(origin).unwrap());
-        }
-        let allowed = ["https://contest.example.org".to_owned()];
-        assert_eq!(check(&headers, &allowed).is_ok(), expected, "{origin:?}");
-    }
-
     #[test]
-    fn foreign_pages_stay_out() {
-        check_origin(None, true);
-        check_origin(Some("http://localhost:5173"), true);
-        check_origin(Some("http://127.0.0.1:8080"), true);
-        check_origin(Some("http://[::1]:8080"), true);
-        check_origin(Some("https://contest.example.org"), true);
-        for foreign in [
-            "null",
-            "https://evil.example",
-            "http://localhost.evil.example",
-            "http://127.0.0.1.evil.example",
-            "https://contest.example.org.evil.example",
-            "file://",
-            "",
+    fn who_may_call_an_open_server_and_one_with_accounts() {
+        let bare = Http {
+            allowed_origins: vec!["https://contest.example".to_owned()],
+            ..Http::default()
+        };
+        let named = Http {
+            public_url: "https://judge.example:443/".to_owned(),
+            ..bare.clone()
+        };
+        for (origin, expected) in [
+            ("http://localhost:3000", [true, false, false]),
+            ("http://127.0.0.1:8080", [true, false, false]),
+            ("https://[::1]", [true, false, false]),
+            ("https://Contest.example", [true, true, true]),
+            ("http://host.example", [false, true, false]),
+            ("https://judge.example", [false, false, true]),
+            ("http://judge.example", [false; 3]),
+            ("http://contest.example", [false; 3]),
+            ("https://contest.example.evil.example", [false; 3]),
+            ("http://localhost.evil.example", [false; 3]),
+            ("http://127.0.0.1.evil.example", [false; 3]),
+            ("file://localhost", [false; 3]),
+            ("null", [false; 3]),
+            ("", [false; 3]),
         ] {
-            check_origin(Some(foreign), false);
+            let servers = [(&bare, true), (&bare, false), (&named, false)];
+            let may = |(http, is_open)| is_allowed(origin, Some("host.example"), http, is_open);
+            assert_eq!(servers.map(may), expected, "{origin}");
         }
     }
 }

@@ -11,6 +11,7 @@ use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
 use crate::service::views::times;
+use crate::service::{Caller, Scope};
 use crate::system::System;
 
 /// Statements longer than this are not worth an answer.
@@ -82,27 +83,33 @@ pub(crate) struct BrokenView {
 
 /// Lists the problems.
 #[utoipa::path(get, path = "/api/v1/problems", tag = "problems", responses((status = 200, body = Problems)))]
-pub(crate) async fn list(system: web::Data<System>) -> web::Json<Problems> {
+pub(crate) async fn list(
+    system: web::Data<System>,
+    caller: Caller,
+) -> Result<web::Json<Problems>, ApiError> {
+    caller.needs(Scope::Read)?;
     let problems = system
         .problems
         .list()
         .iter()
-        .map(|package| view(&system, package))
+        .filter(|package| system.service().shows(&caller, &package.id))
+        .map(|package| view(&system, &caller, package))
         .collect();
     let broken = system
         .problems
         .report()
         .broken
         .into_iter()
+        .filter(|_| caller.is_operator())
         .map(|broken| BrokenView {
             package: base_name(&broken.root),
             code: broken.code,
             message: broken.message,
         });
-    web::Json(Problems {
+    Ok(web::Json(Problems {
         problems,
         broken: broken.collect(),
-    })
+    }))
 }
 
 /// Reads one problem with its statements.
@@ -110,21 +117,24 @@ pub(crate) async fn list(system: web::Data<System>) -> web::Json<Problems> {
     responses((status = 200, body = ProblemView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn read(
     system: web::Data<System>,
+    caller: Caller,
     id: web::Path<String>,
 ) -> Result<web::Json<ProblemView>, ApiError> {
+    caller.needs(Scope::Read)?;
     let id = ProblemId(id.into_inner());
     let package = system
         .problems
         .get(&id)
+        .filter(|_| system.service().shows(&caller, &id))
         .ok_or_else(|| ApiError::new(Code::ProblemNotFound, "there is no problem with this id"))?;
-    let mut problem = view(&system, &package);
+    let mut problem = view(&system, &caller, &package);
     problem.statements = web::block(move || statements(&package.statements))
         .await
         .map_err(|error| ApiError::internal("read a statement", &error))?;
     Ok(web::Json(problem))
 }
 
-fn view(system: &System, package: &Arc<ProblemPackage>) -> ProblemView {
+fn view(system: &System, caller: &Caller, package: &Arc<ProblemPackage>) -> ProblemView {
     ProblemView {
         id: package.id.to_string(),
         name: package.name.clone(),
@@ -146,7 +156,12 @@ fn view(system: &System, package: &Arc<ProblemPackage>) -> ProblemView {
         package: package.hash.to_string(),
         format: package.format,
         uploaded: system.problems.is_uploaded(&package.id),
-        warnings: package.warnings.iter().map(ToString::to_string).collect(),
+        warnings: package
+            .warnings
+            .iter()
+            .filter(|_| caller.is_operator())
+            .map(ToString::to_string)
+            .collect(),
         statements: Vec::new(),
     }
 }

@@ -8,15 +8,13 @@ use actix_web::dev::{Server, ServerHandle};
 use actix_web::error::QueryPayloadError;
 use actix_web::http::header::{LOCATION, RETRY_AFTER};
 use actix_web::middleware::from_fn;
-use actix_web::{App, FromRequest, Handler, HttpServer, Resource, Responder, web};
+use actix_web::{App, HttpServer, web};
 use metrics_exporter_prometheus::PrometheusHandle;
+use rustls::ServerConfig;
 
 use super::connections::{self, Patience};
 use super::error::{ApiError, Code};
-use super::{
-    contests, create, guard, health, languages, metrics, openapi, origin, problems, submissions,
-    system, uploads, verification, websocket,
-};
+use super::{create, guard, origin, routes};
 use crate::config::model::Config;
 use crate::system::System;
 
@@ -57,6 +55,7 @@ pub(crate) fn start(
     system: &web::Data<System>,
     counters: PrometheusHandle,
     listener: TcpListener,
+    tls: Option<ServerConfig>,
 ) -> std::io::Result<Running> {
     let address = listener.local_addr()?;
 
@@ -75,11 +74,12 @@ pub(crate) fn start(
     };
     let server = HttpServer::new(move || {
         App::new()
-            .wrap(cors(http.allowed_origins.clone()))
+            .wrap(cors(system.clone()))
             .wrap(from_fn(guard::guard))
             .app_data(web::PayloadConfig::new(max_body))
             .app_data(system.clone())
             .app_data(web::Data::from(system.service().clone()))
+            .app_data(web::Data::from(system.service().access().clone()))
             .app_data(counters.clone())
             .app_data(
                 web::JsonConfig::default()
@@ -89,7 +89,7 @@ pub(crate) fn start(
             .app_data(
                 web::QueryConfig::default().error_handler(|error, _| bad_query(&error).into()),
             )
-            .configure(routes)
+            .configure(routes::configure)
     })
     .workers(workers)
     .max_connections(http.max_connections.div_ceil(workers))
@@ -99,80 +99,25 @@ pub(crate) fn start(
     .shutdown_timeout(3)
     .disable_signals()
     .client_disconnect_timeout(Duration::from_secs(1))
-    .on_connect(move |io, connection| connections::watch(io, connection, patience))
-    .listen(listener)?;
+    .on_connect(move |io, connection| connections::watch(io, connection, patience));
+    let server = match tls {
+        Some(tls) => server
+            .tls_handshake_timeout(patience.request)
+            .listen_rustls_0_23(listener, tls)?,
+        None => server.listen(listener)?,
+    };
     Ok(Running::spawn(address, server.run(), "api"))
 }
 
-fn routes(app: &mut web::ServiceConfig) {
-    app.service(read_at("/healthz", health::healthz))
-        .service(read_at("/metrics", metrics::metrics))
-        .service(
-            read_at("/api/v1/submissions", submissions::list).route(web::post().to(create::create)),
-        )
-        .service(read_at("/api/v1/submissions/{id}", submissions::read))
-        .service(read_at(
-            "/api/v1/submissions/{id}/source",
-            submissions::source,
-        ))
-        .service(
-            web::resource("/api/v1/submissions/{id}/cancel")
-                .route(web::post().to(submissions::cancel)),
-        )
-        .configure(problem_routes)
-        .service(read_at("/api/v1/languages", languages::list))
-        .service(read_at("/api/v1/contests", contests::list))
-        .service(read_at("/api/v1/contests/{id}", contests::read))
-        .service(read_at(
-            "/api/v1/contests/{id}/scoreboard",
-            contests::scoreboard,
-        ))
-        .service(read_at("/api/v1/system", system::read))
-        .service(web::resource("/api/v1/system/faults").route(web::post().to(system::plant)))
-        .service(read_at("/api/openapi.json", openapi::document))
-        .service(read_at("/readyz", health::readyz))
-        .service(web::resource("/ws").route(web::get().to(websocket::open)))
-        .default_service(web::to(nothing_here));
-}
-
-fn problem_routes(app: &mut web::ServiceConfig) {
-    app.service(read_at("/api/v1/problems", problems::list).route(web::post().to(uploads::upload)))
-        .service(
-            read_at("/api/v1/problems/{id}", problems::read)
-                .route(web::delete().to(uploads::delete)),
-        )
-        .service(read_at("/api/v1/problems/{id}/versions", uploads::versions))
-        .service(
-            web::resource("/api/v1/problems/{id}/versions/{hash}")
-                .route(web::delete().to(uploads::delete_version)),
-        )
-        .service(
-            web::resource("/api/v1/problems/{id}/verify")
-                .route(web::post().to(verification::verify)),
-        );
-}
-
-/// Something that can be read; `HEAD` says how the answer would begin. Other methods are answered with those there are.
-fn read_at<F, Args>(path: &str, handler: F) -> Resource
-where
-    F: Handler<Args>,
-    Args: FromRequest + 'static,
-    F::Output: Responder + 'static,
-{
-    web::resource(path)
-        .route(web::get().to(handler.clone()))
-        .route(web::head().to(handler))
-}
-
 /// Lets the pages that may call this server do so: browsers ask first, and need to be told what they may read.
-fn cors(allowed: Vec<String>) -> Cors {
-    Cors::default()
-        .allowed_origin_fn(move |origin, _| {
-            origin
-                .to_str()
-                .is_ok_and(|origin| origin::is_allowed(origin, &allowed))
-        })
-        .allowed_methods(["GET", "HEAD", "POST", "DELETE"])
+fn cors(system: web::Data<System>) -> Cors {
+    // The cookie of something in front is not ours to hand to other pages.
+    let cors = match system.http.behind_access_control {
+        true => Cors::default(),
+        false => Cors::default().supports_credentials(),
+    };
+    cors.allowed_origin_fn(move |_, head| origin::check(head.headers(), &system).is_ok())
+        .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
         .allow_any_header()
         .expose_headers([LOCATION, RETRY_AFTER, create::OFFSET, guard::REQUEST_ID])
         .max_age(3600)
@@ -183,11 +128,4 @@ fn bad_query(error: &QueryPayloadError) -> ApiError {
         Code::InvalidRequest,
         format!("the query is not understood: {error}"),
     )
-}
-
-async fn nothing_here() -> Result<actix_web::HttpResponse, ApiError> {
-    Err(ApiError::new(
-        Code::NotFound,
-        "there is nothing at this address",
-    ))
 }

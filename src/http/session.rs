@@ -16,10 +16,12 @@ use actix_web_actors::ws::{CloseCode, CloseReason, Message, ProtocolError, Webso
 use actors::sessions::{Delivery, Inbox, Topic};
 use actors::supervision::Adopted;
 
+use futures_util::future::LocalBoxFuture;
 use serde::Serialize;
 
 use super::error::{ApiError, Code};
 use super::requests::{self, Allowance, Request};
+use crate::service::access::Grant;
 use crate::service::views::{feed, times};
 use crate::service::{Caller, Watch};
 use crate::system::System;
@@ -53,6 +55,8 @@ pub(crate) struct Session {
     system: web::Data<System>,
     watch: Watch,
     inbox: Option<Inbox>,
+    /// Ends when its caller's proof does.
+    lapsed: Option<LocalBoxFuture<'static, ()>>,
     allowance: Allowance,
     /// Of a message that comes in several frames.
     pieces: Vec<u8>,
@@ -84,14 +88,22 @@ struct Nothing {}
 
 impl Session {
     /// A session in the place it took.
-    pub(crate) fn new(system: web::Data<System>, caller: Caller, place: Place) -> Self {
-        let (watch, inbox) = system.service().watch(caller);
+    pub(crate) fn new(
+        system: web::Data<System>,
+        caller: Caller,
+        grant: Grant,
+        place: Place,
+    ) -> Self {
+        let (watch, inbox) = system.service().watch(caller.clone());
+        let access = Arc::clone(system.service().access());
+        let lapsed = Box::pin(async move { access.lapsed(&caller, &grant).await });
         let limits = &system.websocket;
         let now = Instant::now();
         Self {
             allowance: Allowance::new(limits.inbound_burst, limits.inbound_per_second, now),
             watch,
             inbox: Some(inbox),
+            lapsed: Some(lapsed),
             pieces: Vec::new(),
             asked: now,
             unanswered: 0,
@@ -183,6 +195,13 @@ impl Actor for Session {
         );
         if let Some(inbox) = self.inbox.take() {
             ctx.add_stream(inbox);
+        }
+        if let Some(lapsed) = self.lapsed.take() {
+            ctx.spawn(wrap_future::<_, Self>(lapsed).map(|(), _, ctx| {
+                let reason = "what this connection was opened with holds no more";
+                complain(&ApiError::new(Code::Unauthorized, reason), ctx);
+                Self::end(ctx, CloseCode::Policy, reason);
+            }));
         }
         let stopping = wrap_future::<_, Self>(self.system.stopping());
         ctx.spawn(stopping.map(|(), session, ctx| session.send_elsewhere(ctx)));

@@ -5,7 +5,7 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
-use actix_web::{HttpRequest, web};
+use actix_web::web;
 use actors::store::{Filter, Phase};
 use judging::ids::{ContestId, LanguageId, ProblemId, TeamId, UserId};
 use judging::verdicts::Verdict;
@@ -13,12 +13,11 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::error::{ApiError, Code};
-use super::origin;
+
 use crate::service::views::Seen;
 use crate::service::views::lists::{Sources, SubmissionPage};
 use crate::service::views::shapes::{Status, SubmissionView};
 use crate::service::{Caller, Service, submission_id};
-use crate::system::System;
 
 /// What to list. A filter that is not one of these would match everything, so it is refused.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -139,14 +138,12 @@ pub(crate) async fn source(
         (status = 409, body = super::error::ErrorBody, description = "its verdict came first"),
         (status = 503, body = super::error::ErrorBody, description = "the log cannot be written")))]
 pub(crate) async fn cancel(
-    system: web::Data<System>,
-    request: HttpRequest,
+    service: web::Data<Service>,
     caller: Caller,
     id: web::Path<String>,
 ) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
-    origin::check(request.headers(), &system.http.allowed_origins)?;
     let id = submission_id(&id)?;
-    Ok(web::Json(system.service().cancel(&caller, id).await?))
+    Ok(web::Json(service.cancel(&caller, id).await?))
 }
 
 fn parse_verdict(text: &str) -> Result<Verdict, ApiError> {

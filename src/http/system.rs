@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 use super::error::{ApiError, Code};
 use crate::amqp::Gateway;
 use crate::service::views::times;
-use crate::service::{Caller, StoreView};
+use crate::service::{Caller, Scope, StoreView};
 use crate::system::System;
 
 /// Everything.
@@ -270,6 +270,7 @@ pub(crate) struct Planted {
 /// Makes an actor panic or a wall fail. Not there at all unless `debug.faults` is on.
 pub(crate) async fn plant(
     system: web::Data<System>,
+    caller: Caller,
     fault: web::Json<Fault>,
 ) -> Result<web::Json<Planted>, ApiError> {
     if !system.supervision.faults().is_on() {
@@ -278,6 +279,7 @@ pub(crate) async fn plant(
             "there is nothing at this address",
         ));
     }
+    caller.operates(Scope::Admin)?;
     let hit = match &*fault {
         Fault::Panic { actor, place } => {
             let place = match place {

@@ -25,9 +25,9 @@ use tokio::sync::{Semaphore, mpsc};
 use utoipa::{IntoParams, ToSchema};
 
 use super::error::{ApiError, Code};
-use super::origin;
-use crate::service::Caller;
+
 use crate::service::views::times;
+use crate::service::{Caller, Scope};
 use crate::system::System;
 
 /// Uploads at once: each may write as much as `http.max_package`, and is hashed on a thread of its own.
@@ -109,11 +109,12 @@ pub(crate) struct VersionView {
         (status = 503, body = super::error::ErrorBody)))]
 pub(crate) async fn upload(
     system: web::Data<System>,
+    caller: Caller,
     request: HttpRequest,
     query: web::Query<UploadQuery>,
     body: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    origin::check(request.headers(), &system.http.allowed_origins)?;
+    caller.operates(Scope::Upload)?;
     if system.is_draining() {
         return Err(ApiError::new(Code::Draining, "the server is stopping")
             .retry_after(Duration::from_secs(5)));
@@ -197,8 +198,10 @@ fn unpack(
     responses((status = 200, body = Versions), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn versions(
     system: web::Data<System>,
+    caller: Caller,
     id: web::Path<String>,
 ) -> Result<web::Json<Versions>, ApiError> {
+    caller.operates(Scope::Read)?;
     let id = ProblemId(id.into_inner());
     let active = system.problems.get(&id);
     let library = system.problems.clone();
@@ -235,13 +238,13 @@ pub(crate) async fn versions(
     responses((status = 204), (status = 404, body = super::error::ErrorBody), (status = 409, body = super::error::ErrorBody)))]
 pub(crate) async fn delete(
     system: web::Data<System>,
-    request: HttpRequest,
+    caller: Caller,
     id: web::Path<String>,
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     remove(
         &system,
-        &request,
+        caller,
         ProblemId(id.into_inner()),
         None,
         query.force,
@@ -255,7 +258,7 @@ pub(crate) async fn delete(
     responses((status = 204), (status = 404, body = super::error::ErrorBody), (status = 409, body = super::error::ErrorBody)))]
 pub(crate) async fn delete_version(
     system: web::Data<System>,
-    request: HttpRequest,
+    caller: Caller,
     path: web::Path<(String, String)>,
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
@@ -266,24 +269,24 @@ pub(crate) async fn delete_version(
             "a version is named by 64 hexadecimal digits",
         )
     })?;
-    remove(&system, &request, ProblemId(id), Some(hash), query.force).await
+    remove(&system, caller, ProblemId(id), Some(hash), query.force).await
 }
 
 async fn remove(
     system: &web::Data<System>,
-    request: &HttpRequest,
+    caller: Caller,
     id: ProblemId,
     only: Option<ContentHash>,
     force: bool,
 ) -> Result<HttpResponse, ApiError> {
-    origin::check(request.headers(), &system.http.allowed_origins)?;
+    caller.operates(Scope::Upload)?;
     if system.problems.get(&id).is_none() {
         return Err(ApiError::new(
             Code::ProblemNotFound,
             "there is no problem with this id",
         ));
     }
-    let (owner, caller) = (system.clone(), super::identity::caller(request)?);
+    let owner = system.clone();
     let work = web::block(move || {
         let library = &owner.problems;
         let versions = library.versions(&id).map_err(refused)?;

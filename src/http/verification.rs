@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use actix_web::error::Error;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpResponse, web};
 use futures_util::stream;
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
@@ -13,7 +13,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 
 use super::error::{ApiError, Code};
-use super::origin;
+use crate::service::{Caller, Scope};
 use crate::system::System;
 use crate::verify::ledger::{Cost, Ledger};
 use crate::verify::outcome::{Line, Verified};
@@ -61,10 +61,10 @@ impl Drop for Working {
         (status = 404, body = super::error::ErrorBody), (status = 503, body = super::error::ErrorBody)))]
 pub(crate) async fn verify(
     system: web::Data<System>,
-    request: HttpRequest,
+    caller: Caller,
     id: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
-    origin::check(request.headers(), &system.http.allowed_origins)?;
+    caller.operates(Scope::Upload)?;
     let package = system
         .problems
         .get(&ProblemId(id.into_inner()))

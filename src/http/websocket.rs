@@ -5,19 +5,19 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use actix_web_actors::ws::WsResponseBuilder;
 
 use super::error::{ApiError, Code};
-use super::origin;
+use super::identity;
 use super::session::{Place, Session};
-use crate::service::Caller;
+
 use crate::system::System;
 
 /// Opens a session.
 pub(crate) async fn open(
     system: web::Data<System>,
     request: HttpRequest,
-    caller: Caller,
+
     stream: web::Payload,
 ) -> Result<HttpResponse, actix_web::Error> {
-    origin::check(request.headers(), &system.http.allowed_origins)?;
+    let (caller, grant) = identity::identify(&system, &request).await?;
     if !request.headers().contains_key(SEC_WEBSOCKET_KEY) {
         return Err(
             ApiError::new(Code::InvalidRequest, "this is a WebSocket: send an upgrade").into(),
@@ -35,7 +35,7 @@ pub(crate) async fn open(
             .retry_after(limits.ping_interval.0)
     })?;
     let frame = limits.max_frame.bytes();
-    WsResponseBuilder::new(Session::new(system, caller, place), &request, stream)
+    WsResponseBuilder::new(Session::new(system, caller, grant, place), &request, stream)
         .frame_size(frame)
         .start()
 }

@@ -32,7 +32,7 @@ impl Service {
         if !self.parts.store.is_cancelled(judgement) {
             return Err(Refusal::AlreadyJudged);
         }
-        self.read(caller, id).await
+        self.view(caller, id).await
     }
 
     async fn end(&self, caller: &Caller, submission: SubmissionId) -> Result<JudgementId, Refusal> {

@@ -2,17 +2,20 @@
 
 use actors::scoreboard::{BoardSnapshot, View};
 use judging::contests::Contest;
-use judging::ids::ContestId;
+use judging::ids::{ContestId, ProblemId};
 
 use super::views::standings::{
     BrokenContest, ContestList, ContestView, ContestWarning, StandingsView, standings,
 };
-use super::{Caller, Refusal, Service};
+use super::views::times;
+use super::{Caller, Refusal, Scope, Service};
 
 impl Service {
     /// The contests that a caller sees; for operators also what is wrong with their files.
     pub(crate) fn contests(&self, caller: &Caller) -> Result<ContestList, Refusal> {
+        caller.needs(Scope::Read)?;
         let all = self.parts.contests.by_id.values();
+        let all = all.filter(|contest| caller.watches(contest));
         let mut list = ContestList {
             contests: all.map(|contest| ContestView::from(&**contest)).collect(),
             broken: Vec::new(),
@@ -58,12 +61,28 @@ impl Service {
         id: &ContestId,
         view: View,
     ) -> Result<&Contest, Refusal> {
+        caller.needs(Scope::Read)?;
         let contest = self.parts.contests.by_id.get(id);
+        let contest = contest.filter(|contest| caller.watches(contest));
         let contest = contest.ok_or(Refusal::NoContest)?;
-        if view == View::Jury && !caller.is_operator() {
+        if view == View::Jury && !caller.is_staff_of(contest) {
             return Err(caller.may_not("see the jury's scoreboard"));
         }
         Ok(contest)
+    }
+
+    /// Whether a caller may know of a problem.
+    pub(crate) fn shows(&self, caller: &Caller, problem: &ProblemId) -> bool {
+        caller.knows_problem(
+            self.contests_with(problem),
+            self.parts.public_problems,
+            times::now(),
+        )
+    }
+
+    pub(super) fn contests_with(&self, problem: &ProblemId) -> impl Iterator<Item = &Contest> {
+        let all = self.parts.contests.by_id.values().map(AsRef::as_ref);
+        all.filter(move |one: &&Contest| one.problems.iter().any(|has| has.id == *problem))
     }
 
     pub(super) fn standings(&self, snapshot: &BoardSnapshot) -> Option<StandingsView> {

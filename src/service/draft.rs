@@ -1,15 +1,17 @@
 //! What somebody hands in, and the submission it becomes.
 
+use std::sync::Arc;
+
 use judging::answers;
 use judging::drafts::{self, Body, Bounds, Code, check_files, check_texts};
-use judging::ids::{SubmissionId, Timestamp};
+use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::packages::ProblemPackage;
-use judging::submissions::{Priority, SourceFile, Submission};
+use judging::submissions::{SourceFile, Submission};
 use uuid::Uuid;
 
 use super::languages::Spoken;
 use super::views::times;
-use super::{Caller, Service};
+use super::{Caller, Refusal, Scope, Service};
 
 /// What is handed in, in no edge's words.
 #[derive(Clone)]
@@ -29,16 +31,42 @@ impl Service {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::UnknownLanguage`], [`Code::InvalidFileName`], [`Code::InvalidSource`] or [`Code::SourceTooLarge`].
-    pub(super) fn submission(
-        &self,
-        caller: &Caller,
-        draft: Draft,
-    ) -> Result<Submission, drafts::Refusal> {
-        let language = self.spoken(&draft)?;
+    pub(super) fn submission(&self, caller: &Caller, draft: Draft) -> Result<Submission, Refusal> {
+        caller.needs(Scope::Submit)?;
+        let language = self.spoken(caller, &draft)?;
         let mut submission = draft.into_submission(caller, language);
-        let package = self.parts.problems.get(&submission.problem);
+        self.place(caller, &mut submission);
+        let package = self.package(caller, &submission.problem);
         submission.files = sound(submission.files, package.as_deref(), self.parts.usual)?;
         Ok(submission)
+    }
+
+    /// The package of a problem that a caller may know of.
+    pub(super) fn package(
+        &self,
+        caller: &Caller,
+        problem: &ProblemId,
+    ) -> Option<Arc<ProblemPackage>> {
+        let package = self.parts.problems.get(problem);
+        package.filter(|_| self.shows(caller, problem))
+    }
+
+    /// Puts a submission into its tenant, if it has one.
+    fn place(&self, caller: &Caller, submission: &mut Submission) {
+        let Some(tenant) = caller.tenant.name() else {
+            return;
+        };
+        let contest = submission.contest.as_ref().filter(|_| caller.is_operator());
+        let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
+        if let Some(contest) = contest.filter(|contest| contest.tenant != tenant) {
+            // It counts there, so the judges there must see it.
+            submission.user = submission.full_user();
+            submission.tenant = TenantId::named(&contest.tenant);
+        }
+        // The store knows keys by tenant, and each user has its own.
+        if let Some(key) = &mut submission.idempotency_key {
+            *key = format!("{} {key}", submission.user);
+        }
     }
 }
 
@@ -55,7 +83,7 @@ impl Draft {
 
     pub(super) fn into_submission(self, caller: &Caller, language: Spoken) -> Submission {
         let body = self.body;
-        let usual = Priority::usual(body.entry.is_some());
+        let priority = caller.priority(body.priority, body.entry.is_some());
         let (contest, team) = body.entry.unzip();
         Submission {
             id: self.id,
@@ -67,7 +95,7 @@ impl Draft {
             user: caller.user.clone(),
             contest,
             team,
-            priority: body.priority.unwrap_or(usual),
+            priority,
             received_at: self.received_at,
             idempotency_key: self.idempotency_key,
         }

@@ -9,7 +9,7 @@ use cluster::gateway::Members;
 use judging::drafts::{Code, Refusal};
 use judging::ids::LanguageId;
 
-use super::{Draft, Service};
+use super::{Caller, Draft, Service};
 
 /// Answers to a submit-answer problem are in no language.
 const ANSWER: &str = "answer";
@@ -24,8 +24,8 @@ pub(super) struct Spoken {
 
 impl Service {
     /// The language that somebody named for a problem, or none for answers. Whether there is the problem is asked later.
-    pub(super) fn spoken(&self, draft: &Draft) -> Result<Spoken, Refusal> {
-        let package = self.parts.problems.get(&draft.body.problem);
+    pub(super) fn spoken(&self, caller: &Caller, draft: &Draft) -> Result<Spoken, Refusal> {
+        let package = self.package(caller, &draft.body.problem);
         let named = draft.body.language.as_deref();
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),

@@ -10,7 +10,7 @@ use super::rights::Sight;
 use super::views::lists::{Sources, SubmissionPage, line, source_view};
 use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
 use super::views::{Seen, sees, times};
-use super::{Caller, Refusal, Service};
+use super::{Caller, Refusal, Scope, Service};
 
 /// A page unless said otherwise.
 const USUAL_PAGE: usize = 50;
@@ -33,6 +33,15 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<Seen<SubmissionView>, Refusal> {
+        caller.needs(Scope::Read)?;
+        self.view(caller, id).await
+    }
+
+    pub(super) async fn view(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
         let (found, sight) = self.find(caller, id)?;
         let view = self.blocking(move |store| whole(store, found)).await?;
         Ok(Seen::by(sight.audience, view))
@@ -44,6 +53,7 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<Seen<Sources>, Refusal> {
+        caller.needs(Scope::Read)?;
         let (_, sight) = self.find(caller, id)?;
         if !sees(sight.audience, "", "files") {
             return Err(caller.may_not("read the sources of others"));
@@ -64,6 +74,8 @@ impl Service {
         mut before: Option<u64>,
         limit: Option<usize>,
     ) -> Result<SubmissionPage, Refusal> {
+        caller.needs(Scope::Read)?;
+        caller.narrow(&mut filter)?;
         let limit = limit.unwrap_or(USUAL_PAGE);
         if !(1..=PAGE).contains(&limit) {
             return Err(Refusal::invalid(format!("limit is between 1 and {PAGE}")));

@@ -20,6 +20,15 @@ pub(crate) enum Refusal {
     NotNow(#[from] admission::Refusal),
     #[error("{0}")]
     Forbidden(String),
+    #[error("{0}")]
+    Unauthorized(&'static str),
+    #[error("too many wrong passwords; wait before the next try")]
+    TooManyLogins(Duration),
+    /// Of a tenant, an account or a key.
+    #[error("there is no such {0}")]
+    NoSuch(&'static str),
+    #[error("{0}")]
+    Conflict(String),
     #[error("this is no submission's id: expected a UUID")]
     InvalidId,
     #[error("there is no submission with this id")]
@@ -50,6 +59,10 @@ impl Refusal {
             Self::Never(refusal) => refusal.code.name(),
             Self::NotNow(refusal) => refusal.code,
             Self::Forbidden(_) => "forbidden",
+            Self::Unauthorized(_) => "unauthorized",
+            Self::TooManyLogins(_) => "too_many_logins",
+            Self::NoSuch(_) => "not_found",
+            Self::Conflict(_) => "conflict",
             Self::InvalidId => "invalid_id",
             Self::NoSubmission => "submission_not_found",
             Self::NoContest => "contest_not_found",
@@ -67,6 +80,7 @@ impl Refusal {
     pub(crate) fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::NotNow(refusal) => refusal.retry_after,
+            Self::TooManyLogins(wait) => Some(*wait),
             Self::Behind | Self::StoreAway | Self::Unconfirmed => Some(Duration::from_secs(1)),
             // So long a member that was stopped is remembered.
             Self::UpgradeUnfinished(_) => Some(Duration::from_secs(15)),

@@ -1,13 +1,14 @@
 //! Who may see and do what. Pure: everything that decides is an argument.
 
 use actors::store::Filter;
-use judging::audiences::{Audience, Role};
+use judging::audiences::Audience;
 use judging::contests::Contest;
-use judging::ids::Timestamp;
-use judging::submissions::Submission;
+use judging::ids::{TeamId, Timestamp};
+use judging::submissions::{Priority, Submission};
+use judging::tenants::OPERATOR;
 
 use super::views::sees;
-use super::{Caller, Refusal};
+use super::{Caller, Refusal, Rights, Role, Scope};
 
 /// How much of a submission a caller sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,12 +29,124 @@ impl Sight {
 impl Caller {
     /// Whether it runs this server.
     pub(crate) fn is_operator(&self) -> bool {
-        self.role == Role::Operator
+        self.rights.role == Role::Operator
+    }
+
+    /// Refuses it unless it has a scope.
+    pub(crate) fn needs(&self, scope: Scope) -> Result<(), Refusal> {
+        if self.scopes.contains(&scope) {
+            return Ok(());
+        }
+        let name = format!("{scope:?}").to_lowercase();
+        Err(self.may_not(&format!("do this: it needs the scope {name}")))
+    }
+
+    /// Refuses it unless it is an operator with a scope.
+    pub(crate) fn operates(&self, scope: Scope) -> Result<(), Refusal> {
+        if !self.is_operator() {
+            return Err(self.may_not("do this: it is for operators"));
+        }
+        self.needs(scope)
+    }
+
+    /// Whether it is inside the tenant of this name.
+    pub(super) fn is_of(&self, tenant: &str) -> bool {
+        self.is_operator() || self.tenant.name() == Some(tenant)
+    }
+
+    /// Whether it may know of a contest.
+    pub(super) fn watches(&self, contest: &Contest) -> bool {
+        contest.public || self.is_of(&contest.tenant)
+    }
+
+    /// Whether it sees everything of a contest.
+    pub(super) fn is_staff_of(&self, contest: &Contest) -> bool {
+        let Rights { role, judge_of, .. } = &self.rights;
+        let judges = *role == Role::Judge && judge_of.contains(&contest.id.0);
+        self.is_of(&contest.tenant) && (judges || *role >= Role::Service)
+    }
+
+    /// A user of the broker that no tenant names. It may hand in what it could before there were accounts.
+    fn is_stray(&self) -> bool {
+        self.rights.role == Role::Service && self.tenant.name().is_none()
+    }
+
+    /// Whether it may know of a problem that these contests have: not before one of them has begun.
+    pub(super) fn knows_problem<'a>(
+        &self,
+        contests: impl Iterator<Item = &'a Contest>,
+        public_problems: bool,
+        now: Timestamp,
+    ) -> bool {
+        let (mut contests, is_known) = (contests.peekable(), self.rights.role != Role::Public);
+        if self.is_operator() || self.is_stray() || contests.peek().is_none() {
+            return is_known || public_problems;
+        }
+        contests.any(|one| self.is_staff_of(one) || one.start <= now && (is_known || one.public))
+    }
+
+    /// Whether it may hand in for a team.
+    pub(super) fn may_enter(&self, contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
+        if self.is_stray() && contest.tenant == OPERATOR {
+            return Ok(());
+        }
+        if !self.is_of(&contest.tenant) {
+            return Err(self.may_not("submit to a contest of another tenant"));
+        }
+        if self.rights.role < Role::Service && !self.is_team(team) {
+            return Err(self.may_not("submit for this team"));
+        }
+        Ok(())
+    }
+
+    /// Whether it may hand in for a problem of a contest outside of it: its teams would try without a penalty.
+    pub(super) fn may_practise(&self, contest: &Contest, now: Timestamp) -> Result<(), Refusal> {
+        let plays = || contest.teams.iter().any(|team| self.is_team(&team.id));
+        if self.rights.role < Role::Judge
+            && self.is_of(&contest.tenant)
+            && contest.is_open(now)
+            && plays()
+        {
+            let id = &contest.id;
+            return Err(self.may_not(&format!("submit to this problem outside of contest {id}")));
+        }
+        Ok(())
+    }
+
+    /// The priority that it gets when it asks for one.
+    pub(super) fn priority(&self, asked: Option<Priority>, in_contest: bool) -> Priority {
+        let usual = Priority::usual(in_contest);
+        let asked = asked.filter(|asked| *asked < usual || self.rights.role >= Role::Service);
+        asked.unwrap_or(usual)
+    }
+
+    /// Narrows a list to where its submissions are. Only with a contest or a team does a user's list have those of others.
+    pub(super) fn narrow(&self, filter: &mut Filter) -> Result<(), Refusal> {
+        match self.rights.role {
+            Role::Operator => return Ok(()),
+            Role::Public if filter.contest.is_some() => return Ok(()),
+            Role::Public => return Err(self.may_not("list submissions without a contest")),
+            Role::User | Role::Team if filter.contest.is_none() && filter.team.is_none() => {
+                filter.user.get_or_insert_with(|| self.user.clone());
+            }
+            _ => {}
+        }
+        filter.tenant = self.inherits.is_none().then(|| self.tenant.clone());
+        Ok(())
+    }
+
+    fn is_team(&self, team: &TeamId) -> bool {
+        self.rights.team.as_ref() == Some(&team.0)
     }
 
     /// The refusal of something that is beyond its rights.
     pub(super) fn may_not(&self, what: &str) -> Refusal {
-        Refusal::Forbidden(format!("{} may not {what}", self.user))
+        match self.rights.role {
+            Role::Public => {
+                Refusal::Unauthorized("sign in, or send a key: Authorization: Bearer KEY")
+            }
+            _ => Refusal::Forbidden(format!("{} may not {what}", self.user)),
+        }
     }
 
     /// How much it sees of a submission in this contest or in none; `None` when it must not know that there is one.
@@ -55,19 +168,40 @@ impl Caller {
     }
 
     fn audience(&self, submission: &Submission, contest: Option<&Contest>) -> Option<Audience> {
-        let is_own = self.tenant == submission.tenant && self.user == submission.user;
-        match self.role {
+        let is_inside = match submission.tenant.name() {
+            Some(tenant) => self.is_of(tenant),
+            None => self
+                .inherits
+                .is_some_and(|until| submission.received_at < until),
+        };
+        let contest = contest.filter(|contest| self.watches(contest));
+        let is_own = self.user == submission.user
+            || submission
+                .team
+                .as_ref()
+                .is_some_and(|team| self.is_team(team));
+        match self.rights.role {
             Role::Operator => Some(Audience::Staff),
-            Role::User if is_own => Some(Audience::Owner),
-            Role::User | Role::Public => contest.map(|_| Audience::Public),
+            Role::Public => submission
+                .tenant
+                .name()
+                .and(contest)
+                .map(|_| Audience::Public),
+            _ if !is_inside => None,
+            Role::Service | Role::Admin => Some(Audience::Staff),
+            _ if contest.is_some_and(|contest| self.is_staff_of(contest)) => Some(Audience::Staff),
+            _ if is_own => Some(Audience::Owner),
+            _ => contest.map(|_| Audience::Public),
         }
     }
 
     /// Whether it may cancel a submission. A team may not: it would see a testcase fail, and take back the penalty.
     pub(super) fn may_cancel(&self, submission: &Submission, sight: Sight) -> Result<(), Refusal> {
+        let is_own = self.user == submission.user && self.tenant == submission.tenant;
         match sight.audience {
-            Audience::Staff => Ok(()),
-            Audience::Owner if submission.contest.is_none() => Ok(()),
+            Audience::Staff if !is_own || submission.contest.is_some() => self.needs(Scope::Judge),
+            Audience::Staff => self.needs(Scope::Submit),
+            Audience::Owner if submission.contest.is_none() => self.needs(Scope::Submit),
             Audience::Owner | Audience::Public => {
                 Err(self.may_not("cancel a submission to a contest"))
             }

@@ -5,7 +5,7 @@ use judging::ids::{ContestId, ProblemId};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{Caller, Refusal, Service};
+use super::{Caller, Refusal, Scope, Service};
 
 /// The database.
 #[derive(Serialize, ToSchema)]
@@ -21,9 +21,7 @@ pub(crate) struct StoreView {
 impl Service {
     /// The state of the store and of admission.
     pub(crate) fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
-        if !caller.is_operator() {
-            return Err(caller.may_not("see the state of the server"));
-        }
+        caller.operates(Scope::Read)?;
         let store = &self.parts.store;
         let view = StoreView {
             last_seq: self.parts.log.last_seq(),
@@ -39,17 +37,14 @@ impl Service {
         &self,
         caller: &Caller,
         problem: &ProblemId,
-    ) -> Result<(Option<&ContestId>, usize), Refusal> {
-        if !caller.is_operator() {
-            return Err(caller.may_not("change problems"));
-        }
-        let mut contests = self.parts.contests.by_id.values();
-        let contest = contests.find(|one| one.problems.iter().any(|has| has.id == *problem));
+    ) -> Result<(Option<ContestId>, usize), Refusal> {
+        caller.operates(Scope::Upload)?;
+        let contest = self.contests_with(problem).next();
         let mut waiting = 0;
         for pending in self.parts.store.pending()? {
             let found = self.parts.store.view(pending.judgement.submission)?;
             waiting += usize::from(found.is_some_and(|view| view.submission.problem == *problem));
         }
-        Ok((contest.map(|contest| &contest.id), waiting))
+        Ok((contest.map(|contest| contest.id.clone()), waiting))
     }
 }

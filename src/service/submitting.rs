@@ -9,7 +9,7 @@ use judging::drafts::{self, Code};
 use judging::ids::{LanguageId, ProblemId, SubmissionId};
 use judging::submissions::Submission;
 
-use super::{Caller, Draft, Refusal, Service};
+use super::{Caller, Draft, Refusal, Scope, Service};
 
 /// When a package that is on its way may have come.
 const ARRIVAL: Duration = Duration::from_secs(1);
@@ -29,7 +29,7 @@ impl Service {
     pub(crate) async fn submit(&self, caller: &Caller, draft: Draft) -> Result<Taken, Refusal> {
         let submission = self.submission(caller, draft)?;
         let (problem, language) = (submission.problem.clone(), submission.language.clone());
-        let receipt = match self.may_be_new(&submission) {
+        let receipt = match self.may_be_new(caller, &submission) {
             Ok(()) => self.take(caller, submission).await?,
             // What was taken before the contest ended is repeated after it.
             Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
@@ -55,7 +55,7 @@ impl Service {
                 ..receipt
             });
         }
-        self.may_be_new(&submission)?;
+        self.may_be_new(caller, &submission)?;
         let receipt = self.take(caller, submission).await?;
         // Another gateway may have taken a copy of it a moment before, or another content under this id.
         Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))
@@ -67,10 +67,8 @@ impl Service {
         caller: &Caller,
         draft: Draft,
     ) -> Result<Receipt, Refusal> {
-        if !caller.is_operator() {
-            return Err(caller.may_not("verify a package"));
-        }
-        let mut language = self.spoken(&draft)?;
+        caller.operates(Scope::Upload)?;
+        let mut language = self.spoken(caller, &draft)?;
         if draft.body.language.as_deref() == Some(ANSWERS) {
             // By this name a judge tells answers from a program of the jury that prints them.
             language.id = ANSWERS.into();
@@ -117,21 +115,33 @@ impl Service {
 
     /// Whether a submission may be taken now: its problem exists, somebody has its language, and its team may take part. What was taken before
     /// stays taken.
-    fn may_be_new(&self, submission: &Submission) -> Result<(), Refusal> {
+    fn may_be_new(&self, caller: &Caller, submission: &Submission) -> Result<(), Refusal> {
         let problem = &submission.problem;
-        let Some(package) = self.parts.problems.get(problem) else {
+        let Some(package) = self.package(caller, problem) else {
+            // Its teams know that it has the problem, and are told why it is too early.
+            if submission.contest.is_some() && self.parts.problems.get(problem).is_some() {
+                self.may_take_part(caller, submission)?;
+            }
             return Err(self.unknown(problem));
         };
         if !package.kind.submit_answer {
             self.parts.speakers.check(&submission.language)?;
         }
+        self.may_take_part(caller, submission)
+    }
+
+    fn may_take_part(&self, caller: &Caller, submission: &Submission) -> Result<(), Refusal> {
+        let problem = &submission.problem;
         let (Some(contest), Some(team)) = (&submission.contest, &submission.team) else {
-            return Ok(());
+            let mut contests = self.contests_with(problem);
+            return contests.try_for_each(|one| caller.may_practise(one, submission.received_at));
         };
-        let Some(found) = self.parts.contests.by_id.get(contest) else {
+        let found = self.parts.contests.by_id.get(contest);
+        let Some(found) = found.filter(|found| caller.watches(found)) else {
             let sentence = Refusal::NoContest.to_string();
             return Err(drafts::Refusal::new(Code::UnknownContest, sentence).into());
         };
+        caller.may_enter(found, team)?;
         let admitted = found.admits(team, problem, submission.received_at);
         admitted.map_err(|refusal| drafts::Refusal::from(refusal).into())
     }

@@ -13,7 +13,7 @@ use judging::judgements::VerdictReport;
 use super::rights::Sight;
 use super::views::standings::ScoreboardMessage;
 use super::views::{feed, times};
-use super::{Caller, Refusal, Service};
+use super::{Caller, Refusal, Scope, Service};
 
 /// Events of one submission that are read at once.
 const PIECE: usize = 1000;
@@ -96,6 +96,7 @@ impl Watch {
         topic: Topic,
         since: Option<u64>,
     ) -> Result<Option<SubmissionId>, Refusal> {
+        self.caller.needs(Scope::Read)?;
         let id = match &topic {
             Topic::Submission(id) => *id,
             Topic::Board(contest, view) => {
@@ -136,6 +137,11 @@ impl Watch {
 
     /// A frame as this caller is sent it, if at all; made once for each audience.
     pub(crate) fn text(&mut self, frame: &Frame) -> Option<ByteString> {
+        // A new replica may read the first account and much after it before this connection is closed for it.
+        let came_when_open = self.caller.is_operator() && self.caller.tenant.name().is_none();
+        if came_when_open && !self.service.access().is_open().unwrap_or(true) {
+            return None;
+        }
         let audience = match &frame.content {
             Content::Event(one) => {
                 let sight = self.sight(one.event.submission())?;

@@ -232,6 +232,10 @@ fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
     Arc::new(move |submission| {
         let package = problems.get(&submission.problem);
         let memory = package.and_then(|package| package.memory_given());
-        pools.wanted(&submission.user, submission.language.as_str(), memory)
+        pools.wanted(
+            &submission.full_user(),
+            submission.language.as_str(),
+            memory,
+        )
     })
 }

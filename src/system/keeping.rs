@@ -10,8 +10,9 @@ use actors::problems::ProblemLibrary;
 use actors::records::Records;
 use actors::scoreboard::{Boards, ScoreboardActor};
 use actors::sessions::{Hub, SessionHub};
-use actors::store::{Store, StoreConfig};
+use actors::store::{Store, StoreConfig, StoreError};
 use anyhow::Context;
+use cluster::broker::BrokerState;
 use cluster::gateway::StreamRecords;
 use sandboxes::languages::Catalogue;
 
@@ -20,6 +21,7 @@ use super::{live, pools, settings};
 use crate::amqp::{Gateway, GatewayParts, Wire};
 use crate::config::model::Http;
 use crate::contests::{self, Contests};
+use crate::service::access::{Access, Informed, Issuers};
 use crate::service::{Parts, Service, Speakers};
 
 /// Messages that wait for an actor that follows the log: pings, and planted failures.
@@ -131,7 +133,11 @@ impl Half<'_> {
             }
             None => Records::new(store, store.clone()),
         };
+        let issuers = Issuers::open(&self.config.access.issuers).context("access.issuers")?;
+        let informed = informed(store, gateway).context("failed to read the store")?;
         let service = Service::new(Parts {
+            access: Access::new(self.config, records.clone(), issuers, informed),
+            public_problems: self.config.access.public_problems,
             reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
             store: store.clone(),
             log: Arc::clone(log),
@@ -162,6 +168,24 @@ impl Half<'_> {
         }
         Ok(service)
     }
+}
+
+/// Tells whether a replica that is new, or was filled by an older version, has read the stream by now.
+fn informed(
+    store: &Store,
+    gateway: Option<&Gateway>,
+) -> Result<impl Fn() -> Informed + use<>, StoreError> {
+    let is_new = store.position()?.is_none() || store.has_passed_over()?;
+    let reading = gateway
+        .filter(|_| is_new)
+        .map(|it| (it.log.clone(), it.wire.broker.state()));
+    Ok(move || match &reading {
+        Some((log, broker)) if log.lag().is_none() => match *broker.borrow() {
+            BrokerState::Down { .. } => Informed::No,
+            BrokerState::Up | BrokerState::Blocked { .. } => Informed::Soon,
+        },
+        _ => Informed::Yes,
+    })
 }
 
 /// Contests know solved problems, and no scores.

@@ -6,6 +6,7 @@ use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
@@ -26,13 +27,22 @@ impl Feed {
 
     /// Connects, when the server is still there.
     pub(crate) fn try_connect(base: &str) -> Option<Self> {
+        Self::with(base, &[])
+    }
+
+    /// Connects with these headers, unless that is refused.
+    pub(crate) fn with(base: &str, headers: &[(&'static str, &str)]) -> Option<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()
             .unwrap();
         let url = format!("ws{}/ws", base.trim_start_matches("http"));
+        let mut request = url.into_client_request().unwrap();
+        for (name, value) in headers {
+            request.headers_mut().insert(*name, value.parse().unwrap());
+        }
         let (socket, _) = runtime
-            .block_on(tokio_tungstenite::connect_async(url))
+            .block_on(tokio_tungstenite::connect_async(request))
             .ok()?;
         Some(Self { runtime, socket })
     }

@@ -114,6 +114,28 @@ impl Client {
     }
 }
 
+/// Makes the request of a line like `GET /healthz`, with JSON unless `body` is null.
+pub(crate) fn ask(base: &str, line: &str, headers: &[(&str, &str)], body: &Value) -> Answer {
+    let (method, path) = line.split_once(' ').unwrap();
+    let mut request = ureq::http::Request::builder()
+        .method(method)
+        .uri(format!("{base}{path}"));
+    for (name, value) in headers {
+        request = request.header(*name, *value);
+    }
+    let agent = Client::new(base).agent;
+    let response = match body {
+        Value::Null => agent.run(request.body(()).unwrap()),
+        body => agent.run(
+            request
+                .header("content-type", "application/json")
+                .body(body.to_string())
+                .unwrap(),
+        ),
+    };
+    answer(response).unwrap()
+}
+
 /// Deletes `path`.
 pub(crate) fn delete(base: &str, path: &str) -> Answer {
     let request = Client::new(base).agent.delete(format!("{base}{path}"));

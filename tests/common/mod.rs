@@ -5,5 +5,6 @@ pub(crate) mod http;
 pub(crate) mod languages;
 pub(crate) mod left;
 pub(crate) mod packages;
+pub(crate) mod people;
 pub(crate) mod server;
 pub(crate) mod walls;

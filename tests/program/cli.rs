@@ -245,13 +245,13 @@ fn mistakes_in_the_configuration_are_all_named() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(
         dir.path().join("gavel.toml"),
-        "[http]\nlisten = '0.0.0.0:80'\nworkers = 'many'\n[no]\nsuch = 1\n",
+        "[http]\nmax_files = 99\nworkers = 'many'\n[no]\nsuch = 1\n",
     )
     .unwrap();
     let output = gavel(&["serve", "--set", "shutdown.drain=soon"], dir.path(), b"");
     for (key, source) in [
         ("http.workers", "gavel.toml"),
-        ("http.listen", "loopback"),
+        ("http.max_files", "between 1 and 64"),
         ("no", "gavel.toml"),
         ("shutdown.drain", "--set"),
     ] {

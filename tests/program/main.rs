@@ -6,6 +6,8 @@
 mod common;
 
 #[cfg(test)]
+mod access;
+#[cfg(test)]
 mod answers;
 #[cfg(test)]
 mod bad_input;

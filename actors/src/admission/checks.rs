@@ -17,9 +17,6 @@ use super::shedding::Shedding;
 use super::token_bucket::TokenBucket;
 use crate::breaker::Breaker;
 
-/// When to ask again while the broker is away, which usually comes back within seconds.
-const HELD_RETRY: Duration = Duration::from_secs(2);
-
 /// The breaker of the store.
 pub const STORE_BREAKER: &str = "store";
 
@@ -97,7 +94,7 @@ impl Checks {
         let of_user = self
             .buckets
             .get(&submission.tenant)
-            .and_then(|of| of.get(&submission.user));
+            .and_then(|of| of.get(client.holder(&submission.user)));
         let user = client
             .bucket
             .or(config.user_bucket)
@@ -150,11 +147,7 @@ impl Checks {
 
     fn check_breakers(&self, client: &Client, now: Duration) -> Option<Refusal> {
         if let Some(reason) = &self.held {
-            return Some(Refusal::unavailable(
-                "broker_unavailable",
-                format!("Submissions are not taken for the moment: {reason}."),
-                HELD_RETRY,
-            ));
+            return Some(Refusal::without_broker(reason));
         }
         let names =
             std::iter::once(STORE_BREAKER).chain(client.breakers.iter().map(String::as_str));
@@ -233,10 +226,12 @@ impl Checks {
         }
         if let Some(limits) = client.bucket.or(config.user_bucket) {
             let of_tenant = self.buckets.entry(submission.tenant.clone()).or_default();
-            let bucket = of_tenant.entry(submission.user.clone()).or_insert_with(|| {
-                self.remembered += 1;
-                TokenBucket::default()
-            });
+            let bucket = of_tenant
+                .entry(client.holder(&submission.user).clone())
+                .or_insert_with(|| {
+                    self.remembered += 1;
+                    TokenBucket::default()
+                });
             bucket.take(&limits, at.now);
         }
         if let (Some(limits), Some(ip)) = (client.bucket.or(config.ip_bucket), client.ip) {

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use judging::ids::UserId;
+
 use super::quota::QuotaLimits;
 use super::token_bucket::BucketLimits;
 
@@ -28,8 +30,10 @@ impl<T: Copy> Rule<T> {
 }
 
 /// Who asks, as far as the edges know. Tenant and user are in the submission.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Client {
+    /// Under which name its bucket is kept, if not under the user's: all users of a key with a limit share one.
+    pub key: Option<UserId>,
     /// The peer's address; `None` where it identifies nobody, as on loopback behind a proxy.
     pub ip: Option<IpAddr>,
     /// Buckets of user and address.
@@ -40,4 +44,11 @@ pub struct Client {
     pub is_run: bool,
     /// Breakers besides the store's that must be closed: those of the pools that can judge it.
     pub breakers: Vec<String>,
+}
+
+impl Client {
+    /// Whose bucket counts for a user.
+    pub(super) fn holder<'a>(&'a self, user: &'a UserId) -> &'a UserId {
+        self.key.as_ref().unwrap_or(user)
+    }
 }

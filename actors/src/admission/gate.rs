@@ -157,7 +157,11 @@ impl AdmissionGate {
         let mut checks = self.checks.lock();
         checks.load.remove(ticket.submission, now);
         if let Some(limits) = client.bucket.or(self.config.user_bucket)
-            && let Some(bucket) = of_user(&mut checks.buckets, &ticket.tenant, &ticket.user)
+            && let Some(bucket) = of_user(
+                &mut checks.buckets,
+                &ticket.tenant,
+                client.holder(&ticket.user),
+            )
         {
             bucket.give_back(&limits);
         }

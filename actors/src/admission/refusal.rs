@@ -38,7 +38,20 @@ impl fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
+/// When to ask again while the broker is away, which usually comes back within seconds.
+const HELD_RETRY: Duration = Duration::from_secs(2);
+
 impl Refusal {
+    /// While the broker takes nothing.
+    #[must_use]
+    pub fn without_broker(reason: &str) -> Self {
+        Self::unavailable(
+            "broker_unavailable",
+            format!("Submissions are not taken for the moment: {reason}."),
+            HELD_RETRY,
+        )
+    }
+
     pub(crate) fn new(
         code: &'static str,
         kind: RefusalKind,

@@ -46,7 +46,7 @@ pub(super) async fn place(
     let asked = limits.memory_given.then_some(limits.memory_bytes);
     let wanted = env
         .pools
-        .wanted(&submission.user, submission.language.as_str(), asked);
+        .wanted(&submission.full_user(), submission.language.as_str(), asked);
     let path = env.pools.path(wanted);
     let (mut reasons, mut failing) = (Vec::new(), Vec::new());
     for (index, kind) in path.iter().enumerate() {

@@ -28,12 +28,19 @@ pub struct Routing {
 }
 
 impl Routing {
+    /// `TENANT/USER` stands for one user, a bare name for those of all tenants.
+    fn is_verified(&self, user: &UserId) -> bool {
+        let bare = user.as_str().rsplit_once('/').map(|(_, bare)| bare);
+        self.verified_users.contains(user)
+            || bare.is_some_and(|bare| self.verified_users.contains(&UserId::from(bare)))
+    }
+
     /// The pool a submission should go to; without a memory limit of its own it asks for none in particular.
     #[must_use]
     pub fn wanted(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> PoolKind {
         let demand = self.cpu_demand.get(language);
         select(Needs {
-            verified_user: self.verified_users.contains(user),
+            verified_user: self.is_verified(user),
             language,
             memory_bytes: memory_bytes.unwrap_or_default(),
             cpu_millis: demand.copied().unwrap_or(USUAL_CPU_MILLIS),

@@ -57,7 +57,7 @@ impl Shared {
         package: Option<&ProblemPackage>,
     ) -> Option<String> {
         let head = envelope.head();
-        (self.lacks)(&head.user, &head.language, package)
+        (self.lacks)(&head.full_user(), &head.language, package)
     }
 
     /// Passes a delivery on, and acknowledges it when the broker has it among the dead letters.

@@ -1,5 +1,6 @@
 //! Tests of reading contests and of what belongs to one.
 
+use super::reading::letters;
 use super::*;
 
 const NOW: Timestamp = Timestamp(1_795_164_720_000);

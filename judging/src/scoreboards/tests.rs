@@ -27,6 +27,8 @@ fn contest() -> Arc<Contest> {
         id: "demo".into(),
         name: "Demo".to_owned(),
         formal_name: None,
+        tenant: crate::tenants::OPERATOR.to_owned(),
+        public: true,
         start: Timestamp(0),
         duration: Duration::from_secs(300 * 60),
         freeze: Some(Duration::from_secs(60 * 60)),

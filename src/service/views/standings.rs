@@ -72,6 +72,10 @@ pub(crate) struct ContestView {
     #[schema(value_type = String, example = "running")]
     phase: Phase,
     penalty_minutes: u32,
+    /// The tenant that it belongs to.
+    tenant: String,
+    /// Whether those outside of it may watch.
+    public: bool,
     #[schema(value_type = Vec<Object>)]
     problems: Vec<ContestProblem>,
     #[schema(value_type = Vec<Object>)]
@@ -89,6 +93,8 @@ impl From<&Contest> for ContestView {
             freeze_time: contest.freeze_at().map(times::iso),
             phase: contest.phase(times::now()),
             penalty_minutes: contest.penalty_minutes,
+            tenant: contest.tenant.clone(),
+            public: contest.public,
             problems: contest.problems.clone(),
             teams: contest.teams.clone(),
         }

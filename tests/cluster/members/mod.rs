@@ -1,5 +1,6 @@
 //! Rows of gateways and judgehosts, and what else they do together.
 
+mod access;
 mod cancelling;
 mod doctor;
 mod draining;
@@ -14,6 +15,7 @@ mod refusals;
 mod released;
 mod replicas;
 mod replies;
+mod secrets;
 mod socket;
 mod streams;
 mod unlike;

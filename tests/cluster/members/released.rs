@@ -56,6 +56,7 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
             .all(|one| versions(one, "mixed").len() == 10)
     });
     assert_eq!([digest(&first), digest(&fresh)], [NONE, NONE]);
+    super::access::waits_for_the_upgrade_of(&first, "g2");
     let id = stand.submit(&Program::asleep("cancelled", 5.0)).id;
     let cancelled = post(
         first.url(),

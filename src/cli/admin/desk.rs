@@ -1,0 +1,114 @@
+//! Where orders go: to the server that owns a data directory, or into its store while none runs.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use actors::clock::SystemClock;
+use actors::records::Records;
+use actors::store::{Store, StoreConfig};
+use anyhow::{Context, ensure};
+use serde_json::Value;
+
+use crate::config::layers::{self, Sources};
+use crate::config::model::Config;
+use crate::http::admin_socket;
+use crate::service::access::orders::Order;
+use crate::service::access::{Access, Informed, Issuers};
+use crate::system::supervision;
+
+/// Which server is meant.
+#[derive(clap::Args)]
+pub(super) struct Place {
+    /// The server's configuration file [default: gavel.toml when it exists]
+    #[arg(long, global = true, env = "GAVEL_CONFIG", value_name = "FILE")]
+    pub(super) config: Option<PathBuf>,
+    /// The server's data directory [default: data]
+    #[arg(long, global = true, value_name = "DIR")]
+    pub(super) data: Option<PathBuf>,
+    /// Prints JSON
+    #[arg(long, global = true)]
+    pub(super) json: bool,
+}
+
+/// Takes orders.
+pub(super) struct Desk {
+    config: Config,
+    runtime: actix::SystemRunner,
+    opened: Option<(Store, Arc<Access>)>,
+}
+
+impl Desk {
+    pub(super) fn new(place: &Place) -> anyhow::Result<Self> {
+        let mut config = layers::load(&Sources {
+            file: place.config.clone(),
+            environment: std::env::vars().collect(),
+            flags: Vec::new(),
+        })?;
+        config.paths.data = place.data.clone().unwrap_or(config.paths.data);
+        Ok(Self {
+            config,
+            runtime: actix::System::new(),
+            opened: None,
+        })
+    }
+
+    /// Has an order carried out.
+    pub(super) fn ask(&mut self, order: Order) -> anyhow::Result<Value> {
+        let data = &self.config.paths.data;
+        let asked = self.runtime.block_on(admin_socket::ask(data, &order));
+        let asked =
+            asked.with_context(|| format!("failed to ask the server of {}", data.display()))?;
+        if let Some(answer) = asked {
+            return answer.map_err(anyhow::Error::msg);
+        }
+        let opened = match self.opened.take() {
+            Some(opened) => opened,
+            None => open(&self.config, matches!(order, Order::Init(..)))?,
+        };
+        let (_, access) = self.opened.insert(opened);
+        let answer = self.runtime.block_on(access.obey(order));
+        answer.map_err(|refusal| anyhow::Error::msg(refusal.in_a_line()))
+    }
+}
+
+impl Drop for Desk {
+    fn drop(&mut self) {
+        if let Some((store, _)) = &self.opened {
+            store.close();
+        }
+    }
+}
+
+fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>)> {
+    const GATEWAY: &str = "in a cluster changes go through the broker: start this gateway first";
+    let data = &config.paths.data;
+    let shown = data.display();
+    ensure!(!config.amqp.is_on(), GATEWAY);
+    let stored = data.join("store").metadata();
+    ensure!(
+        may_be_new || stored.is_ok(),
+        "{shown} has no store: name the server's with --data, or begin with gavel admin init"
+    );
+    // Files that another user makes there would keep the server from starting.
+    let own = rustix::process::geteuid().as_raw();
+    let owner = stored
+        .or_else(|_| data.metadata())
+        .map_or(own, |it| it.uid());
+    ensure!(
+        owner == own,
+        "{shown} belongs to another user: start its server, or use sudo -u '#{owner}'"
+    );
+    let supervision = supervision(config, &Arc::default());
+    let store = Store::open(StoreConfig::new(data), &supervision, SystemClock::shared());
+    let store = store.context("failed to open the store")?;
+    if store.position()?.is_some() {
+        store.close();
+        anyhow::bail!(GATEWAY);
+    }
+    let records = Records::new(&store, store.clone());
+    Ok((
+        store,
+        Access::new(config, records, Issuers::default(), || Informed::Yes),
+    ))
+}

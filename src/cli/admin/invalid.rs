@@ -1,0 +1,103 @@
+//! `gavel admin invalid`: messages of other services that could not become submissions.
+
+use std::process::ExitCode;
+
+use anyhow::Context;
+use cluster::broker::Broker;
+use cluster::intake::parked::{self, Parked};
+use cluster::topology::Topology;
+use comfy_table::Table;
+
+use crate::amqp;
+use crate::cli::serve;
+
+#[derive(clap::Subcommand)]
+pub(super) enum Invalid {
+    /// Lists them, oldest first, with the reason; they stay
+    List {
+        #[command(flatten)]
+        config: serve::Args,
+        /// How many at most
+        #[arg(long, default_value_t = 50)]
+        limit: usize,
+        /// One JSON object per line
+        #[arg(long)]
+        json: bool,
+    },
+    /// Hands them in again, once the reason is mended. Your user of the broker has to be among amqp.trusted_producers of the gateways
+    Replay {
+        #[command(flatten)]
+        config: serve::Args,
+        /// Only the one with this message id
+        #[arg(long, value_name = "ID")]
+        message_id: Option<String>,
+        /// How many at most
+        #[arg(long, default_value_t = 1000)]
+        limit: usize,
+    },
+}
+
+/// Does it.
+///
+/// # Errors
+/// When the configuration is wrong or the broker cannot be used.
+pub(super) fn run(command: &Invalid) -> anyhow::Result<ExitCode> {
+    let config = match command {
+        Invalid::List { config, .. } | Invalid::Replay { config, .. } => config,
+    };
+    let Some(config) = serve::configuration(config)? else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    anyhow::ensure!(config.amqp.is_on(), "name the broker: --amqp URL");
+    let broker = Broker::new(amqp::broker_config(&config, "admin", "admin")?);
+    let topology = Topology::new(config.amqp.prefix.clone());
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .context("failed to start a runtime")?;
+    match command {
+        Invalid::List { limit, json, .. } => {
+            let found = runtime.block_on(parked::list(&broker, &topology, *limit))?;
+            show(&found, *json)?;
+        }
+        Invalid::Replay {
+            message_id, limit, ..
+        } => {
+            let only = message_id.as_deref();
+            let replayed = runtime.block_on(parked::replay(&broker, &topology, only, *limit))?;
+            anstream::println!("{replayed} handed in again");
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn show(found: &[Parked], json: bool) -> anyhow::Result<()> {
+    let reason = |one: &Parked| -> serde_json::Value {
+        let error = one.error.as_deref().unwrap_or("null");
+        serde_json::from_str(error).unwrap_or_default()
+    };
+    if json {
+        for one in found {
+            let line = serde_json::json!({
+                "messageId": one.message_id, "user": one.user, "bytes": one.bytes, "error": reason(one),
+            });
+            anstream::println!("{}", serde_json::to_string(&line)?);
+        }
+        return Ok(());
+    }
+    let mut table = Table::new();
+    table.set_header(["message id", "user", "bytes", "code", "reason"]);
+    for one in found {
+        let reason = reason(one);
+        let text = |name: &str| reason[name].as_str().unwrap_or_default().to_owned();
+        table.add_row([
+            one.message_id.clone().unwrap_or_default(),
+            one.user.clone().unwrap_or_default(),
+            one.bytes.to_string(),
+            text("code"),
+            text("detail"),
+        ]);
+    }
+    anstream::println!("{table}");
+    Ok(())
+}

@@ -1,0 +1,148 @@
+//! Lists of accounts, as spreadsheets save them or as `accounts.yaml` of the ICPC tools.
+//!
+//! **Invariants**: nothing is made unless the whole list is sound; each password is printed as soon as its account exists; no message
+//! quotes the file, which may have passwords.
+
+use std::collections::{BTreeMap, HashSet};
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context, anyhow, ensure};
+use clap::ValueEnum;
+use serde_json::Value;
+
+use super::desk::{Desk, Place};
+use super::show::text;
+use crate::service::Role;
+use crate::service::access::Secret;
+use crate::service::access::accounts::NewUser;
+use crate::service::access::orders::Order;
+
+/// The cells of one account, by their headings.
+type Row = BTreeMap<String, String>;
+
+const PRINTED: [&str; 5] = ["login", "password", "tenant", "role", "team"];
+/// The headings that are read, without case, spaces and the like.
+const READ: [&str; 10] = [
+    "username", "login", "name", "tenant", "role", "type", "teamid", "team", "judgeof", "password",
+];
+
+/// Makes the accounts of a file.
+pub(super) fn import(place: &Place, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
+    let rows = read(file).with_context(|| format!("failed to read {}", file.display()))?;
+    let mut desk = Desk::new(place)?;
+    desk.ask(Order::Tenants)?;
+    let users = checked(&mut desk, &rows, tenant)?;
+    let mut out = csv::Writer::from_writer(std::io::stdout());
+    if !place.json {
+        out.write_record(PRINTED)?;
+    }
+    for user in users {
+        let made = desk.ask(Order::AddUser(user))?;
+        if place.json {
+            anstream::println!("{made}");
+        } else {
+            out.write_record(PRINTED.map(|column| text(&made[column])))?;
+            out.flush()?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Result<Vec<NewUser>> {
+    let (mut users, mut keys, mut mistakes) = (Vec::new(), HashSet::new(), String::new());
+    for (number, row) in (1..).zip(rows) {
+        let sound = user(row, tenant).and_then(|user| {
+            let key = desk.ask(Order::CheckUser(user.clone()))?;
+            ensure!(keys.insert(key), "{} stands twice", user.name);
+            Ok(user)
+        });
+        match sound {
+            Ok(user) => users.push(user),
+            Err(mistake) => mistakes += &format!("\n  account {number}: {mistake}"),
+        }
+    }
+    ensure!(mistakes.is_empty(), "no account was made:{mistakes}");
+    let headings: HashSet<_> = rows.iter().flat_map(Row::keys).collect();
+    for other in headings.iter().filter(|it| !READ.contains(&it.as_str())) {
+        anstream::eprintln!("warning: the column {other:?} is not read");
+    }
+    Ok(users)
+}
+
+fn read(file: &Path) -> anyhow::Result<Vec<Row>> {
+    let content = judging::text::read(file)?;
+    let extension = file.extension().unwrap_or_default().to_ascii_lowercase();
+    let mut rows = if ["yaml", "yml", "json"].iter().any(|it| extension == *it) {
+        of_yaml(&content)?
+    } else {
+        of_csv(&content)?
+    };
+    rows.retain(|row| !row.is_empty());
+    ensure!(!rows.is_empty(), "it has no account");
+    Ok(rows)
+}
+
+fn row<'a>(cells: impl Iterator<Item = (&'a str, String)>) -> Row {
+    let plain = |heading: &str| heading.replace([' ', '_', '-'], "").to_lowercase();
+    cells
+        .filter(|(_, cell)| !cell.is_empty())
+        .map(|(heading, cell)| (plain(heading), cell))
+        .collect()
+}
+
+fn of_csv(content: &str) -> anyhow::Result<Vec<Row>> {
+    // Excel may say its separator in a line of its own.
+    let named = content
+        .strip_prefix("sep=")
+        .and_then(|rest| rest.split_once('\n'));
+    let content = named.map_or(content, |(_, rest)| rest).trim_start();
+    let heading = content.lines().next().unwrap_or_default();
+    let separator = heading.bytes().find(|byte| b",;\t".contains(byte));
+    let mut reader = csv::ReaderBuilder::new()
+        .delimiter(separator.unwrap_or(b','))
+        .flexible(true)
+        .trim(csv::Trim::All)
+        .from_reader(content.as_bytes());
+    let headings = reader.headers()?.clone();
+    let rows = (1..).zip(reader.records()).map(|(number, cells)| {
+        let cells = cells?;
+        ensure!(
+            cells.iter().skip(headings.len()).all(str::is_empty),
+            "account {number} has more cells than the heading"
+        );
+        Ok(row(headings.iter().zip(cells.iter().map(str::to_owned))))
+    });
+    rows.collect()
+}
+
+fn of_yaml(content: &str) -> anyhow::Result<Vec<Row>> {
+    fn cell(value: &Value) -> String {
+        match value {
+            Value::Array(all) => Vec::from_iter(all.iter().map(cell)).join(" "),
+            other => judging::yaml::text(other).unwrap_or_default(),
+        }
+    }
+    let list = judging::yaml::parse_list(content).map_err(anyhow::Error::msg)?;
+    Ok(list
+        .iter()
+        .map(|one| row(one.iter().map(|(key, value)| (key.as_str(), cell(value)))))
+        .collect())
+}
+
+fn user(row: &Row, tenant: Option<&str>) -> anyhow::Result<NewUser> {
+    let cell = |headings: &[&str]| headings.iter().find_map(|it| row.get(*it).cloned());
+    let role = cell(&["role", "type"]).map(|role| Role::from_str(&role, true));
+    let contests = |all: String| all.split([' ', ',', ';']).map(str::to_owned).collect();
+    Ok(NewUser {
+        // Where there is a user name, the name is one to be shown.
+        name: cell(&["username", "login", "name"]).context("it has no name or username")?,
+        tenant: cell(&["tenant"]).or(tenant.map(str::to_owned)),
+        role: role
+            .transpose()
+            .map_err(|_| anyhow!("a role is user, team, judge, admin or operator"))?,
+        team: cell(&["teamid", "team"]),
+        judge_of: cell(&["judgeof"]).map(contests),
+        password: cell(&["password"]).map(Secret),
+    })
+}

@@ -1,0 +1,89 @@
+//! What `gavel admin` prints. A new token stands alone on standard output, so that a script can take it.
+
+use anstream::{eprintln, println};
+use comfy_table::Table;
+use serde_json::Value;
+
+use super::desk::Place;
+use crate::cli::table::plain;
+use crate::service::access::orders::Order;
+
+/// Prints the answer to an order.
+pub(super) fn answer(order: &Order, answer: &Value, place: &Place) {
+    if place.json {
+        return println!("{answer}");
+    }
+    match order {
+        Order::Tenants | Order::AddTenant(_) | Order::SetTenant(_) => {
+            table(answer, &["name", "brokerUsers"])
+        }
+        Order::Users | Order::SetUser(..) => {
+            table(answer, &["login", "tenant", "role", "team", "judgeOf"])
+        }
+        Order::Keys => table(
+            answer,
+            &["id", "tenant", "name", "role", "scopes", "expiresAt"],
+        ),
+        Order::AddUser(_) | Order::SetPassword(..) => login(answer),
+        Order::Init(..) => {
+            login(answer);
+            next_steps(place);
+        }
+        Order::AddKey(_) => {
+            let [id, role, tenant] = ["id", "role", "tenant"].map(|field| text(&answer[field]));
+            eprintln!("key {id}: {role} of tenant {tenant}; its token cannot be shown again");
+            if let Some(token) = answer["token"].as_str() {
+                println!("{token}");
+            }
+        }
+        Order::Adopt(name) => {
+            println!("what was stored before the first account belongs to {name}")
+        }
+        Order::RemoveTenant(name) | Order::RemoveUser(name) => println!("{name} is removed"),
+        Order::RevokeKey(id) => println!("{id} is revoked"),
+        Order::CheckUser(_) => {}
+    }
+}
+
+/// A field as it stands in a cell.
+pub(super) fn text(value: &Value) -> String {
+    match value {
+        Value::Array(all) => Vec::from_iter(all.iter().map(text)).join(" "),
+        other => plain(other.as_str().unwrap_or_default()).to_string(),
+    }
+}
+
+fn login(account: &Value) {
+    println!("name:     {}", text(&account["login"]));
+    if let Some(password) = account["password"].as_str() {
+        println!("password: {password}");
+    }
+}
+
+fn next_steps(place: &Place) {
+    let flags = [("config", &place.config), ("data", &place.data)].into_iter();
+    let at: String = flags
+        .filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display())))
+        .collect();
+    println!(
+        "
+From now on callers prove who they are. Next:
+  export GAVEL_KEY=$(gavel admin key add --role operator{at})  # for gavel submit and watch
+  gavel admin tenant add NAME{at}  # for each platform
+  gavel admin key add --tenant NAME{at}  # its key
+  gavel admin user import teams.csv{at}  # accounts of teams
+  gavel serve --listen 0.0.0.0:8443 --set http.tls.certificate=FILE --set http.tls.key=FILE{at}"
+    );
+}
+
+fn table(answer: &Value, columns: &[&str]) {
+    let mut table = Table::new();
+    table.set_header(columns);
+    for row in answer
+        .as_array()
+        .map_or(std::slice::from_ref(answer), Vec::as_slice)
+    {
+        table.add_row(columns.iter().map(|column| text(&row[column])));
+    }
+    println!("{table}");
+}

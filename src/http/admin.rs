@@ -1,0 +1,214 @@
+//! `/api/v1/admin`: tenants, accounts and keys. An admin manages its tenant, an operator all.
+
+use actix_web::{HttpResponse, web};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::error::{ApiError, ErrorBody};
+use crate::service::Caller;
+use crate::service::access::accounts::{NewRights, NewUser, UserView};
+use crate::service::access::keys::{KeyView, NewKey};
+use crate::service::access::tenants::TenantView;
+use crate::service::access::{Access, Secret};
+
+type Answer = Result<HttpResponse, ApiError>;
+
+/// Tenants, by name.
+#[derive(Serialize, ToSchema)]
+struct Tenants {
+    tenants: Vec<TenantView>,
+}
+
+/// Accounts, by name.
+#[derive(Serialize, ToSchema)]
+struct Users {
+    users: Vec<UserView>,
+}
+
+/// Keys, the oldest first.
+#[derive(Serialize, ToSchema)]
+struct Keys {
+    keys: Vec<KeyView>,
+}
+
+/// The users of the broker whose messages are a tenant's.
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Producers {
+    broker_users: Vec<String>,
+}
+
+/// A password to be set.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NewPassword {
+    /// At least 8 characters; without it one is made.
+    password: Option<Secret>,
+}
+
+/// Lists the tenants that the caller manages.
+#[utoipa::path(get, path = "/api/v1/admin/tenants", tag = "admin",
+    responses((status = 200, body = Tenants)))]
+pub(super) async fn list_tenants(access: web::Data<Access>, caller: Caller) -> Answer {
+    let answer = Tenants {
+        tenants: access.tenants(&caller)?,
+    };
+    Ok(HttpResponse::Ok().json(answer))
+}
+
+/// Makes a tenant.
+#[utoipa::path(post, path = "/api/v1/admin/tenants", tag = "admin", request_body = TenantView,
+    responses((status = 201, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn add_tenant(
+    access: web::Data<Access>,
+    caller: Caller,
+    body: web::Json<TenantView>,
+) -> Answer {
+    let answer = access.add_tenant(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(answer))
+}
+
+/// Says anew which users of the broker are a tenant's.
+#[utoipa::path(patch, path = "/api/v1/admin/tenants/{name}", tag = "admin", request_body = Producers, params(("name" = String, Path)),
+    responses((status = 200, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn set_tenant(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<String>,
+    body: web::Json<Producers>,
+) -> Answer {
+    let answer = access
+        .set_tenant(
+            &caller,
+            TenantView {
+                name: path.into_inner(),
+                broker_users: body.0.broker_users,
+            },
+        )
+        .await?;
+    Ok(HttpResponse::Ok().json(answer))
+}
+
+/// Removes a tenant that has no account and no key.
+#[utoipa::path(delete, path = "/api/v1/admin/tenants/{name}", tag = "admin", params(("name" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn remove_tenant(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<String>,
+) -> Answer {
+    access.remove_tenant(&caller, &path).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Gives a tenant what was stored before the first account.
+#[utoipa::path(post, path = "/api/v1/admin/tenants/{name}/adopt", tag = "admin", params(("name" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn adopt(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<String>,
+) -> Answer {
+    access.adopt(&caller, &path).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Lists accounts.
+#[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin",
+    responses((status = 200, body = Users)))]
+pub(super) async fn list_users(access: web::Data<Access>, caller: Caller) -> Answer {
+    let answer = Users {
+        users: access.users(&caller)?,
+    };
+    Ok(HttpResponse::Ok().json(answer))
+}
+
+/// Makes an account.
+#[utoipa::path(post, path = "/api/v1/admin/users", tag = "admin", request_body = NewUser,
+    responses((status = 201, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn add_user(
+    access: web::Data<Access>,
+    caller: Caller,
+    body: web::Json<NewUser>,
+) -> Answer {
+    let answer = access.add_user(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(answer))
+}
+
+/// Changes what an account may.
+#[utoipa::path(patch, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", request_body = NewRights, params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn set_user(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<(String, String)>,
+    body: web::Json<NewRights>,
+) -> Answer {
+    let answer = access.set_user(&caller, &login(&path), body.0).await?;
+    Ok(HttpResponse::Ok().json(answer))
+}
+
+/// Removes an account with its keys.
+#[utoipa::path(delete, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn remove_user(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<(String, String)>,
+) -> Answer {
+    access.remove_user(&caller, &login(&path)).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Sets a password, or makes one; the account's sessions end.
+#[utoipa::path(post, path = "/api/v1/admin/users/{tenant}/{name}/password", tag = "admin", request_body = NewPassword, params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn set_password(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<(String, String)>,
+    body: web::Json<NewPassword>,
+) -> Answer {
+    let answer = access
+        .set_password(&caller, &login(&path), body.0.password)
+        .await?;
+    Ok(HttpResponse::Ok().json(answer))
+}
+
+/// Lists keys, without their tokens.
+#[utoipa::path(get, path = "/api/v1/admin/keys", tag = "admin",
+    responses((status = 200, body = Keys)))]
+pub(super) async fn list_keys(access: web::Data<Access>, caller: Caller) -> Answer {
+    let answer = Keys {
+        keys: access.keys(&caller)?,
+    };
+    Ok(HttpResponse::Ok().json(answer))
+}
+
+/// Makes a key.
+#[utoipa::path(post, path = "/api/v1/admin/keys", tag = "admin", request_body = NewKey,
+    responses((status = 201, body = KeyView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn add_key(
+    access: web::Data<Access>,
+    caller: Caller,
+    body: web::Json<NewKey>,
+) -> Answer {
+    let answer = access.add_key(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(answer))
+}
+
+/// Revokes a key.
+#[utoipa::path(delete, path = "/api/v1/admin/keys/{id}", tag = "admin", params(("id" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn revoke_key(
+    access: web::Data<Access>,
+    caller: Caller,
+    path: web::Path<String>,
+) -> Answer {
+    access.revoke_key(&caller, &path).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+fn login((tenant, name): &(String, String)) -> String {
+    format!("{tenant}/{name}")
+}

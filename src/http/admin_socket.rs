@@ -1,0 +1,90 @@
+//! The Unix socket by which `gavel admin` reaches a running server, both ends: one order in JSON for each connection, and its answer.
+//!
+//! **Invariant**: it lies in a directory that only the server's user may enter, whatever the umask is.
+
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{UnixListener, UnixStream};
+
+use crate::service::access::Access;
+use crate::service::access::orders::Order;
+
+/// Below the data directory.
+const DIRECTORY: &str = "admin";
+/// More than any order that becomes a record.
+const MAX_ORDER_BYTES: u64 = 1 << 20;
+/// After a connection could not be taken, as when descriptors have run out.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// What was done, or the sentence and the code of a refusal.
+pub(crate) type Answer = Result<Value, String>;
+
+/// Answers from now on. The caller holds the lock of `data`.
+pub(super) fn serve(data: &Path, access: Arc<Access>) -> io::Result<()> {
+    let directory = data.join(DIRECTORY);
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(&directory)?;
+    fs::set_permissions(&directory, Permissions::from_mode(0o700))?;
+    let directory = File::open(directory)?;
+    // That of the server before this one.
+    let _ = fs::remove_file(socket_in(&directory));
+    let listener = UnixListener::bind(socket_in(&directory))?;
+    actix::spawn(async move {
+        loop {
+            match listener.accept().await {
+                Ok((stream, _)) => drop(actix::spawn(answer(stream, Arc::clone(&access)))),
+                Err(_) => tokio::time::sleep(PAUSE).await,
+            }
+        }
+    });
+    Ok(())
+}
+
+/// Asks the server that uses `data`; `None` when none runs.
+pub(crate) async fn ask(data: &Path, order: &Order) -> io::Result<Option<Answer>> {
+    let connected = async {
+        let directory = File::open(data.join(DIRECTORY))?;
+        UnixStream::connect(socket_in(&directory)).await
+    };
+    let absent = [io::ErrorKind::NotFound, io::ErrorKind::ConnectionRefused];
+    let mut stream = match connected.await {
+        Err(error) if absent.contains(&error.kind()) => return Ok(None),
+        connected => connected?,
+    };
+    stream.write_all(&serde_json::to_vec(order)?).await?;
+    stream.shutdown().await?;
+    let mut answer = Vec::new();
+    stream.read_to_end(&mut answer).await?;
+    Ok(Some(serde_json::from_slice(&answer)?))
+}
+
+/// The address of a socket has at most 107 bytes, and the path of a data directory may have more.
+fn socket_in(directory: &File) -> String {
+    format!("/proc/self/fd/{}/socket", directory.as_raw_fd())
+}
+
+async fn answer(mut stream: UnixStream, access: Arc<Access>) -> io::Result<()> {
+    let mut order = Vec::new();
+    (&mut stream)
+        .take(MAX_ORDER_BYTES)
+        .read_to_end(&mut order)
+        .await?;
+    let answer: Answer = match serde_json::from_slice(&order) {
+        Ok(order) => access
+            .obey(order)
+            .await
+            .map_err(|refusal| refusal.in_a_line()),
+        Err(_) => Err("the server does not understand this; is it of another version?".to_owned()),
+    };
+    stream.write_all(&serde_json::to_vec(&answer)?).await
+}

@@ -1,0 +1,102 @@
+//! Every route of the API. `tests/program/access/routes.rs` reads this list, and fails for one of which it does not say who may call it.
+
+use actix_web::http::Method;
+use actix_web::{FromRequest, Handler, Responder, Route, web};
+
+use super::error::{ApiError, Code};
+use super::{
+    admin, contests, create, health, languages, metrics, openapi, problems, signing_in,
+    submissions, system, uploads, verification, websocket,
+};
+
+/// Adds them to an application. A path answers other methods with those that it has.
+pub(super) fn configure(app: &mut web::ServiceConfig) {
+    let mut all = Routes::default();
+    all.add("GET /healthz", health::healthz);
+    all.add("GET /readyz", health::readyz);
+    all.add("GET /metrics", metrics::metrics);
+    all.add("GET /api/openapi.json", openapi::document);
+    all.add("GET /ws", websocket::open);
+    all.add("GET /api/v1/submissions", submissions::list);
+    all.add("POST /api/v1/submissions", create::create);
+    all.add("GET /api/v1/submissions/{id}", submissions::read);
+    all.add("GET /api/v1/submissions/{id}/source", submissions::source);
+    all.add("POST /api/v1/submissions/{id}/cancel", submissions::cancel);
+    all.add("GET /api/v1/problems", problems::list);
+    all.add("POST /api/v1/problems", uploads::upload);
+    all.add("GET /api/v1/problems/{id}", problems::read);
+    all.add("DELETE /api/v1/problems/{id}", uploads::delete);
+    all.add("GET /api/v1/problems/{id}/versions", uploads::versions);
+    all.add(
+        "DELETE /api/v1/problems/{id}/versions/{hash}",
+        uploads::delete_version,
+    );
+    all.add("POST /api/v1/problems/{id}/verify", verification::verify);
+    all.add("GET /api/v1/languages", languages::list);
+    all.add("GET /api/v1/contests", contests::list);
+    all.add("GET /api/v1/contests/{id}", contests::read);
+    all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
+    all.add("GET /api/v1/system", system::read);
+    all.add("POST /api/v1/system/faults", system::plant);
+    all.add("POST /api/v1/session", signing_in::sign_in);
+    all.add("DELETE /api/v1/session", signing_in::sign_out);
+    all.add("GET /api/v1/whoami", signing_in::whoami);
+    all.add("GET /api/v1/admin/tenants", admin::list_tenants);
+    all.add("POST /api/v1/admin/tenants", admin::add_tenant);
+    all.add("PATCH /api/v1/admin/tenants/{name}", admin::set_tenant);
+    all.add("DELETE /api/v1/admin/tenants/{name}", admin::remove_tenant);
+    all.add("POST /api/v1/admin/tenants/{name}/adopt", admin::adopt);
+    all.add("GET /api/v1/admin/users", admin::list_users);
+    all.add("POST /api/v1/admin/users", admin::add_user);
+    all.add("PATCH /api/v1/admin/users/{tenant}/{name}", admin::set_user);
+    all.add(
+        "DELETE /api/v1/admin/users/{tenant}/{name}",
+        admin::remove_user,
+    );
+    all.add(
+        "POST /api/v1/admin/users/{tenant}/{name}/password",
+        admin::set_password,
+    );
+    all.add("GET /api/v1/admin/keys", admin::list_keys);
+    all.add("POST /api/v1/admin/keys", admin::add_key);
+    all.add("DELETE /api/v1/admin/keys/{id}", admin::revoke_key);
+    for (path, routes) in all.0 {
+        app.service(
+            routes
+                .into_iter()
+                .fold(web::resource(path), |at, one| at.route(one)),
+        );
+    }
+    app.default_service(web::to(nothing_here));
+}
+
+/// By path, in the order in which they are tried.
+#[derive(Default)]
+struct Routes(Vec<(&'static str, Vec<Route>)>);
+
+impl Routes {
+    /// What can be read answers `HEAD` too.
+    fn add<F, Args>(&mut self, line: &'static str, handler: F)
+    where
+        F: Handler<Args>,
+        Args: FromRequest + 'static,
+        F::Output: Responder + 'static,
+    {
+        let (method, path) = line.split_once(' ').expect("the lines above have both");
+        let method: Method = method.parse().expect("the lines above name methods");
+        let head = (method == Method::GET && path != "/ws").then_some(Method::HEAD);
+        let routes = [method].into_iter().chain(head);
+        let routes = routes.map(|method| web::method(method).to(handler.clone()));
+        match self.0.iter_mut().find(|(known, _)| *known == path) {
+            Some((_, known)) => known.extend(routes),
+            None => self.0.push((path, routes.collect())),
+        }
+    }
+}
+
+async fn nothing_here() -> Result<actix_web::HttpResponse, ApiError> {
+    Err(ApiError::new(
+        Code::NotFound,
+        "there is nothing at this address",
+    ))
+}

@@ -1,0 +1,108 @@
+//! `/api/v1/session` and `/api/v1/whoami`: signing in and out, and who the server takes a caller for.
+
+use std::time::Duration;
+
+use actix_web::http::header::{HeaderName, SET_COOKIE};
+use actix_web::{HttpRequest, HttpResponse, web};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::error::{ApiError, ErrorBody};
+use super::identity::{SESSION, identify};
+use super::proxies;
+use crate::service::access::{Grant, Secret};
+use crate::service::views::times;
+use crate::service::{Caller, Rights, Role, Scope};
+use crate::system::System;
+
+/// Who signs in.
+#[derive(Deserialize, ToSchema)]
+pub(super) struct Login {
+    /// `NAME` or `TENANT/NAME`.
+    #[serde(alias = "username", alias = "user")]
+    #[schema(example = "ada")]
+    name: String,
+    password: Secret,
+}
+
+/// Who asks.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Identity {
+    /// Whether the server has no accounts, so that everybody is an operator.
+    open: bool,
+    tenant: Option<String>,
+    user: Option<String>,
+    #[serde(flatten)]
+    rights: Rights,
+    scopes: Vec<Scope>,
+    /// Where the server takes it to call from.
+    address: Option<String>,
+    /// When its session, key or token ends.
+    expires_at: Option<String>,
+}
+
+/// Signs in: the answer sets the cookie of a session.
+#[utoipa::path(post, path = "/api/v1/session", tag = "access", request_body = Login, responses((status = 200, body = Identity), (status = 401, body = ErrorBody), (status = 429, body = ErrorBody)))]
+pub(super) async fn sign_in(
+    system: web::Data<System>,
+    request: HttpRequest,
+    before: Caller,
+    login: web::Json<Login>,
+) -> Result<HttpResponse, ApiError> {
+    let (access, Login { name, password }) = (system.service().access(), login.0);
+    let (caller, value, lasts) = access.sign_in(&name, password, before.address).await?;
+    Ok(HttpResponse::Ok()
+        .insert_header(cookie(&system, &request, &value.0, lasts))
+        .json(identity(caller, false)))
+}
+
+/// Signs out, at all gateways.
+#[utoipa::path(delete, path = "/api/v1/session", tag = "access", responses((status = 204)))]
+pub(super) async fn sign_out(
+    system: web::Data<System>,
+    request: HttpRequest,
+) -> Result<HttpResponse, ApiError> {
+    let (_, grant) = identify(&system, &request).await?;
+    system.service().access().sign_out(&grant).await?;
+    Ok(HttpResponse::NoContent()
+        .insert_header(cookie(&system, &request, "", Duration::ZERO))
+        .finish())
+}
+
+/// Says who the server takes the caller for.
+#[utoipa::path(get, path = "/api/v1/whoami", tag = "access", responses((status = 200, body = Identity)))]
+pub(super) async fn whoami(
+    system: web::Data<System>,
+    request: HttpRequest,
+) -> Result<web::Json<Identity>, ApiError> {
+    let (caller, grant) = identify(&system, &request).await?;
+    Ok(web::Json(identity(caller, matches!(grant, Grant::Open))))
+}
+
+fn identity(caller: Caller, open: bool) -> Identity {
+    Identity {
+        open,
+        tenant: caller.tenant.name().map(str::to_owned),
+        user: (caller.rights.role != Role::Public).then_some(caller.user.0),
+        rights: caller.rights,
+        scopes: caller.scopes,
+        address: caller.address.map(|address| address.to_string()),
+        expires_at: caller.expires_at.map(times::iso),
+    }
+}
+
+fn cookie(
+    system: &System,
+    request: &HttpRequest,
+    value: &str,
+    lasts: Duration,
+) -> (HeaderName, String) {
+    let is_secure = system.http.tls.is_on()
+        || system.http.public_url.starts_with("https:")
+        || proxies::client(request, &system.proxies).is_secure;
+    let (seconds, secure) = (lasts.as_secs(), if is_secure { "; Secure" } else { "" });
+    let line =
+        format!("{SESSION}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}");
+    (SET_COOKIE, line)
+}

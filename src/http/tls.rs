@@ -1,0 +1,47 @@
+//! TLS for the listener. A renewed certificate is taken over for new connections, once its key fits it.
+
+use std::fmt;
+use std::sync::Arc;
+
+use rustls::ServerConfig;
+use rustls::crypto::ring::default_provider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+
+use crate::config::access::Tls;
+use crate::process::renewed::{Renewed, Unusable};
+
+struct Certificate(Renewed<CertifiedKey>);
+
+/// Reads the files that the configuration names.
+pub(super) fn open(tls: &Tls) -> Result<ServerConfig, Unusable> {
+    let renewed = Renewed::open(vec![tls.certificate.clone(), tls.key.clone()], read)?;
+    Ok(ServerConfig::builder()
+        .with_no_client_auth()
+        .with_cert_resolver(Arc::new(Certificate(renewed))))
+}
+
+fn read(files: &[Vec<u8>]) -> Result<CertifiedKey, String> {
+    let [chain, key] = [0, 1].map(|at| judging::text::without_mark(&files[at]));
+    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(chain).collect();
+    let chain = chain.ok().filter(|chain| !chain.is_empty());
+    let chain = chain.ok_or("it has no certificate in PEM")?;
+    let key = PrivateKeyDer::from_pem_slice(key)
+        .map_err(|_| "http.tls.key has no unencrypted private key in PEM")?;
+    CertifiedKey::from_der(chain, key, &default_provider())
+        .map_err(|error| format!("http.tls.key does not fit it: {error}"))
+}
+
+impl ResolvesServerCert for Certificate {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.get())
+    }
+}
+
+impl fmt::Debug for Certificate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Certificate")
+    }
+}

@@ -1,0 +1,297 @@
+//! Accounts: people with a name and a password in a tenant.
+
+use judging::ids::Timestamp;
+use judging::records::{ACCOUNT, SITE};
+use judging::tenants::OPERATOR;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::secrets::{Hash, Secret, random};
+use super::{Access, Site};
+use crate::service::views::times;
+use crate::service::{Caller, Refusal, Rights, Role, Scope};
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Account {
+    /// Tells it from an earlier account of the same name.
+    pub(super) id: String,
+    pub(super) tenant: String,
+    pub(super) name: String,
+    pub(super) rights: Rights,
+    /// argon2id, as a PHC string.
+    pub(super) password: String,
+    created_at: Timestamp,
+}
+
+/// An account to be made.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct NewUser {
+    /// 1 to 64 letters, digits, '.', '_', '-' or '@'.
+    #[schema(example = "ada")]
+    pub(crate) name: String,
+    /// The caller's own unless said otherwise.
+    pub(crate) tenant: Option<String>,
+    /// `team` with a team, `judge` with contests, else `user`, unless said otherwise.
+    pub(crate) role: Option<Role>,
+    pub(crate) team: Option<String>,
+    pub(crate) judge_of: Option<Vec<String>>,
+    /// At least 8 characters; without it one is made.
+    pub(crate) password: Option<Secret>,
+}
+
+/// What of an account's rights is to be different.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema, clap::Args)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct NewRights {
+    /// What it is
+    #[arg(long)]
+    pub(crate) role: Option<Role>,
+    /// Its id in the contests of its tenant; empty for none
+    #[arg(long)]
+    pub(crate) team: Option<String>,
+    /// The contests that it is judge of
+    #[arg(long, value_name = "CONTEST", value_delimiter = ',')]
+    pub(crate) judge_of: Option<Vec<String>>,
+}
+
+/// An account.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct UserView {
+    pub(super) tenant: String,
+    name: String,
+    /// What it signs in as: its name, or `TENANT/NAME` where an older account has that. The long form always works.
+    login: String,
+    #[serde(flatten)]
+    rights: Rights,
+    created_at: String,
+    /// A password that was just made; it is not shown again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password: Option<Secret>,
+}
+
+impl Account {
+    /// The name comes first, so that it is found without its tenant.
+    pub(super) fn key_of(tenant: &str, name: &str) -> String {
+        format!("{name}/{tenant}")
+    }
+
+    pub(super) fn key(&self) -> String {
+        Self::key_of(&self.tenant, &self.name)
+    }
+
+    /// Changes with each password that is set.
+    pub(super) fn stamp(&self) -> String {
+        Hash::of(&self.password).to_string()
+    }
+}
+
+impl NewRights {
+    fn over(self, old: Rights) -> Result<Rights, Refusal> {
+        let mut new = Rights {
+            role: self.role.unwrap_or(old.role),
+            team: self.team.or(old.team).filter(|team| !team.is_empty()),
+            judge_of: self.judge_of.unwrap_or(old.judge_of),
+        };
+        new.judge_of.retain(|contest| !contest.is_empty());
+        match new.role {
+            Role::Public | Role::Service => Err(Refusal::invalid(
+                "an account is a user, team, judge, admin or operator; a service has a key",
+            )),
+            Role::Team if new.team.is_none() => Err(Refusal::invalid("the role team needs a team")),
+            _ => Ok(new),
+        }
+    }
+}
+
+impl Access {
+    /// Makes the first operator, which closes the server. Only who owns its data directory gets here.
+    pub(super) async fn init(
+        &self,
+        name: String,
+        password: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        if self.site()?.is_some() {
+            let sentence =
+                "there are accounts already; gavel admin password NAME sets a new password";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        check_password(password.as_ref())?;
+        let account = blank(OPERATOR.to_owned(), name, Role::Operator.into())?;
+        self.write_tenant(OPERATOR, false).await?;
+        let made = self.write_with(account, password).await?;
+        // Last, so that it can be repeated after a failure.
+        let site = Site {
+            since: times::now(),
+            heir: None,
+        };
+        self.records.set(SITE, "", &site).await?;
+        self.closed().await;
+        Ok(made)
+    }
+
+    /// The accounts of the tenants that a caller manages.
+    pub(crate) fn users(&self, caller: &Caller) -> Result<Vec<UserView>, Refusal> {
+        caller.needs(Scope::Admin)?;
+        let all = self.records.all::<Account>(ACCOUNT, "")?.into_iter();
+        all.filter(|(_, it)| caller.is_of(&it.tenant))
+            .map(|(_, it)| self.view(it, None))
+            .collect()
+    }
+
+    /// Makes an account.
+    pub(crate) async fn add_user(
+        &self,
+        caller: &Caller,
+        new: NewUser,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        let account = self.check_user(caller, new.clone())?;
+        self.write_with(account, new.password).await
+    }
+
+    /// Changes what an account may.
+    pub(crate) async fn set_user(
+        &self,
+        caller: &Caller,
+        login: &str,
+        new: NewRights,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        let mut account = self.managed_account(caller, login)?;
+        account.rights = new.over(account.rights)?;
+        self.managed(caller, Some(&account.tenant), account.rights.role)?;
+        self.records.set(ACCOUNT, &account.key(), &account).await?;
+        self.view(account, None)
+    }
+
+    /// Sets a password, or makes one. The account's sessions end.
+    pub(crate) async fn set_password(
+        &self,
+        caller: &Caller,
+        login: &str,
+        password: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        let account = self.managed_account(caller, login)?;
+        check_password(password.as_ref())?;
+        self.write_with(account, password).await
+    }
+
+    /// Removes an account with its keys; its submissions stay.
+    pub(crate) async fn remove_user(&self, caller: &Caller, login: &str) -> Result<(), Refusal> {
+        let _alone = self.changing.lock().await;
+        let account = self.managed_account(caller, login)?;
+        self.revoke_keys_of(&account.id).await?;
+        Ok(self.records.delete(ACCOUNT, &account.key()).await?)
+    }
+
+    /// The account that would be made, without a password.
+    pub(super) fn check_user(&self, caller: &Caller, new: NewUser) -> Result<Account, Refusal> {
+        caller.needs(Scope::Admin)?;
+        let contests = new.judge_of.as_deref().unwrap_or_default();
+        let usual = Role::of_person(new.team.as_deref(), contests);
+        let rights = NewRights {
+            role: new.role,
+            team: new.team,
+            judge_of: new.judge_of,
+        };
+        let rights = rights.over(usual.into())?;
+        let tenant = self.managed(caller, new.tenant.as_deref(), rights.role)?;
+        check_password(new.password.as_ref())?;
+        let account = blank(tenant, new.name, rights)?;
+        match self.account(&account.key())? {
+            Some(Account { tenant, name, .. }) => Err(Refusal::Conflict(format!(
+                "there is an account {tenant}/{name} already"
+            ))),
+            None => Ok(account),
+        }
+    }
+
+    pub(super) fn account(&self, key: &str) -> Result<Option<Account>, Refusal> {
+        Ok(self.records.get(ACCOUNT, key)?)
+    }
+
+    /// `TENANT/NAME`; a bare name is the oldest account that has it, so that no tenant can take another one's login away.
+    pub(super) fn account_named(&self, login: &str) -> Result<Option<Account>, Refusal> {
+        if let Some((tenant, name)) = login.split_once('/') {
+            return self.account(&Account::key_of(tenant, name));
+        }
+        let all = self
+            .records
+            .all::<Account>(ACCOUNT, &Account::key_of("", login))?;
+        Ok(all
+            .into_iter()
+            .map(|(_, it)| it)
+            .min_by_key(|it| it.created_at))
+    }
+
+    pub(super) fn managed_account(&self, caller: &Caller, login: &str) -> Result<Account, Refusal> {
+        self.managed(caller, None, Role::User)?;
+        let account = self
+            .account_named(login)?
+            .filter(|it| caller.is_of(&it.tenant));
+        let account = account.ok_or(Refusal::NoSuch("account"))?;
+        self.managed(caller, Some(&account.tenant), account.rights.role)?;
+        Ok(account)
+    }
+
+    async fn write_with(
+        &self,
+        mut account: Account,
+        given: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        let is_made = given.is_none();
+        let password = given.unwrap_or_else(|| Secret([4; 4].map(random).join("-")));
+        account.password = self.logins.hash(&password).await?;
+        self.records.set(ACCOUNT, &account.key(), &account).await?;
+        self.view(account, is_made.then_some(password))
+    }
+
+    fn view(&self, account: Account, password: Option<Secret>) -> Result<UserView, Refusal> {
+        let login = match self.account_named(&account.name)? {
+            Some(oldest) if oldest.id == account.id => oldest.name,
+            _ => format!("{}/{}", account.tenant, account.name),
+        };
+        Ok(UserView {
+            tenant: account.tenant,
+            name: account.name,
+            login,
+            rights: account.rights,
+            created_at: times::iso(account.created_at),
+            password,
+        })
+    }
+}
+
+/// HTTP Basic ends a name at a colon, and clients drop parts of a path that are dots.
+pub(super) fn check_name(name: &str) -> Result<(), Refusal> {
+    if judging::submissions::is_name(name) && !name.contains(':') && !name.starts_with('.') {
+        return Ok(());
+    }
+    Err(Refusal::invalid(
+        "a name is 1 to 64 letters, digits, '.', '_', '-' or '@'",
+    ))
+}
+
+fn blank(tenant: String, name: String, rights: Rights) -> Result<Account, Refusal> {
+    check_name(&name)?;
+    Ok(Account {
+        id: random(16),
+        tenant,
+        name,
+        rights,
+        password: String::new(),
+        created_at: times::now(),
+    })
+}
+
+fn check_password(password: Option<&Secret>) -> Result<(), Refusal> {
+    match password.map(|password| password.0.chars().count()) {
+        None | Some(8..=256) => Ok(()),
+        Some(_) => Err(Refusal::invalid("a password has 8 to 256 characters")),
+    }
+}

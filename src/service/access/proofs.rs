@@ -1,0 +1,266 @@
+//! From what a request shows to who it is, and for how long that holds.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use actors::admission::Rule;
+use judging::ids::{TenantId, UserId};
+use judging::records::{KEY, PRODUCER};
+use judging::submissions::{NAME_RULE, is_name};
+
+use super::Access;
+use super::accounts::Account;
+use super::keys::Key;
+use super::secrets::{Hash, Secret};
+use super::tokens::Bearer;
+use crate::service::views::times;
+use crate::service::{Caller, Refusal, Rights, Role};
+
+const NO_KEY: Refusal = Refusal::Unauthorized("this key or token is unknown, revoked or expired");
+const NO_LOGIN: Refusal = Refusal::Unauthorized("the name or the password is wrong");
+/// Between two looks at a proof: when a hall signs in, each session changes the records, and each open socket looks.
+const CALM: Duration = Duration::from_millis(200);
+
+/// What a request shows.
+pub(crate) enum Proof<'a> {
+    Nothing,
+    /// An API key or a JWT.
+    Bearer(&'a str),
+    /// A name and a password.
+    Basic(String, Secret),
+    /// The value of a session's cookie.
+    Cookie(&'a str),
+    Unreadable,
+}
+
+/// What was proved, without the secret: enough to tell later whether it still holds.
+#[derive(Clone, Debug)]
+pub(crate) enum Grant {
+    /// There are no accounts.
+    Open,
+    Public,
+    Key(Hash),
+    Token(Box<Bearer>),
+    /// The key of an account's record, and its [`Account::stamp`].
+    Password(String, String),
+    /// The key of a session's record, and the hash of its secret.
+    Session(String, Hash),
+}
+
+impl Access {
+    /// Who shows a proof from an address. Without accounts proofs are not looked at: they may be meant for a proxy.
+    pub(crate) async fn identify(
+        &self,
+        proof: Proof<'_>,
+        address: Option<IpAddr>,
+    ) -> Result<(Caller, Grant), Refusal> {
+        let grant = match proof {
+            _ if self.is_open()? => Grant::Open,
+            Proof::Nothing => Grant::Public,
+            Proof::Unreadable => {
+                return Err(Refusal::Unauthorized("Authorization is Bearer or Basic"));
+            }
+            Proof::Bearer(token) => self.bearer(token)?,
+            Proof::Basic(name, password) => {
+                let account = Box::pin(self.login(&name, password, address)).await?;
+                Grant::Password(account.key(), account.stamp())
+            }
+            Proof::Cookie(cookie) => Self::session_of(cookie),
+        };
+        match self.granted(&grant, address)? {
+            Some(caller) => Ok((caller, grant)),
+            // A browser sends what it has; whose session is over is the public again.
+            None if matches!(grant, Grant::Session(..)) => Ok((public(address), Grant::Public)),
+            None => Err(NO_KEY),
+        }
+    }
+
+    /// Lets a caller speak for a user, if it may. Others are who they are, whatever they say.
+    pub(crate) fn speak_for(&self, caller: &mut Caller, user: &str) -> Result<(), Refusal> {
+        if caller.rights.role < Role::Service {
+            return Ok(());
+        }
+        if !is_name(user) {
+            return Err(Refusal::invalid(format!("X-Gavel-User is {NAME_RULE}")));
+        }
+        if caller.tenant.name().is_none() {
+            caller.tenant = user.into();
+        }
+        if self.quotas && caller.limits.quota == Rule::Off {
+            caller.limits.quota = Rule::Default;
+        }
+        caller.user = user.into();
+        Ok(())
+    }
+
+    /// The service behind a user that the broker has verified.
+    pub(crate) async fn producer(
+        &self,
+        producer: &TenantId,
+        user: UserId,
+    ) -> Result<Caller, Refusal> {
+        self.informed(false).await?;
+        // Its name must not pass for a tenant's.
+        let own = TenantId::from(producer.as_str().trim_end_matches('/'));
+        if self.is_open()? {
+            return Ok(Caller::new(own, user, Role::Operator.into()));
+        }
+        let tenant = self.records.get::<String>(PRODUCER, producer.as_str())?;
+        let tenant = tenant.as_deref().map_or(own, TenantId::named);
+        Ok(Caller::new(tenant, user, Role::Service.into()))
+    }
+
+    /// Waits until a caller has other rights than it had, or none: revoked, expired, signed out, or the server is open no more.
+    pub(crate) async fn lapsed(&self, caller: &Caller, grant: &Grant) {
+        if matches!(grant, Grant::Public) {
+            return std::future::pending().await;
+        }
+        let mut changes = self.records.watch();
+        let rights = |of: &Caller| (of.rights.clone(), of.scopes.clone(), of.inherits);
+        loop {
+            // A store that cannot be read counts as changed when it is back.
+            if let Ok(now) = self.granted(grant, caller.address)
+                && now.as_ref().map(rights) != Some(rights(caller))
+            {
+                return;
+            }
+            let left = caller
+                .expires_at
+                .map_or(i64::MAX, |at| at.0 - times::now().0);
+            let left = Duration::from_millis(u64::try_from(left).unwrap_or(0));
+            let _ = tokio::time::timeout(left, changes.changed()).await;
+            tokio::time::sleep(CALM).await;
+        }
+    }
+
+    /// The account of a name and its password.
+    pub(super) async fn login(
+        &self,
+        name: &str,
+        password: Secret,
+        from: Option<IpAddr>,
+    ) -> Result<Account, Refusal> {
+        let account = self.account_named(name)?;
+        let stored = account.as_ref().map(|account| account.password.clone());
+        let checked = self.logins.check(name, from, password, stored).await;
+        let account = checked.and_then(|is_right| account.filter(|_| is_right).ok_or(NO_LOGIN));
+        account.inspect_err(|refusal| {
+            metrics::counter!("gavel_logins_refused_total", "code" => refusal.code()).increment(1)
+        })
+    }
+
+    fn bearer(&self, token: &str) -> Result<Grant, Refusal> {
+        let hash = Hash::of(token);
+        // A key that a site brought along may look like anything.
+        if token.matches('.').count() != 2 || self.of_key(hash)?.is_some() {
+            return Ok(Grant::Key(hash));
+        }
+        let bearer = self.issuers.verify(token, times::now());
+        Ok(Grant::Token(Box::new(
+            bearer.map_err(Refusal::Unauthorized)?,
+        )))
+    }
+
+    /// Who has a grant now; `None` when it holds no more.
+    pub(super) fn granted(
+        &self,
+        grant: &Grant,
+        address: Option<IpAddr>,
+    ) -> Result<Option<Caller>, Refusal> {
+        let caller = match grant {
+            Grant::Open => self.is_open()?.then(|| {
+                let name = address.map(|it| it.to_string()).unwrap_or_default();
+                self.limited(Caller::command(&name))
+            }),
+            Grant::Public => Some(public(address)),
+            Grant::Key(hash) => self.of_key(*hash)?,
+            Grant::Token(bearer) => self.of_token(bearer)?,
+            Grant::Password(key, stamp) => self.of_account(key, |it| it.stamp() == *stamp)?,
+            Grant::Session(key, hash) => self.of_session(key, *hash)?,
+        };
+        let caller = caller.filter(|it| it.expires_at.is_none_or(|at| times::now() < at));
+        Ok(caller.map(|caller| Caller { address, ..caller }))
+    }
+
+    /// The caller of an account, if it `is_meant`.
+    pub(super) fn of_account(
+        &self,
+        key: &str,
+        is_meant: impl FnOnce(&Account) -> bool,
+    ) -> Result<Option<Caller>, Refusal> {
+        let Some(account) = self.account(key)?.filter(is_meant) else {
+            return Ok(None);
+        };
+        let caller = self.inside(&account.tenant, &account.name, account.rights)?;
+        Ok(caller.map(|caller| self.limited(caller)))
+    }
+
+    fn of_token(&self, bearer: &Bearer) -> Result<Option<Caller>, Refusal> {
+        let account = self.account(&Account::key_of(&bearer.tenant, &bearer.user))?;
+        let rights = account.map_or_else(|| bearer.rights.clone(), |account| account.rights);
+        // Whoever can register the name of an admin with an issuer must not become one here.
+        if !(Role::User..=Role::Judge).contains(&rights.role) {
+            return Ok(None);
+        }
+        let caller = self.inside(&bearer.tenant, &bearer.user, rights)?;
+        Ok(caller.map(|caller| Caller {
+            expires_at: Some(bearer.expires_at),
+            ..self.limited(caller)
+        }))
+    }
+
+    fn of_key(&self, hash: Hash) -> Result<Option<Caller>, Refusal> {
+        let changes = *self.changes.borrow();
+        if let (at, known) = &*self.keys.read()
+            && *at == changes
+            && let Some(caller) = known.get(&hash)
+        {
+            return Ok(Some(caller.clone()));
+        }
+        let Some(key) = self.records.get::<Key>(KEY, &hash.to_string())? else {
+            return Ok(None);
+        };
+        let caller = match &key.account {
+            Some(id) => {
+                self.of_account(&Account::key_of(&key.tenant, &key.name), |it| it.id == *id)?
+            }
+            None => self.inside(&key.tenant, &format!("key:{}", key.name), key.role.into())?,
+        };
+        let Some(caller) = caller.map(|caller| key.narrow(caller)) else {
+            return Ok(None);
+        };
+        let (at, known) = &mut *self.keys.write();
+        if std::mem::replace(at, changes) != changes {
+            known.clear();
+        }
+        known.insert(hash, caller.clone());
+        Ok(Some(caller))
+    }
+
+    /// Somebody of a tenant, while that exists.
+    fn inside(&self, tenant: &str, user: &str, rights: Rights) -> Result<Option<Caller>, Refusal> {
+        let site = self
+            .site()?
+            .filter(|site| site.heir.as_deref() == Some(tenant));
+        Ok(self.has_tenant(tenant)?.then(|| Caller {
+            inherits: site.map(|site| site.since),
+            ..Caller::new(TenantId::named(tenant), user.into(), rights)
+        }))
+    }
+
+    /// With the limits of a person.
+    fn limited(&self, mut caller: Caller) -> Caller {
+        caller.limits.bucket = Rule::Default;
+        if self.quotas {
+            caller.limits.quota = Rule::Default;
+        }
+        caller
+    }
+}
+
+fn public(address: Option<IpAddr>) -> Caller {
+    Caller {
+        address,
+        ..Caller::new("".into(), "".into(), Role::Public.into())
+    }
+}

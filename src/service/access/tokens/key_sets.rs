@@ -1,0 +1,112 @@
+//! The keys of an issuer (RFC 7517, 7518, 8037), each for exactly one algorithm.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::hmac;
+use ring::signature::{
+    ECDSA_P256_SHA256_FIXED, ED25519, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents,
+    UnparsedPublicKey,
+};
+use serde_json::Value;
+
+/// A key.
+pub(super) struct Key {
+    id: Option<String>,
+    algorithm: &'static str,
+    material: Material,
+}
+
+enum Material {
+    Secret(hmac::Key),
+    Rsa(RsaPublicKeyComponents<Vec<u8>>),
+    Curve(UnparsedPublicKey<Vec<u8>>),
+}
+
+impl Key {
+    /// Whether the header of a token means this key, and the signature is this key's.
+    pub(super) fn signs(&self, header: &Value, signed: &[u8], signature: &[u8]) -> bool {
+        let ids = header.get("kid").zip(self.id.as_ref());
+        if header["alg"] != self.algorithm || ids.is_some_and(|(named, own)| named != own) {
+            return false;
+        }
+        let checked = match &self.material {
+            Material::Secret(key) => hmac::verify(key, signed, signature),
+            Material::Rsa(key) => key.verify(&RSA_PKCS1_2048_8192_SHA256, signed, signature),
+            Material::Curve(key) => key.verify(signed, signature),
+        };
+        checked.is_ok()
+    }
+}
+
+/// The one key of a file with a secret.
+pub(super) fn of_secret(content: &[u8]) -> Result<Vec<Key>, String> {
+    Ok(vec![Key {
+        id: None,
+        algorithm: "HS256",
+        material: secret(judging::text::without_mark(content).trim_ascii_end())?,
+    }])
+}
+
+/// The keys of a file with a set.
+pub(super) fn of_file(content: &[u8]) -> Result<Vec<Key>, String> {
+    let (text, _) = judging::text::decode(content).map_err(|_| "it is no text")?;
+    let set: Value =
+        serde_json::from_str(&text).map_err(|error| format!("it is not JSON: {error}"))?;
+    of_list(&set["keys"])
+}
+
+/// Keys for other algorithms and for encryption are passed over: issuers publish them in the same set.
+pub(super) fn of_list(list: &Value) -> Result<Vec<Key>, String> {
+    let list = list.as_array().ok_or("it has no list of keys")?;
+    let keys = list.iter().filter_map(|key| read(key).transpose());
+    let keys: Vec<Key> = keys.collect::<Result<_, _>>()?;
+    if keys.is_empty() && !list.is_empty() {
+        return Err("no key is for HS256, RS256, ES256 or EdDSA".to_owned());
+    }
+    Ok(keys)
+}
+
+fn read(key: &Value) -> Result<Option<Key>, String> {
+    let bytes = |member: &str| {
+        let text = key[member].as_str().map(|text| text.trim_end_matches('='));
+        let bytes = text.and_then(|text| URL_SAFE_NO_PAD.decode(text).ok());
+        bytes.ok_or_else(|| format!("{member} of a key is missing or not base64url"))
+    };
+    // Some libraries write numbers with a zero before them.
+    let number =
+        |member| bytes(member).map(|it| it.into_iter().skip_while(|byte| *byte == 0).collect());
+    let (algorithm, material) = match (key["kty"].as_str(), key["crv"].as_str()) {
+        _ if key.get("use").is_some_and(|purpose| purpose != "sig") => return Ok(None),
+        (Some("oct"), _) => ("HS256", secret(&bytes("k")?)?),
+        (Some("RSA"), _) => {
+            let (n, e) = (number("n")?, number("e")?);
+            ("RS256", Material::Rsa(RsaPublicKeyComponents { n, e }))
+        }
+        (Some("EC"), Some("P-256")) => {
+            let point = [vec![4], bytes("x")?, bytes("y")?].concat();
+            (
+                "ES256",
+                Material::Curve(UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point)),
+            )
+        }
+        (Some("OKP"), Some("Ed25519")) => (
+            "EdDSA",
+            Material::Curve(UnparsedPublicKey::new(&ED25519, bytes("x")?)),
+        ),
+        _ => return Ok(None),
+    };
+    let is_meant = key.get("alg").is_none_or(|named| named == algorithm);
+    Ok(is_meant.then(|| Key {
+        id: key["kid"].as_str().map(str::to_owned),
+        algorithm,
+        material,
+    }))
+}
+
+/// RFC 7518, 3.2: no shorter than the hash.
+fn secret(bytes: &[u8]) -> Result<Material, String> {
+    if bytes.len() < 32 {
+        return Err("a secret has at least 32 bytes".to_owned());
+    }
+    Ok(Material::Secret(hmac::Key::new(hmac::HMAC_SHA256, bytes)))
+}

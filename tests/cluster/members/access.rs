@@ -1,0 +1,104 @@
+//! Accounts in a cluster: what is decided at one gateway holds at all.
+
+use std::time::Duration;
+
+use lapin::BasicProperties;
+use serde_json::{Value, json};
+
+use super::looks::system;
+use super::replies::{order, producer, told_of};
+use crate::common::people::{Who, admin, is_thrown_out, try_admin};
+use crate::stand::member::Member;
+use crate::stand::{PATIENCE, Stand, until};
+
+#[test]
+fn keys_and_sessions_hold_at_every_gateway_within_a_second() {
+    let stand = Stand::new();
+    let first = stand.gateway("g1");
+    let data = &first.start.data;
+    let facing = stand.member("gateway", "g2").set("http.listen=0.0.0.0:0");
+    let (log, its_data) = (facing.log.clone(), facing.data.clone());
+    let starting = std::thread::spawn(move || Member::start(facing, Default::default()));
+    until("it names the command", PATIENCE, || {
+        std::fs::read_to_string(&log)
+            .is_ok_and(|log| log.contains("gavel admin init") && log.contains("attached"))
+    });
+    assert!(!starting.is_finished(), "it does not listen yet");
+    let operator = admin(&its_data, "init");
+    let second = starting.join().unwrap();
+    let url = &second.url().replace("0.0.0.0", "127.0.0.1");
+    let becomes = |who: &Who, url: &str, role: &str| {
+        until(role, Duration::from_secs(1), || who.role(url) == role)
+    };
+    becomes(&Who::default(), first.url(), "public");
+
+    let (session, _) = Who::signed_in(first.url(), &operator);
+    becomes(&session, url, "operator");
+    session.send(url, "DELETE /api/v1/session", &Value::Null);
+    becomes(&session, first.url(), "public");
+
+    let (wire, body) = (
+        stand.wire(),
+        json!({"problem": "sum", "language": "bash", "source": ""}),
+    );
+    let produce = || told_of(&wire, &order(&wire, &stand, &body), "queued")["id"].take();
+    let stray = produce();
+    admin(
+        data,
+        &format!("tenant add a --broker-user {}", producer(&stand)),
+    );
+    let made = admin(data, "key add --tenant a");
+    let key = Who::of(&made);
+    becomes(&key, url, "service");
+    let [stray, own] = [stray, produce()].map(|id| id.as_str().unwrap().to_owned());
+    let status = |id| {
+        key.get(url, &format!("submissions/{id}?min_offset=2"))
+            .status
+    };
+    assert_eq!([status(&stray), status(&own)], [404, 200]);
+    let mut feed = key.feed(url).unwrap();
+    feed.follow_submission(&stray, 0);
+    assert_eq!(
+        feed.next().unwrap()["payload"]["code"],
+        "submission_not_found"
+    );
+
+    admin(
+        data,
+        &format!("key revoke {}", made["id"].as_str().unwrap()),
+    );
+    becomes(&key, url, "unauthorized");
+    is_thrown_out(feed);
+
+    // One with an empty disk is not open while it reads the stream.
+    let fresh = stand.start(stand.member("gateway", "g3"));
+    until("it knows of accounts", PATIENCE, || {
+        let answer = Who::default().offer(fresh.url(), &json!({}));
+        assert!([401, 503].contains(&answer.status), "{answer:?}");
+        answer.status == 401
+    });
+}
+
+#[test]
+fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
+    let stand = Stand::new();
+    let gateway = stand.gateway("g1");
+    let said = json!({"role": "gateway", "name": "elder", "version": "0"}).to_string();
+    let kind = BasicProperties::default().with_type("member.announced.v1".into());
+    let exchange = stand.topology.live_exchange();
+    stand
+        .wire()
+        .publish(&exchange, "host.gateway.elder", kind, said.as_bytes());
+    until("it is heard", PATIENCE, || {
+        system(&gateway).to_string().contains("elder")
+    });
+    waits_for_the_upgrade_of(&gateway, "elder");
+}
+
+pub(super) fn waits_for_the_upgrade_of(gateway: &Member, name: &str) {
+    let said = String::from_utf8(try_admin(&gateway.start.data, "init").stderr).unwrap();
+    assert!(
+        said.contains(&format!("gateway {name} ")) && said.contains("(upgrade_unfinished)"),
+        "{said}"
+    );
+}

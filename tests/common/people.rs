@@ -1,0 +1,134 @@
+//! `gavel admin`, and callers with their proofs.
+
+use std::path::Path;
+use std::process::{Command, Output};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use super::feed::Feed;
+use super::http::{Answer, ask};
+use super::server::GAVEL;
+
+/// The program with the words of a line, and without what is said to the tests.
+pub(crate) fn gavel(line: &str) -> Command {
+    let mut command = Command::new(GAVEL);
+    let others = std::env::vars().filter(|(name, _)| !name.starts_with("GAVEL_"));
+    command.args(line.split(' ')).env_clear().envs(others);
+    command
+}
+
+/// Runs `gavel admin` for a data directory.
+pub(crate) fn try_admin(data: &Path, line: &str) -> Output {
+    gavel(&format!("admin {line} --data"))
+        .arg(data)
+        .output()
+        .unwrap()
+}
+
+/// The same, where it must succeed.
+pub(crate) fn admin(data: &Path, line: &str) -> Value {
+    let output = try_admin(data, &format!("{line} --json"));
+    assert!(output.status.success(), "{line}: {output:?}");
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Somebody, by the headers that it sends.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Who(pub(crate) Vec<(&'static str, String)>);
+
+impl Who {
+    /// With the key or the account that `gavel admin` has made.
+    pub(crate) fn of(made: &Value) -> Self {
+        match ["token", "login", "password"].map(|field| made[field].as_str()) {
+            [Some(token), ..] => Self::bearer(token),
+            [None, login, password] => Self::basic(login.unwrap(), password.unwrap()),
+        }
+    }
+
+    pub(crate) fn bearer(token: &str) -> Self {
+        Self::default().with("authorization", &format!("Bearer {token}"))
+    }
+
+    pub(crate) fn basic(name: &str, password: &str) -> Self {
+        let pair = STANDARD.encode(format!("{name}:{password}"));
+        Self::default().with("authorization", &format!("Basic {pair}"))
+    }
+
+    /// With the cookie of a new session of an account; also the line that set it.
+    pub(crate) fn signed_in(base: &str, made: &Value) -> (Self, String) {
+        let login = json!({"name": made["login"], "password": made["password"]});
+        let answer = Self::default().send(base, "POST /api/v1/session", &login);
+        assert_eq!(answer.status, 200, "{answer:?}");
+        let line = answer.header("set-cookie").unwrap();
+        let cookies = format!("other=1; {}", line.split(';').next().unwrap());
+        (Self::default().with("cookie", &cookies), line.to_owned())
+    }
+
+    pub(crate) fn with(&self, header: &'static str, value: &str) -> Self {
+        Self([self.0.clone(), vec![(header, value.to_owned())]].concat())
+    }
+
+    fn headers(&self) -> Vec<(&'static str, &str)> {
+        self.0
+            .iter()
+            .map(|(name, value)| (*name, &**value))
+            .collect()
+    }
+
+    pub(crate) fn send(&self, base: &str, line: &str, body: &Value) -> Answer {
+        ask(base, line, &self.headers(), body)
+    }
+
+    /// Reads what is below `/api/v1/`.
+    pub(crate) fn get(&self, base: &str, path: &str) -> Answer {
+        self.send(base, &format!("GET /api/v1/{path}"), &Value::Null)
+    }
+
+    /// Its role, or the code of its refusal.
+    pub(crate) fn role(&self, base: &str) -> String {
+        let answer = self.get(base, "whoami").json();
+        answer["role"]
+            .as_str()
+            .or(answer["code"].as_str())
+            .unwrap()
+            .to_owned()
+    }
+
+    /// Hands in a wrong program for `sum`, unless `more` says otherwise.
+    pub(crate) fn offer(&self, base: &str, more: &Value) -> Answer {
+        let mut body = json!({"problem": "sum", "language": "bash", "source": "echo 0"});
+        body.as_object_mut()
+            .unwrap()
+            .extend(more.as_object().unwrap().clone());
+        self.send(base, "POST /api/v1/submissions", &body)
+    }
+
+    /// The same, where it must be taken: its id.
+    pub(crate) fn submit(&self, base: &str, more: &Value) -> String {
+        let answer = self.offer(base, more);
+        assert_eq!(answer.status, 202, "{answer:?}");
+        answer.json()["id"].as_str().unwrap().to_owned()
+    }
+
+    pub(crate) fn feed(&self, base: &str) -> Option<Feed> {
+        Feed::with(base, &self.headers())
+    }
+
+    /// The events of a submission up to its verdict.
+    pub(crate) fn follow(&self, base: &str, id: &str) -> Vec<Value> {
+        let mut feed = self.feed(base).unwrap();
+        feed.follow_submission(id, 0);
+        feed.until("verdict")
+    }
+}
+
+/// Expects the server to end a connection because its proof holds no more.
+pub(crate) fn is_thrown_out(mut feed: Feed) {
+    assert_eq!(
+        feed.until("error").pop().unwrap()["payload"]["code"],
+        "unauthorized"
+    );
+    assert_eq!(feed.next(), None);
+}

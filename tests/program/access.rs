@@ -1,0 +1,103 @@
+//! Servers with accounts: the tenants `a` and `b`, and four contests of `a`.
+
+mod opening;
+mod proofs;
+mod routes;
+mod tenants;
+mod tokens;
+
+use std::path::PathBuf;
+
+use serde_json::Value;
+
+use crate::common::packages::{self, Package};
+use crate::common::people::{Who, admin};
+use crate::common::server::{Options, Server};
+
+struct Site {
+    server: Server,
+    dir: tempfile::TempDir,
+}
+
+impl Site {
+    /// Without accounts so far.
+    fn open(set: &[&str]) -> Self {
+        Self::of(tempfile::tempdir().unwrap(), set)
+    }
+
+    /// It reads `gavel.toml` of `dir`, if there is one.
+    fn of(dir: tempfile::TempDir, set: &[&str]) -> Self {
+        let [problems, contests] = ["problems", "contests"].map(|name| dir.path().join(name));
+        packages::sum(&problems);
+        Package::new(&problems, "unseen", 64).testcase("secret/1", "1", "1");
+        std::fs::create_dir(&contests).unwrap();
+        for (id, start, problem, more) in [
+            ("open", "-1", "sum", ""),
+            ("frozen", "-1", "sum", "scoreboard_freeze_duration: 4:30:00"),
+            ("private", "-1", "sum", "public: false"),
+            ("later", "+1", "unseen", ""),
+        ] {
+            let text = format!(
+                "id: {id}\ntenant: a\nstart_time: now{start}:00:00\nduration: 5:00:00\nproblems: [{{id: {problem}}}]\nteams: [{{id: otters, name: O}}, {{id: newts, name: N}}]\n{more}"
+            );
+            std::fs::write(contests.join(format!("{id}.yaml")), text).unwrap();
+        }
+        let options = Options {
+            started_in: Some(dir.path().to_owned()),
+            ..Options::default()
+        };
+        let usual = ["paths.problems=problems", "paths.contests=contests"];
+        let server = Server::start(
+            usual
+                .iter()
+                .chain(set)
+                .fold(options, |all, one| all.with(one)),
+        );
+        Self { server, dir }
+    }
+
+    fn closed(self) -> Self {
+        for line in ["init", "tenant add a", "tenant add b"] {
+            self.admin(line);
+        }
+        self
+    }
+
+    fn url(&self) -> &str {
+        self.server.url()
+    }
+
+    fn admin(&self, line: &str) -> Value {
+        admin(&self.server.data(), line)
+    }
+
+    /// Who the key or the account of this line is.
+    fn who(&self, line: &str) -> Who {
+        Who::of(&self.admin(line))
+    }
+
+    fn file(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
+        let path = self.dir.path().join(name);
+        std::fs::write(&path, content).unwrap();
+        path
+    }
+}
+
+fn until(what: &str, holds: impl Fn() -> bool) {
+    let began = std::time::Instant::now();
+    while !holds() {
+        assert!(began.elapsed().as_secs() < 20, "not in time: {what}");
+        std::thread::sleep(std::time::Duration::from_millis(50));
+    }
+}
+
+/// Runs `openssl` in a directory; what it prints.
+fn openssl(dir: &std::path::Path, line: &str) -> Vec<u8> {
+    let output = std::process::Command::new("openssl")
+        .args(line.split(' '))
+        .current_dir(dir)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    output.stdout
+}

@@ -1,0 +1,159 @@
+//! Every route against every role.
+
+use serde_json::{Value, json};
+
+use super::Site;
+use crate::common::people::Who;
+
+/// The status for each. A submission is the team's, in a private contest; `stranger` is the admin of another tenant, `reader` an operator's
+/// key with the scope `read`. 400, 404, 409 and 415 of those who may are answers to what they sent.
+const TABLE: &str = "
+                                                  public user team judge service admin stranger reader operator
+GET /healthz                                         200  200  200  200  200  200  200  200  200
+GET /readyz                                          200  200  200  200  200  200  200  200  200
+GET /metrics                                         401  403  403  403  403  403  403  200  200
+GET /api/openapi.json                                200  200  200  200  200  200  200  200  200
+GET /ws                                              101  101  101  101  101  101  101  101  101
+GET /api/v1/submissions                              401  200  200  200  200  200  200  200  200
+POST /api/v1/submissions                             401  403  202  403  202  202  422  403  202
+GET /api/v1/submissions/{id}                         404  200  200  200  200  200  404  200  200
+GET /api/v1/submissions/{id}/source                  404  403  200  200  200  200  404  200  200
+POST /api/v1/submissions/{id}/cancel                 404  403  403  200  200  200  404  403  200
+GET /api/v1/problems                                 200  200  200  200  200  200  200  200  200
+POST /api/v1/problems                                401  403  403  403  403  403  403  403  415
+GET /api/v1/problems/{id}                            404  404  404  200  200  200  404  200  200
+DELETE /api/v1/problems/{id}                         401  403  403  403  403  403  403  403  409
+GET /api/v1/problems/{id}/versions                   401  403  403  403  403  403  403  200  200
+DELETE /api/v1/problems/{id}/versions/{hash}         401  403  403  403  403  403  403  403  409
+POST /api/v1/problems/{id}/verify                    401  403  403  403  403  403  403  403  404
+GET /api/v1/languages                                200  200  200  200  200  200  200  200  200
+GET /api/v1/contests                                 200  200  200  200  200  200  200  200  200
+GET /api/v1/contests/{id}                            404  200  200  200  200  200  404  200  200
+GET /api/v1/contests/{id}/scoreboard                 404  403  403  200  200  200  404  200  200
+GET /api/v1/system                                   401  403  403  403  403  403  403  200  200
+POST /api/v1/system/faults                           401  403  403  403  403  403  403  403  200
+POST /api/v1/session                                 200  200  200  200  200  200  200  200  200
+DELETE /api/v1/session                               204  204  204  204  204  204  204  204  204
+GET /api/v1/whoami                                   200  200  200  200  200  200  200  200  200
+GET /api/v1/admin/tenants                            401  403  403  403  403  200  200  403  200
+POST /api/v1/admin/tenants                           401  403  403  403  403  403  403  403  201
+PATCH /api/v1/admin/tenants/{name}                   401  403  403  403  403  403  403  403  200
+DELETE /api/v1/admin/tenants/{name}                  401  403  403  403  403  403  403  403  409
+POST /api/v1/admin/tenants/{name}/adopt              401  403  403  403  403  403  403  403  204
+GET /api/v1/admin/users                              401  403  403  403  403  200  200  403  200
+POST /api/v1/admin/users                             401  403  403  403  403  201  404  403  201
+PATCH /api/v1/admin/users/{tenant}/{name}            401  403  403  403  403  200  404  403  200
+DELETE /api/v1/admin/users/{tenant}/{name}           401  403  403  403  403  204  404  403  204
+POST /api/v1/admin/users/{tenant}/{name}/password    401  403  403  403  403  200  404  403  200
+GET /api/v1/admin/keys                               401  403  403  403  403  200  200  403  200
+POST /api/v1/admin/keys                              401  403  403  403  403  201  404  403  201
+DELETE /api/v1/admin/keys/{id}                       401  403  403  403  403  204  404  403  204";
+
+const CALLERS: [&str; 8] = [
+    "user add a/user",
+    "user add a/team --team otters",
+    "user add a/judge --judge-of private,later",
+    "key add --tenant a",
+    "user add a/boss --role admin",
+    "key add --tenant b --role admin",
+    "key add --role operator --scopes read",
+    "key add --role operator",
+];
+
+/// A request for a route, about something of tenant `a` that exists.
+fn request(site: &Site, route: &str, submission: &str) -> (String, Value) {
+    let name = uuid::Uuid::now_v7().simple().to_string();
+    let at = |id: &str| route.replace("{id}", id).replace("{hash}", &"0".repeat(64));
+    let parts: Vec<&str> = route.split('/').skip(3).collect();
+    let (line, body) = match parts[..] {
+        ["submissions", ..] => (
+            at(submission),
+            json!({"problem": "sum", "language": "bash", "source": "", "contest": "private", "team": "otters"}),
+        ),
+        ["problems", _, "verify"] => (at("none"), Value::Null),
+        ["problems", ..] => (at("unseen"), Value::Null),
+        ["contests", ..] => (at("private") + "?view=jury", Value::Null),
+        ["system", ..] => (at(""), json!({"actor": "nobody", "place": "handler"})),
+        ["session"] => {
+            let made = site.admin(&format!("user add {name}"));
+            (at(""), json!({"name": name, "password": made["password"]}))
+        }
+        [_, "tenants"] => (at(""), json!({"name": name})),
+        [_, "tenants", ..] => (route.replace("{name}", "a"), json!({"brokerUsers": []})),
+        [_, "users" | "keys"] => (at(""), json!({"name": name, "tenant": "a"})),
+        [_, "users", ..] => {
+            site.admin(&format!("user add a/{name}"));
+            (
+                route.replace("{tenant}", "a").replace("{name}", &name),
+                json!({}),
+            )
+        }
+        [_, "keys", _] => (
+            at(site.admin("key add --tenant a")["id"].as_str().unwrap()),
+            Value::Null,
+        ),
+        _ => (at(""), Value::Null),
+    };
+    (
+        line,
+        if route.starts_with('P') {
+            body
+        } else {
+            Value::Null
+        },
+    )
+}
+
+#[test]
+fn each_route_says_who_may_call_it() {
+    let rows: Vec<_> = TABLE
+        .lines()
+        .skip(2)
+        .map(|row| row.split_once("  ").unwrap())
+        .collect();
+    let source = include_str!("../../../src/http/routes.rs").split("all.add(");
+    let routes: Vec<_> = source
+        .skip(1)
+        .map(|it| it.split('"').nth(1).unwrap())
+        .collect();
+    assert_eq!(Vec::from_iter(rows.iter().map(|row| row.0)), routes);
+
+    let site = Site::open(&["pools.judging=false", "debug.faults=true"]).closed();
+    let callers = [&[Who::default()][..], &CALLERS.map(|line| site.who(line))].concat();
+    let submission =
+        callers[2].submit(site.url(), &json!({"contest": "private", "team": "otters"}));
+    for (route, expected) in rows {
+        let status = |who: &Who| match request(&site, route, &submission) {
+            _ if route == "GET /ws" => who.feed(site.url()).map_or(0, |_| 101).to_string(),
+            (line, body) => who.send(site.url(), &line, &body).status.to_string(),
+        };
+        assert_eq!(
+            Vec::from_iter(callers.iter().map(status)).join("  "),
+            expected.trim(),
+            "{route}"
+        );
+    }
+}
+
+#[test]
+fn no_admin_becomes_an_operator() {
+    let site = Site::open(&[]).closed();
+    let admin = site.who("user add helper --role admin");
+    let key = site.admin("key add --role operator");
+    let revoke = format!("DELETE keys/{}", key["id"].as_str().unwrap());
+    for (line, body) in [
+        ("POST users", json!({"name": "x", "role": "operator"})),
+        ("PATCH users/operator/helper", json!({"role": "operator"})),
+        ("PATCH users/operator/admin", json!({"role": "user"})),
+        ("POST users/operator/admin/password", json!({})),
+        ("DELETE users/operator/admin", Value::Null),
+        ("POST keys", json!({"role": "operator"})),
+        ("POST keys", json!({"user": "admin"})),
+        (&revoke, Value::Null),
+    ] {
+        let line = line.replace(' ', " /api/v1/admin/");
+        admin
+            .send(site.url(), &line, &body)
+            .refused(403, "forbidden");
+    }
+}

@@ -1,0 +1,164 @@
+//! Tokens of each algorithm, and all that only look like one.
+
+use std::path::Path;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::rand::SystemRandom;
+use ring::signature::{
+    ECDSA_P256_SHA256_FIXED_SIGNING as P256, EcdsaKeyPair, Ed25519KeyPair, KeyPair,
+};
+use serde_json::{Value, json};
+
+use super::{Site, openssl, until};
+use crate::common::people::{Who, is_thrown_out};
+
+const SECRET: &[u8] = b"a secret of thirty-two bytes, or more";
+
+type Signer = Box<dyn Fn(&[u8]) -> Vec<u8>>;
+
+fn text(bytes: impl AsRef<[u8]>) -> String {
+    URL_SAFE_NO_PAD.encode(bytes)
+}
+
+fn hmac(secret: &[u8]) -> Signer {
+    let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, secret);
+    Box::new(move |signed| ring::hmac::sign(&key, signed).as_ref().to_vec())
+}
+
+/// Writes an issuer with a key of each kind: one in a file of its own, two in a set, one in the configuration.
+fn issuer(dir: &Path) -> [(&'static str, Signer); 4] {
+    let (random, own) = (SystemRandom::new(), dir.to_owned());
+    openssl(dir, "genrsa -out rsa.pem 2048");
+    let der = openssl(dir, "rsa -in rsa.pem -RSAPublicKey_out -outform DER");
+    let made = EcdsaKeyPair::generate_pkcs8(&P256, &random).unwrap();
+    let curve = EcdsaKeyPair::from_pkcs8(&P256, made.as_ref(), &random).unwrap();
+    let (x, y) = curve.public_key().as_ref()[1..].split_at(32);
+    let edwards = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
+    let set = json!({"keys": [
+        {"kty": "RSA", "kid": "RS256", "n": text(&der[9..265]), "e": "AQAB", "x5c": []},
+        {"kty": "EC", "kid": "ES256", "crv": "P-256", "x": text(x), "y": text(y)},
+        {"kty": "EC", "crv": "P-521"},
+    ]});
+    let config = format!(
+        "[[access.issuers]]\nissuer = 'them'\naudience = 'us'\ntenant = 'a'\njwks_file = 'keys.json'\nsecret_file = 'secret'\n\
+         keys = [{{ kty = 'OKP', crv = 'Ed25519', x = '{}' }}]",
+        text(edwards.public_key())
+    );
+    std::fs::write(dir.join("keys.json"), set.to_string()).unwrap();
+    std::fs::write(dir.join("secret"), [SECRET, b"\n"].concat()).unwrap();
+    std::fs::write(dir.join("gavel.toml"), config).unwrap();
+    let rsa = move |signed: &[u8]| {
+        std::fs::write(own.join("signed"), signed).unwrap();
+        openssl(&own, "dgst -sha256 -sign rsa.pem signed")
+    };
+    [
+        ("HS256", hmac(SECRET)),
+        ("RS256", Box::new(rsa)),
+        (
+            "ES256",
+            Box::new(move |it| curve.sign(&random, it).unwrap().as_ref().to_vec()),
+        ),
+        (
+            "EdDSA",
+            Box::new(move |it| edwards.sign(it).as_ref().to_vec()),
+        ),
+    ]
+}
+
+fn now() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().unwrap().as_secs()
+}
+
+fn token(header: &Value, more: &Value, sign: &Signer) -> String {
+    let mut claims = json!({"iss": "them", "aud": "us", "sub": "idp|ada", "exp": now() + 600});
+    claims
+        .as_object_mut()
+        .unwrap()
+        .extend(more.as_object().unwrap().clone());
+    let signed = [header, &claims].map(|it| text(it.to_string())).join(".");
+    format!("{signed}.{}", text(sign(signed.as_bytes())))
+}
+
+#[test]
+fn only_genuine_tokens_count() {
+    let dir = tempfile::tempdir().unwrap();
+    let signers = issuer(dir.path());
+    let site = Site::of(dir, &[]).closed();
+    site.admin("user add a/boss --role admin");
+    let role = |token: &str| Who::bearer(token).role(site.url());
+    let (usual, mut bad) = (
+        json!({}),
+        vec![
+            "..".to_owned(),
+            "e30.e30.".to_owned(),
+            "W10.MQ.AA".to_owned(),
+        ],
+    );
+    for (algorithm, sign) in &signers {
+        let header = json!({"alg": algorithm, "kid": algorithm});
+        let [user, judge] = [
+            json!({"aud": ["x", "us"], "role": "admin"}),
+            json!({"judge_of": ["open"]}),
+        ]
+        .map(|more| token(&header, &more, sign));
+        assert_eq!(
+            [role(&user), role(&judge)],
+            ["user", "judge"],
+            "{algorithm}"
+        );
+        let (claimed, signature) = (
+            judge.rsplit_once('.').unwrap().0,
+            user.rsplit_once('.').unwrap().1,
+        );
+        bad.extend([format!("{claimed}.{signature}"), format!("{claimed}.")]);
+        let claims = json!([
+            {"exp": now() - 1}, {"exp": null}, {"nbf": now() + 600}, {"aud": "others"}, {"aud": null}, {"iss": "others"},
+            {"sub": null}, {"sub": "b/ada"}, {"sub": "boss"},
+        ]);
+        bad.extend(
+            claims
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|more| token(&header, more, sign)),
+        );
+        let others = ["none", "HS256", "RS256", "ES256", "EdDSA"]
+            .into_iter()
+            .filter(|other| other != algorithm);
+        bad.extend(others.map(|other| token(&json!({"alg": other}), &usual, sign)));
+        bad.push(token(
+            &json!({"alg": algorithm, "crit": ["b64"]}),
+            &usual,
+            sign,
+        ));
+    }
+    let (unsigned, rsa): (Signer, _) = (Box::new(|_| Vec::new()), &signers[1].1);
+    let public = openssl(site.dir.path(), "rsa -in rsa.pem -pubout");
+    bad.push(token(&json!({"alg": "none"}), &usual, &unsigned));
+    bad.push(token(
+        &json!({"alg": "HS256", "kid": "RS256"}),
+        &usual,
+        &hmac(&public),
+    ));
+    bad.push(token(&json!({"alg": "RS256", "kid": "ES256"}), &usual, rsa));
+    for token in bad {
+        assert_eq!(role(&token), "unauthorized", "{token}");
+    }
+}
+
+#[test]
+fn a_token_ends_with_its_time_or_its_key() {
+    let dir = tempfile::tempdir().unwrap();
+    let [_, (_, rsa), ..] = &issuer(dir.path());
+    let (site, usual) = (Site::of(dir, &[]).closed(), json!({}));
+    let role = |token: &str| Who::bearer(token).role(site.url());
+    let brief = token(&json!({"alg": "RS256"}), &json!({"exp": now() + 3}), rsa);
+    is_thrown_out(Who::bearer(&brief).feed(site.url()).unwrap());
+    let lasting = token(&json!({"alg": "RS256"}), &usual, rsa);
+    Who::bearer(&lasting).submit(site.url(), &usual);
+    site.file("keys.json", r#"{"keys": []}"#);
+    until("a key that was withdrawn counts no more", || {
+        role(&lasting) == "unauthorized"
+    });
+}
