@@ -5,13 +5,17 @@
 //! submission is valid, is checked before.) Every refusal has a stable code, a sentence, and the time after which to try again.
 
 mod actor;
+mod addresses;
 mod checks;
 mod client;
+mod clients;
 mod config;
 mod drain;
 mod fairness;
 mod gate;
+mod line;
 mod load;
+mod marks;
 mod quota;
 mod reception;
 mod refusal;
@@ -21,12 +25,14 @@ mod tests;
 mod token_bucket;
 
 pub use actor::Admission;
-pub use checks::{Admitted, STORE_BREAKER};
-pub use client::{Client, Rule};
+pub use addresses::{Addresses, network};
+pub use checks::Admitted;
+pub use client::{Client, Rule, Standing};
 pub use config::AdmissionConfig;
 pub use drain::DrainRate;
 pub use fairness::{FairnessConfig, goes_direct, max_min};
 pub use gate::{AdmissionGate, GateStatus, Outcome, Ticket};
+pub use line::Place;
 pub use quota::{QuotaLimits, QuotaLog, QuotaWindow};
 pub use reception::{Receipt, Reception};
 pub use refusal::{Refusal, RefusalKind};

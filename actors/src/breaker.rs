@@ -27,7 +27,7 @@ impl Default for BreakerConfig {
 }
 
 /// What a breaker does with requests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum BreakerState {
     /// Lets everything through.

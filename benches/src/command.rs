@@ -5,7 +5,8 @@ use sandboxes::microvm::MicroVmConfig;
 
 use super::figures::Output;
 use super::{
-    accept, bare, cluster, compare, first, idle, interactive, judge, sandbox, sessions, walls,
+    accept, admission, bare, cluster, compare, first, idle, interactive, judge, overload, sandbox,
+    sessions, siege, users, walls,
 };
 
 /// A bench: shows its figures one by one.
@@ -19,6 +20,10 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("first", first::run),
     ("interactive", interactive::run),
     ("accept", accept::run),
+    ("admission", admission::run),
+    ("overload", overload::run),
+    ("users", users::run),
+    ("siege", siege::run),
     ("sessions", sessions::run),
     ("idle", idle::run),
     ("compare", compare::run),

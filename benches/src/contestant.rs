@@ -2,16 +2,24 @@
 //! processor from the judge.
 
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use judging::times::parse_time;
 use serde_json::{Value, json};
 
-use super::http_load::{Connection, post};
+use super::http_load::{Connection, get, post_with};
 use super::ws_load::Socket;
 
 /// How long a verdict may take.
 const PATIENCE: Duration = Duration::from_secs(120);
+
+/// How long a submission waited, was judged, and took from its request to its verdict.
+pub(super) struct Times {
+    pub(super) wait_ms: f64,
+    pub(super) job_ms: f64,
+    pub(super) whole_ms: f64,
+}
 
 /// Connected, and ready to submit once.
 pub(super) struct Contestant {
@@ -29,16 +37,45 @@ impl Contestant {
 
     /// Submits, and returns when the submission is accepted.
     pub(super) async fn submit(mut self, submission: &Value) -> anyhow::Result<()> {
-        let request = post("/api/v1/submissions", &submission.to_string());
-        let (status, answer) = self.connection.ask(&request).await?;
-        let answer: Value = serde_json::from_slice(&answer)?;
+        self.until_accepted("", submission).await.map(drop)
+    }
+
+    /// The same as a user; also reads the submission then.
+    pub(super) async fn submit_as(
+        mut self,
+        user: &str,
+        submission: &Value,
+    ) -> anyhow::Result<Times> {
+        let (began, line) = (Instant::now(), format!("X-Gavel-User: {user}\r\n"));
+        let id = self.until_accepted(&line, submission).await?;
+        let whole_ms = began.elapsed().as_secs_f64() * 1e3;
+        let (_, view) = self
+            .connection
+            .json(&get(&format!("/api/v1/submissions/{id}")))
+            .await?;
+        let at = |field: &str| {
+            view[field]
+                .as_str()
+                .and_then(parse_time)
+                .context("a verdict without its times")
+        };
+        Ok(Times {
+            wait_ms: (at("startedAt")?.0 - at("receivedAt")?.0) as f64,
+            job_ms: (at("endedAt")?.0 - at("startedAt")?.0) as f64,
+            whole_ms,
+        })
+    }
+
+    async fn until_accepted(&mut self, lines: &str, submission: &Value) -> anyhow::Result<String> {
+        let request = post_with("/api/v1/submissions", lines, &submission.to_string());
+        let (status, answer) = self.connection.json(&request).await?;
         ensure!(status == 202, "status {status}: {answer}");
         let topic = json!({"submissionId": answer["id"], "since": 0});
         let subscribe = json!({"type": "subscribe", "payload": topic});
         self.socket.send(&subscribe.to_string()).await?;
         let verdict = tokio::time::timeout(PATIENCE, self.verdict()).await;
         match verdict.context("no verdict within two minutes")??.as_str() {
-            "AC" => Ok(()),
+            "AC" => Ok(answer["id"].as_str().context("no id")?.to_owned()),
             other => bail!("the bench's program got {other}"),
         }
     }

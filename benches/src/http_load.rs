@@ -41,10 +41,7 @@ pub(super) fn run(
     connections: usize,
     duration: Duration,
 ) -> anyhow::Result<Load> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
-    runtime.block_on(async {
+    on_this_thread(async {
         let begin = Instant::now();
         let each = (0..connections).map(|_| repeat(address, request, expected, begin + duration));
         let all = futures_util::future::try_join_all(each).await?;
@@ -125,6 +122,21 @@ impl Connection {
         })
     }
 
+    /// Sends a request whose answer is JSON.
+    pub(super) async fn json(
+        &mut self,
+        request: &[u8],
+    ) -> anyhow::Result<(u16, serde_json::Value)> {
+        let (status, body) = self.ask(request).await?;
+        Ok((status, serde_json::from_slice(&body)?))
+    }
+
+    /// The `Retry-After` of the last answer.
+    pub(super) fn retry_after(&self) -> Option<f64> {
+        let mut lines = str::from_utf8(&self.buffer).ok()?.lines();
+        lines.find_map(|line| line.strip_prefix("retry-after: ")?.parse().ok())
+    }
+
     /// Sends a request and reads the whole answer: status and body.
     pub(super) async fn ask(&mut self, request: &[u8]) -> anyhow::Result<(u16, Vec<u8>)> {
         self.stream.write_all(request).await?;
@@ -165,4 +177,20 @@ fn parse(bytes: &[u8]) -> anyhow::Result<Option<(u16, Vec<u8>)>> {
 /// Builds a GET.
 pub(super) fn get(path: &str) -> Vec<u8> {
     format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").into_bytes()
+}
+
+/// Runs clients to their end.
+pub(super) fn on_this_thread<T>(
+    clients: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<T> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?
+        .block_on(clients)
+}
+
+/// A number between 0 and 1 that looks like chance and is the same in each run.
+pub(super) fn drawn(seed: impl std::hash::Hash) -> f64 {
+    use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(seed) as f64 / u64::MAX as f64
 }

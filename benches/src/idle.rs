@@ -67,7 +67,7 @@ pub(super) fn wait_for_self_tests(server: &Server) -> anyhow::Result<()> {
     anyhow::bail!("self-tests did not end within five minutes")
 }
 
-fn resident_mib(pid: u32) -> anyhow::Result<f64> {
+pub(super) fn resident_mib(pid: u32) -> anyhow::Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status
         .lines()

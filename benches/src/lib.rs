@@ -4,6 +4,7 @@
 //! The program that calls [`run`] is `gavel` itself: servers that are measured are further processes of the same program.
 
 mod accept;
+mod admission;
 mod bare;
 mod children;
 mod cluster;
@@ -16,9 +17,12 @@ mod http_load;
 mod idle;
 mod interactive;
 mod judge;
+mod overload;
 mod problems;
 mod sandbox;
 mod sessions;
+mod siege;
+mod users;
 mod walls;
 mod ws_load;
 

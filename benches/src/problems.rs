@@ -17,8 +17,6 @@ pub(super) const SUM_TESTCASES: usize = 10;
 pub(super) const OPEN_ADMISSION: &[&str] = &[
     "admission.user_bucket.burst=1000000000",
     "admission.user_bucket.refill_per_second=1000000000",
-    "admission.ip_bucket.burst=1000000000",
-    "admission.ip_bucket.refill_per_second=1000000000",
     "admission.shedding.high_water=1000000000",
     "admission.shedding.low_water=500000000",
     "admission.fairness.buffer=1000000000",
@@ -26,7 +24,12 @@ pub(super) const OPEN_ADMISSION: &[&str] = &[
 
 /// Writes the package below `dir`.
 pub(super) fn write_sum(dir: &Path) -> anyhow::Result<()> {
-    let root = dir.join(SUM);
+    write(dir, SUM, SUM_TESTCASES)
+}
+
+/// The same problem with another id and so many testcases.
+pub(super) fn write(dir: &Path, id: &str, testcases: usize) -> anyhow::Result<()> {
+    let root = dir.join(id);
     let secret = root.join("data/secret");
     std::fs::create_dir_all(&secret).context("failed to write the bench's problem")?;
     std::fs::write(
@@ -34,7 +37,7 @@ pub(super) fn write_sum(dir: &Path) -> anyhow::Result<()> {
         "name: Sum for benches\nlimits:\n  memory: 256\n",
     )?;
     std::fs::write(root.join(".timelimit"), "1\n")?;
-    for case in 1..=SUM_TESTCASES {
+    for case in 1..=testcases {
         std::fs::write(
             secret.join(format!("{case:02}.in")),
             format!("{case} {}\n", case * 7),

@@ -16,6 +16,7 @@ declare -A TESTED=(
   [docker]="sandboxes: actors/src/pool.rs actors/src/pool actors/src/sandbox.rs src/config/pools.rs src/system/pools.rs tests/common tests/program/walls.rs tests/program/every_wall.rs deploy/images deploy/docker"
   [hostile]="sandboxes: testdata/hostile src/cli/verify deploy/images deploy/docker"
   [whole-program]=".: tests/common tests/program testdata deploy/schemas"
+  [api]=".: deploy/api-check deploy/api-check.d"
   [broker]="cluster/src/topology.rs cluster/src/topology deploy/rabbitmq deploy/rabbitmq.d"
   [cluster]=".: tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d deploy/schemas deploy/asyncapi.yaml deploy/examples"
   [chaos]="cluster: src/amqp src/amqp.rs src/system src/system.rs tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d"

@@ -111,7 +111,7 @@ check_broker() { deploy/rabbitmq.d/check one_node without_streams definitions; }
 # replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
 # the power of, nor minutes. --failures has them all, and nothing else.
 ROWS=(row_02 row_14 row_21_a_stream row_24 row_25 row_28_a_judgehost the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot access:: secrets:: refusals:: cancelling:: replies:: row_30_records_survive)
+  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: row_30_records_survive)
 tests_cluster() {
   local name=test-cluster broker leave_out='' targets=()
   # Tests run as root where the walls need it, and so must the broker that they end and start again.
@@ -225,7 +225,7 @@ check_benches() {
     trap 'deploy/rabbitmq wipe --name benches' EXIT
     broker=$(deploy/rabbitmq start --name benches)
   else
-    sed -i -E '/cluster|first|sessions|walls/d' "$logs/benches.list"
+    sed -i -E '/cluster|first|overload|sessions|siege|users|walls/d' "$logs/benches.list"
   fi
   while read -r name; do
     as_root env GAVEL_BENCH_AMQP="$broker" "$gavel" bench "$name" --quick --json </dev/null
@@ -251,4 +251,9 @@ tests_upgrade() {
   GAVEL_TEST_RELEASED=$(deploy/released)
   export GAVEL_TEST_RELEASED
   only=released:: run_tests --test cluster
+}
+
+check_api() {
+  build_gavel
+  as_root env PATH="$PATH" deploy/api-check "${CARGO_TARGET_DIR:-target}/debug/gavel" "$(if is_full; then echo 200; else echo 20; fi)"
 }

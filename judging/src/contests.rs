@@ -55,10 +55,11 @@ pub struct Contest {
 }
 
 /// A problem of a contest.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ContestProblem {
     /// The problem package.
+    #[schema(value_type = String)]
     pub id: ProblemId,
     /// What teams call it: `A`.
     pub label: String,
@@ -69,10 +70,11 @@ pub struct ContestProblem {
 }
 
 /// A team of a contest.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Team {
     /// Names it in submissions.
+    #[schema(value_type = String)]
     pub id: TeamId,
     /// What the scoreboard shows.
     pub name: String,
@@ -81,7 +83,7 @@ pub struct Team {
 }
 
 /// Where a contest stands at some moment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Phase {
     /// It has not begun.

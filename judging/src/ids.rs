@@ -25,10 +25,23 @@ impl std::str::FromStr for SubmissionId {
 }
 
 /// Identifies one judging of a submission: generation 1 is the first, each rejudge adds one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    utoipa::ToSchema,
+)]
 #[serde(rename_all = "camelCase")]
 pub struct JudgementId {
     /// The submission that is judged.
+    #[schema(value_type = String)]
     pub submission: SubmissionId,
     /// 1 for the first judgement, one more for each rejudge.
     pub generation: u32,
@@ -156,7 +169,18 @@ pub struct InvalidHash;
 
 /// A moment: milliseconds since the Unix epoch, UTC.
 #[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize,
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    utoipa::ToSchema,
 )]
 #[serde(transparent)]
 pub struct Timestamp(pub i64);

@@ -32,7 +32,7 @@ pub struct Scoreboard {
 }
 
 /// Who looks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum View {
     /// Everything.
@@ -72,12 +72,13 @@ pub enum Change {
 }
 
 /// A line of a scoreboard.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
     /// 1 for the best; teams that are equal share a rank and the ranks after it stay empty.
     pub rank: u32,
     /// The team.
+    #[schema(value_type = String)]
     pub team_id: TeamId,
     /// Its name.
     pub team_name: String,
@@ -93,10 +94,11 @@ pub struct Row {
 }
 
 /// What a team did on a problem.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Cell {
     /// The problem.
+    #[schema(value_type = String)]
     pub problem_id: ProblemId,
     /// Its label.
     pub label: String,

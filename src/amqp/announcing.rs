@@ -35,6 +35,7 @@ fn nobody(role: Role, name: &str) -> Announcement {
         slots: 0,
         walls: Vec::new(),
         serves: Vec::new(),
+        broken: Vec::new(),
         languages: Vec::new(),
         testing: false,
         running: Vec::new(),
@@ -71,6 +72,15 @@ pub(crate) fn host_says(name: String, pools: Pools, jobs: AmqpJobs) -> Says {
             slots: pools.slots(),
             walls: walls.collect(),
             serves: served_kinds(&pools),
+            broken: KINDS
+                .into_iter()
+                .filter_map(|kind| {
+                    Some((
+                        kind,
+                        pools.back_in(kind, None)?.as_millis().try_into().ok()?,
+                    ))
+                })
+                .collect(),
             languages: languages(&pools),
             testing: is_testing(&pools),
             running: jobs.running(),

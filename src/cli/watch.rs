@@ -11,7 +11,7 @@ use super::submit::ServerArgs;
 use super::table::{self, Progress};
 use crate::client::api::Api;
 use crate::client::feed::{FeedEvent, Next, Topic, follow_blocking};
-use crate::service::views::shapes::{ProvenanceView, SubmissionView};
+use crate::service::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
 
 /// What to watch.
 #[derive(clap::Args)]
@@ -67,13 +67,14 @@ fn events(api: &Api, topic: &Topic, since: u64) -> anyhow::Result<ExitCode> {
 /// When the server cannot be reached or knows no such submission.
 pub(crate) fn submission(api: &Api, id: &str) -> anyhow::Result<ExitCode> {
     let progress = Progress::new(false);
-    let topic = Topic::Submission(id.to_owned());
+    let topic = Topic::Waiting(id.to_owned());
     follow_blocking(api, &topic, 0, &mut |event| {
         let FeedEvent {
             r#type, payload, ..
         } = event;
         match r#type.as_str() {
             "submission_queued" => progress.step("queued"),
+            "queue_position" => progress.step(&waiting(read(payload)?)),
             "judging_started" => progress.started(payload["testcaseCount"].as_u64().unwrap_or(0)),
             "compiled" => progress.compiled(&read(payload)?),
             "run_judged" => progress.run(&read(payload)?),
@@ -87,6 +88,16 @@ pub(crate) fn submission(api: &Api, id: &str) -> anyhow::Result<ExitCode> {
         .get(&format!("/api/v1/submissions/{id}"))?
         .context("the submission is gone")?;
     Ok(report(&done))
+}
+
+fn waiting(place: PlaceView) -> String {
+    let seconds = place.expected_wait_ms.map(|ms| (ms / 1000.0).ceil());
+    let wait = seconds.map(|seconds| format!(", about {seconds} s"));
+    format!(
+        "queued at position {}{}",
+        place.position,
+        wait.unwrap_or_default()
+    )
 }
 
 /// Prints a judged submission: the table of its runs, then the verdict.

@@ -23,6 +23,8 @@ const SILENCE: Duration = Duration::from_secs(60);
 pub(crate) enum Topic {
     /// One submission, to its verdict.
     Submission(String),
+    /// The same, and where it waits.
+    Waiting(String),
     /// A contest's scoreboard.
     Contest(String),
 }
@@ -53,6 +55,7 @@ impl Topic {
     fn subscribe(&self, since: u64) -> String {
         let payload = match self {
             Self::Submission(id) => json!({"submissionId": id, "since": since}),
+            Self::Waiting(id) => json!({"submissionId": id, "since": since, "queue": true}),
             Self::Contest(id) => json!({"contestId": id, "since": since}),
         };
         json!({"type": "subscribe", "payload": payload}).to_string()

@@ -162,9 +162,9 @@ fn admission(config: &Config, found: &mut Found) {
             "admission.user_bucket.refill_per_second",
         ),
         (
-            admission.ip_bucket,
-            "admission.ip_bucket.burst",
-            "admission.ip_bucket.refill_per_second",
+            admission.address_bucket,
+            "admission.address_bucket.burst",
+            "admission.address_bucket.refill_per_second",
         ),
     ] {
         found.must(bucket.burst >= 1, burst, "at least 1");

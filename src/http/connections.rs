@@ -59,10 +59,7 @@ struct Peer {
 
 /// Holds a connection that has just been made to a patience.
 pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patience) {
-    let encrypted = io
-        .downcast_ref::<TlsStream<TcpStream>>()
-        .map(|tls| tls.get_ref().0);
-    let Some(stream) = encrypted.or_else(|| io.downcast_ref()) else {
+    let Some(stream) = socket_of(io) else {
         return;
     };
     let acknowledgement = patience.acknowledgement.as_millis();
@@ -83,7 +80,7 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
     };
     let peer = Rc::new(Peer {
         socket,
-        is_encrypted: encrypted.is_some(),
+        is_encrypted: !io.is::<TcpStream>(),
         patience,
         in_hand: Cell::new(0),
         naps: Cell::new(0),
@@ -93,6 +90,12 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
     // It ends with the connection, whose data it lies with.
     actix::spawn(await_requests(Rc::downgrade(&peer)));
     connection.insert(peer);
+}
+
+/// The socket of a connection, with or without TLS.
+pub(super) fn socket_of(io: &dyn Any) -> Option<&TcpStream> {
+    let encrypted = io.downcast_ref::<TlsStream<TcpStream>>();
+    encrypted.map(|tls| tls.get_ref().0).or(io.downcast_ref())
 }
 
 async fn await_requests(peer: Weak<Peer>) {

@@ -22,7 +22,7 @@ use crate::service::{Caller, Service};
 pub(crate) struct BoardQuery {
     /// `public` hides what was received after the freeze; `jury` shows everything.
     #[serde(default = "public")]
-    #[param(value_type = Option<String>)]
+    #[param(inline)]
     view: View,
     /// Says nothing: pages add it lest an old answer is taken for a new one.
     #[serde(rename = "_")]
@@ -31,7 +31,7 @@ pub(crate) struct BoardQuery {
 }
 
 /// Lists the contests.
-#[utoipa::path(get, path = "/api/v1/contests", tag = "contests", responses((status = 200, body = ContestList)))]
+#[utoipa::path(get, path = "/api/v1/contests", operation_id = "list_contests", tag = "contests", responses((status = 200, body = ContestList)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     caller: Caller,
@@ -40,7 +40,7 @@ pub(crate) async fn list(
 }
 
 /// Reads one contest.
-#[utoipa::path(get, path = "/api/v1/contests/{id}", tag = "contests", params(("id" = String, Path, description = "a contest's id")),
+#[utoipa::path(get, path = "/api/v1/contests/{id}", operation_id = "read_contest", tag = "contests", params(("id" = String, Path, description = "a contest's id")),
     responses((status = 200, body = ContestView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn read(
     service: web::Data<Service>,

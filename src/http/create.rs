@@ -12,8 +12,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
-use super::identity;
 use super::intake::{self, CreateBody};
+use super::{identity, rate_limits, unknown_fields};
 use crate::service::{Draft, Scope, Taken};
 use crate::system::System;
 
@@ -24,6 +24,7 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// What a `202` says.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
+#[schema(examples(json!({"id": "019b52c4-7a10-7c3e-9d41-6f0e8a2b5c17", "status": "queued", "problem": "hello", "language": "python3", "seq": 1})))]
 pub(crate) struct Accepted {
     /// Names the submission from now on.
     id: String,
@@ -36,11 +37,15 @@ pub(crate) struct Accepted {
     /// Whether the `Idempotency-Key` was used before: then nothing new was made.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     repeated: bool,
+    /// Fields of the body that mean nothing here.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// Takes a submission in: when the answer comes, it is on disk and will be judged.
 #[utoipa::path(post, path = "/api/v1/submissions", tag = "submissions",
     params(
+        ("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields"),
         ("Idempotency-Key" = Option<String>, Header, description = "makes a repeated request of the same user harmless"),
         ("X-Gavel-User" = Option<String>, Header, description = "for whom a service submits; without accounts anybody may say, and the default is the client's address"),
     ),
@@ -48,6 +53,7 @@ pub(crate) struct Accepted {
     responses(
         (status = 202, body = Accepted),
         (status = 400, body = super::error::ErrorBody),
+        (status = 409, body = super::error::ErrorBody),
         (status = 413, body = super::error::ErrorBody),
         (status = 422, body = super::error::ErrorBody),
         (status = 429, body = super::error::ErrorBody),
@@ -67,11 +73,14 @@ pub(crate) async fn create(
             .retry_after(Duration::from_secs(5)));
     }
     let bytes = read(&system, &request, payload).await?;
-    let mut draft = Draft::new(intake::parse(&bytes)?);
+    let (body, unknown) = intake::parse(&bytes)?;
+    let warnings = unknown_fields::warnings(&request, &unknown)?;
+    let mut draft = Draft::new(body);
     draft.idempotency_key = idempotency_key(request.headers())?;
 
-    let taken = system.service().submit(&caller, draft).await?;
-    Ok(answer(taken))
+    let taken = system.service().submit(&caller, draft).await;
+    rate_limits::note(&request, system.service().allowances(&caller));
+    Ok(answer(taken?, warnings))
 }
 
 fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
@@ -139,7 +148,7 @@ fn in_json(bytes: u64) -> usize {
     usize::try_from(bytes / 3 * 4 + REST).unwrap_or(usize::MAX)
 }
 
-fn answer(taken: Taken) -> HttpResponse {
+fn answer(taken: Taken, warnings: Vec<String>) -> HttpResponse {
     let receipt = taken.receipt;
     let id = receipt.submission.to_string();
     HttpResponse::Accepted()
@@ -152,5 +161,6 @@ fn answer(taken: Taken) -> HttpResponse {
             language: taken.language.0,
             seq: receipt.seq,
             repeated: receipt.repeated,
+            warnings,
         })
 }

@@ -190,8 +190,7 @@ impl ResponseError for ApiError {
     fn error_response(&self) -> HttpResponse {
         let mut response = HttpResponse::build(self.status_code());
         if let Some(wait) = self.retry_after {
-            // whole seconds, never too early
-            let seconds = wait.as_secs() + u64::from(wait.subsec_nanos() > 0);
+            let seconds = super::rate_limits::seconds(wait);
             response.insert_header((RETRY_AFTER, seconds.max(1)));
         }
         response

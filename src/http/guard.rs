@@ -60,6 +60,7 @@ pub(super) async fn guard<B: MessageBody + 'static>(
     {
         challenge(&mut response);
     }
+    super::rate_limits::write(&mut response);
     let headers = response.headers_mut();
     headers.insert(REQUEST_ID, id.0);
     protect(headers);

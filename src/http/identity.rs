@@ -8,9 +8,9 @@ use base64::engine::general_purpose::STANDARD;
 use futures_util::future::LocalBoxFuture;
 
 use super::error::ApiError;
-use super::{origin, proxies};
-use crate::service::Caller;
+use super::{origin, proxies, rate_limits};
 use crate::service::access::{Grant, Proof, Secret};
+use crate::service::{Caller, Refusal};
 use crate::system::System;
 
 const USER: HeaderName = HeaderName::from_static("x-gavel-user");
@@ -47,7 +47,16 @@ pub(super) async fn identify(
         origin::check(headers, system)?;
     }
     let address = proxies::client(request, &system.proxies).address;
-    let (mut caller, grant) = access.identify(proof(headers), address).await?;
+    let identified = access.identify(proof(headers), address).await;
+    if matches!(
+        identified,
+        Ok((_, Grant::Public)) | Err(Refusal::Unauthorized(_))
+    ) && let Some((standing, refusal)) = access.count_stranger(address)
+    {
+        rate_limits::note(request, vec![standing]);
+        refusal.map_or(Ok(()), Err)?;
+    }
+    let (mut caller, grant) = identified?;
     if let Some(user) = headers.get(USER) {
         let spoken = access.speak_for(&mut caller, user.to_str().unwrap_or_default());
         // The name decides nothing about what is read.

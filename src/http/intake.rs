@@ -12,6 +12,7 @@ use super::error::{ApiError, Code};
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it only describes what `parse` reads")]
 #[schema(rename_all = "camelCase")]
+#[schema(examples(json!({"problem": "hello", "language": "python3", "source": "print(f'Hello, {input()}!')"})))]
 pub(crate) struct CreateBody {
     /// Id of a problem.
     #[schema(example = "hello")]
@@ -31,9 +32,14 @@ pub(crate) struct CreateBody {
     /// Id of a team of the contest.
     team: Option<String>,
     /// `high`, `normal` or `low`; contest submissions are `high` unless said otherwise.
-    #[schema(value_type = Option<String>, example = "normal")]
     priority: Option<Priority>,
 }
+
+/// A `.zip` or `.kpp`.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what an upload sends")]
+#[schema(value_type = String, format = Binary)]
+pub(super) struct Archive(Vec<u8>);
 
 /// One file: text as `content`, or bytes as `contentBase64`.
 #[derive(ToSchema)]
@@ -48,18 +54,19 @@ pub(crate) struct FileBody {
     content_base64: Option<String>,
 }
 
-/// Reads the body.
+/// Reads the body; also names the fields that mean nothing here.
 ///
 /// # Errors
 /// [`Code::MalformedJson`] for what is not JSON, [`Code::InvalidRequest`] for JSON of another form.
-pub(crate) fn parse(body: &[u8]) -> Result<Body, ApiError> {
+pub(crate) fn parse(body: &[u8]) -> Result<(Body, Vec<String>), ApiError> {
     let json = serde_json::from_slice(without_mark(body)).map_err(|error| {
         ApiError::new(
             Code::MalformedJson,
             format!("the body is not JSON: {error}"),
         )
     })?;
-    Ok(Fields::of(json, Names::AsGiven)?.body()?)
+    let mut fields = Fields::of(json, Names::AsGiven)?;
+    Ok((fields.body()?, fields.unread()))
 }
 
 #[cfg(test)]
@@ -75,7 +82,7 @@ mod tests {
 
     fn check(body: &str, expected: Result<&[(&str, &str)], &str>) {
         let outcome = parse(body.as_bytes())
-            .map(|body| body.source)
+            .map(|(body, _)| body.source)
             .and_then(|source| Ok(source.check(BOUNDS).map(|()| source)?))
             .map(|source| source.into_files("main.cpp"));
         match (outcome, expected) {
@@ -130,7 +137,7 @@ mod tests {
             let named = format!(
                 r#"{{"problem{id}":"p","language{id}":"c","contest{id}":"final","team{id}":"otters","source":""}}"#
             );
-            let body = parse(named.as_bytes()).unwrap();
+            let (body, _) = parse(named.as_bytes()).unwrap();
             assert_eq!(
                 (body.problem.as_str(), body.language.as_deref()),
                 ("p", Some("c"))
@@ -212,7 +219,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn no_bytes_are_too_strange(bytes: Vec<u8>) {
-            if let Ok(body) = parse(&bytes) { body.source.check(BOUNDS).ok();
+            if let Ok((body, _)) = parse(&bytes) { body.source.check(BOUNDS).ok();
             }
         }
     }

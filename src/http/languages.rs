@@ -9,6 +9,7 @@ use sandboxes::languages::Language;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::service::Caller;
 use crate::system::System;
 
 /// All languages.
@@ -61,8 +62,8 @@ pub(crate) struct InPoolView {
 }
 
 /// Lists the languages.
-#[utoipa::path(get, path = "/api/v1/languages", tag = "languages", responses((status = 200, body = Languages)))]
-pub(crate) async fn list(system: web::Data<System>) -> web::Json<Languages> {
+#[utoipa::path(get, path = "/api/v1/languages", operation_id = "list_languages", tag = "languages", responses((status = 200, body = Languages)))]
+pub(crate) async fn list(system: web::Data<System>, _counted: Caller) -> web::Json<Languages> {
     let languages = system.catalogue.languages();
     let languages = match system.judging() {
         Some(half) => languages

@@ -40,7 +40,7 @@ pub(crate) fn keep_up(handle: PrometheusHandle) {
 }
 
 /// All counters.
-#[utoipa::path(get, path = "/metrics", tag = "system", responses((status = 200, description = "Prometheus text format")))]
+#[utoipa::path(get, path = "/metrics", tag = "system", responses((status = 200, body = String, description = "Prometheus text format")))]
 pub(crate) async fn metrics(
     handle: web::Data<PrometheusHandle>,
     system: web::Data<System>,

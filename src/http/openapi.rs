@@ -1,8 +1,10 @@
-//! `/api/openapi.json`: the interface, described by the handlers themselves.
+//! `/api/openapi.json`: the interface, described by the handlers themselves. What all of them share is added here.
+//! `deploy/api-check` holds it against a running server.
 
 use std::sync::LazyLock;
 
 use actix_web::{HttpResponse, Responder};
+use serde_json::{Value, json};
 use utoipa::OpenApi;
 
 use super::{
@@ -60,9 +62,123 @@ struct Document;
 
 /// The document as JSON.
 pub(crate) async fn document() -> impl Responder {
-    static TEXT: LazyLock<String> =
-        LazyLock::new(|| Document::openapi().to_json().unwrap_or_default());
+    static TEXT: LazyLock<String> = LazyLock::new(|| whole().to_string());
     HttpResponse::Ok()
         .content_type("application/json")
         .body(TEXT.as_str())
+}
+
+/// What a status means where its route says nothing more.
+const STATUSES: [(&str, &str); 17] = [
+    ("200", "the answer"),
+    ("201", "it was made"),
+    ("202", "it is on disk and will be judged"),
+    ("204", "it is done"),
+    ("400", "the request is malformed"),
+    ("401", "a proof is missing or wrong"),
+    ("403", "the caller, or the page that calls, may not"),
+    ("404", "there is no such thing, or not for this caller"),
+    ("408", "the request came too slowly"),
+    ("409", "it contradicts what is there"),
+    ("413", "the body, or what is in it, is too large"),
+    ("415", "the body has another media type"),
+    ("422", "it can never be taken as it is"),
+    ("429", "this caller sends too much"),
+    ("500", "the server failed"),
+    ("501", "a gateway cannot do this"),
+    ("503", "not now; ask again"),
+];
+
+/// Headers of answers: the name, the statuses that may have it, and what it says.
+const HEADERS: [(&str, &str, &str); 5] = [
+    ("Location", "202", "where to read it"),
+    ("X-Gavel-Offset", "202", "`min_offset` for another gateway"),
+    ("Retry-After", "429 503", "seconds until it would pass"),
+    ("RateLimit", "202 429", "what is left of each limit"),
+    ("RateLimit-Policy", "202 429", "the limits"),
+];
+
+const TAGS: [(&str, &str); 7] = [
+    ("access", "Signing in and out."),
+    ("admin", "Tenants, accounts and keys."),
+    ("contests", "Contests and their scoreboards."),
+    ("languages", "What programs may be written in."),
+    ("problems", "Problems and their packages."),
+    ("submissions", "Programs and their verdicts."),
+    ("system", "The state of the server."),
+];
+
+fn whole() -> Value {
+    let mut document = json!(Document::openapi());
+    document["servers"] = json!([{"url": "/"}]);
+    document["tags"] = json!(TAGS.map(|(name, text)| json!({"name": name, "description": text})));
+    document["components"]["securitySchemes"] = json!({
+        "key": {"type": "http", "scheme": "bearer", "description": "An API key, or a JWT."},
+        "password": {"type": "http", "scheme": "basic"},
+        "session": {"type": "apiKey", "in": "cookie", "name": super::identity::SESSION},
+    });
+    // The last one: the public, and everybody while there are no accounts.
+    document["security"] = json!([{"key": []}, {"password": []}, {"session": []}, {}]);
+    for (path, item) in members(&mut document["paths"]) {
+        members(item).for_each(|(_, operation)| complete(path, operation));
+    }
+    plain_tuples(&mut document);
+    document
+}
+
+fn members(object: &mut Value) -> impl Iterator<Item = (&String, &mut Value)> {
+    object.as_object_mut().into_iter().flatten()
+}
+
+fn complete(path: &str, operation: &mut Value) {
+    let is_probe = ["/healthz", "/readyz"].contains(&path);
+    let shared = [
+        (true, "408 500"),
+        (!is_probe, "400 401 403 429 503"),
+        (operation.get("requestBody").is_some(), "413 415"),
+    ];
+    let error = json!({"application/json": {"schema": {"$ref": "#/components/schemas/ErrorBody"}}});
+    for (_, statuses) in shared.iter().filter(|(applies, _)| *applies) {
+        for status in statuses.split(' ') {
+            operation["responses"][status]["content"] = error.clone();
+        }
+    }
+    for (status, response) in members(&mut operation["responses"]) {
+        if response["description"].as_str().is_none_or(str::is_empty) {
+            let usual = STATUSES.iter().find(|(of, _)| of == status);
+            response["description"] = json!(usual.map(|(_, text)| text));
+        }
+        for (name, _, text) in HEADERS.iter().filter(|(_, of, _)| of.contains(status)) {
+            response["headers"][name] = json!({"description": text, "schema": {"type": "string"}});
+        }
+    }
+    // A header is there or not, and never null.
+    let parameters = operation
+        .get_mut("parameters")
+        .and_then(Value::as_array_mut);
+    for header in parameters
+        .into_iter()
+        .flatten()
+        .filter(|it| it["in"] == "header")
+    {
+        header["schema"] = json!({"type": "string"});
+    }
+    if is_probe {
+        operation["security"] = json!([]);
+    }
+}
+
+/// Says the length of a tuple by numbers: generators of clients do not read `items: false`.
+fn plain_tuples(value: &mut Value) {
+    if let Some(length) = value["prefixItems"].as_array().map(Vec::len)
+        && let Some(tuple) = value.as_object_mut()
+    {
+        tuple.remove("items");
+        tuple.extend(["minItems", "maxItems"].map(|bound| (bound.to_owned(), json!(length))));
+    }
+    match value {
+        Value::Object(all) => all.values_mut().for_each(plain_tuples),
+        Value::Array(all) => all.iter_mut().for_each(plain_tuples),
+        _ => {}
+    }
 }

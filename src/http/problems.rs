@@ -47,7 +47,6 @@ pub(crate) struct ProblemView {
     /// Content hash of the package.
     package: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
-    #[schema(value_type = String)]
     format: Format,
     /// Whether it was uploaded; else it lies in a directory of the configuration.
     uploaded: bool,
@@ -82,7 +81,7 @@ pub(crate) struct BrokenView {
 }
 
 /// Lists the problems.
-#[utoipa::path(get, path = "/api/v1/problems", tag = "problems", responses((status = 200, body = Problems)))]
+#[utoipa::path(get, path = "/api/v1/problems", operation_id = "list_problems", tag = "problems", responses((status = 200, body = Problems)))]
 pub(crate) async fn list(
     system: web::Data<System>,
     caller: Caller,
@@ -113,7 +112,7 @@ pub(crate) async fn list(
 }
 
 /// Reads one problem with its statements.
-#[utoipa::path(get, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
+#[utoipa::path(get, path = "/api/v1/problems/{id}", operation_id = "read_problem", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
     responses((status = 200, body = ProblemView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn read(
     system: web::Data<System>,

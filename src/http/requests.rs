@@ -14,7 +14,11 @@ use crate::service::submission_id;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
     /// Send the events of a topic, those after `since` first.
-    Subscribe { topic: Topic, since: Option<u64> },
+    Subscribe {
+        topic: Topic,
+        since: Option<u64>,
+        queue: bool,
+    },
     /// Send no more of them.
     Unsubscribe { topic: Topic },
     /// Say that you are there.
@@ -28,9 +32,10 @@ struct Message {
     payload: Payload,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct Payload {
+#[schema(as = Subscription)]
+pub(super) struct Payload {
     submission_id: Option<String>,
     contest_id: Option<String>,
     /// A job is a submission that came another way; its id is the submission's.
@@ -38,6 +43,9 @@ struct Payload {
     since: Option<u64>,
     /// Which board of a contest: the public one unless it says `jury`.
     view: Option<View>,
+    /// Whether `queue_position` is sent while a submission waits.
+    #[serde(default)]
+    queue: bool,
 }
 
 /// Reads a message.
@@ -50,6 +58,7 @@ pub(crate) fn parse(text: &str) -> Result<Request, ApiError> {
     match message.r#type.as_str() {
         "subscribe" => Ok(Request::Subscribe {
             since: message.payload.since,
+            queue: message.payload.queue,
             topic: topic(message.payload)?,
         }),
         "unsubscribe" => Ok(Request::Unsubscribe {
@@ -129,6 +138,7 @@ mod tests {
         check(
             &format!(r#"{{"type":"subscribe","payload":{{"submissionId":"{id}","since":7}}}}"#),
             Ok(Request::Subscribe {
+                queue: false,
                 topic: submission.clone(),
                 since: Some(7),
             }),
@@ -140,6 +150,7 @@ mod tests {
         check(
             r#"{"type":"subscribe","payload":{"contestId":"demo"}}"#,
             Ok(Request::Subscribe {
+                queue: false,
                 topic: Topic::Board("demo".into(), View::Public),
                 since: None,
             }),

@@ -5,7 +5,7 @@ use actix_web::{FromRequest, Handler, Responder, Route, web};
 
 use super::error::{ApiError, Code};
 use super::{
-    admin, contests, create, health, languages, metrics, openapi, problems, signing_in,
+    admin, asyncapi, contests, create, health, languages, metrics, openapi, problems, signing_in,
     submissions, system, uploads, verification, websocket,
 };
 
@@ -16,6 +16,7 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
     all.add("GET /readyz", health::readyz);
     all.add("GET /metrics", metrics::metrics);
     all.add("GET /api/openapi.json", openapi::document);
+    all.add("GET /api/asyncapi.json", asyncapi::document);
     all.add("GET /ws", websocket::open);
     all.add("GET /api/v1/submissions", submissions::list);
     all.add("POST /api/v1/submissions", create::create);

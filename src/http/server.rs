@@ -13,8 +13,9 @@ use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
 
 use super::connections::{self, Patience};
+use super::crowding::Crowd;
 use super::error::{ApiError, Code};
-use super::{create, guard, origin, routes};
+use super::{create, guard, origin, rate_limits, routes};
 use crate::config::model::Config;
 use crate::system::System;
 
@@ -72,6 +73,7 @@ pub(crate) fn start(
         idle: http.keep_alive.0,
         acknowledgement: config.websocket.user_timeout.0,
     };
+    let (crowd, host) = (Crowd::default(), system.clone());
     let server = HttpServer::new(move || {
         App::new()
             .wrap(cors(system.clone()))
@@ -99,7 +101,12 @@ pub(crate) fn start(
     .shutdown_timeout(3)
     .disable_signals()
     .client_disconnect_timeout(Duration::from_secs(1))
-    .on_connect(move |io, connection| connections::watch(io, connection, patience));
+    .on_connect(move |io, connection| {
+        connections::watch(io, connection, patience);
+        if let Some(stream) = connections::socket_of(io) {
+            crowd.seat(stream, connection, &host);
+        }
+    });
     let server = match tls {
         Some(tls) => server
             .tls_handshake_timeout(patience.request)
@@ -119,7 +126,14 @@ fn cors(system: web::Data<System>) -> Cors {
     cors.allowed_origin_fn(move |_, head| origin::check(head.headers(), &system).is_ok())
         .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
         .allow_any_header()
-        .expose_headers([LOCATION, RETRY_AFTER, create::OFFSET, guard::REQUEST_ID])
+        .expose_headers([
+            LOCATION,
+            RETRY_AFTER,
+            create::OFFSET,
+            guard::REQUEST_ID,
+            rate_limits::LEFT,
+            rate_limits::POLICY,
+        ])
         .max_age(3600)
 }
 

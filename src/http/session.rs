@@ -18,6 +18,7 @@ use actors::supervision::Adopted;
 
 use futures_util::future::LocalBoxFuture;
 use serde::Serialize;
+use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
 use super::requests::{self, Allowance, Request};
@@ -28,6 +29,8 @@ use crate::system::System;
 
 /// How long a submission that another gateway has just taken in may take to be known here.
 const ARRIVAL: Duration = Duration::from_secs(5);
+/// Between two looks at the queue.
+const MOVES: Duration = Duration::from_secs(1);
 /// Pings without any sign of life after them, until a connection ends.
 const PINGS: u32 = 3;
 
@@ -64,27 +67,28 @@ pub(crate) struct Session {
     asked: Instant,
     /// Pings since the client was heard.
     unanswered: u32,
+    tells_moves: bool,
     adopted: Option<Adopted>,
     _place: Place,
 }
 
 /// What an `error` message says.
-#[derive(Serialize)]
-struct Complaint<'a> {
+#[derive(Serialize, ToSchema)]
+pub(super) struct Complaint<'a> {
     code: &'a str,
     message: &'a str,
 }
 
 /// What a `resync` message says: everything up to `lastSeq` was dropped for this slow client.
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct Dropped {
+pub(super) struct Dropped {
     last_seq: u64,
 }
 
-/// What an answer to `ping`, `subscribe` and `unsubscribe` says.
-#[derive(Serialize)]
-struct Nothing {}
+/// What `ping` and `pong` say.
+#[derive(Serialize, ToSchema)]
+pub(super) struct Nothing {}
 
 impl Session {
     /// A session in the place it took.
@@ -107,6 +111,7 @@ impl Session {
             pieces: Vec::new(),
             asked: now,
             unanswered: 0,
+            tells_moves: false,
             adopted: None,
             system,
             _place: place,
@@ -119,7 +124,18 @@ impl Session {
                 ctx.text(feed::envelope("pong", 0, times::now(), Nothing {}));
                 Ok(())
             }
-            Request::Subscribe { topic, since } => self.subscribe(topic, since, ctx),
+            Request::Subscribe {
+                topic,
+                since,
+                queue,
+            } => {
+                self.subscribe(topic.clone(), since, ctx)?;
+                if let (true, Topic::Submission(id)) = (queue, topic) {
+                    self.watch.follow_position(id);
+                    self.tell_moves_after(MOVES / 10, ctx);
+                }
+                Ok(())
+            }
             Request::Unsubscribe { topic } => {
                 self.watch.unsubscribe(&topic);
                 Ok(())
@@ -144,6 +160,20 @@ impl Session {
             });
         }
         Ok(())
+    }
+
+    /// Looks for moves in the queue from then on, as long as something waits.
+    fn tell_moves_after(&mut self, pause: Duration, ctx: &mut WebsocketContext<Self>) {
+        if std::mem::replace(&mut self.tells_moves, true) {
+            return;
+        }
+        ctx.run_later(pause, |session, ctx| {
+            session.tells_moves = false;
+            if let Some(moves) = session.watch.moves() {
+                moves.into_iter().for_each(|text| ctx.text(text));
+                session.tell_moves_after(MOVES, ctx);
+            }
+        });
     }
 
     /// Puts a message together that comes in several frames; it may be as large as a single one.

@@ -1,15 +1,17 @@
 //! `/api/v1/session` and `/api/v1/whoami`: signing in and out, and who the server takes a caller for.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use actix_web::http::header::{HeaderName, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::error::{ApiError, ErrorBody};
 use super::identity::{SESSION, identify};
-use super::proxies;
+use super::{proxies, unknown_fields};
 use crate::service::access::{Grant, Secret};
 use crate::service::views::times;
 use crate::service::{Caller, Rights, Role, Scope};
@@ -23,6 +25,9 @@ pub(super) struct Login {
     #[schema(example = "ada")]
     name: String,
     password: Secret,
+    #[serde(flatten)]
+    #[schema(value_type = HashMap<String, Value>)]
+    unknown: BTreeMap<String, IgnoredAny>,
 }
 
 /// Who asks.
@@ -40,21 +45,33 @@ pub(super) struct Identity {
     address: Option<String>,
     /// When its session, key or token ends.
     expires_at: Option<String>,
+    /// Fields of the body that mean nothing here.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// Signs in: the answer sets the cookie of a session.
-#[utoipa::path(post, path = "/api/v1/session", tag = "access", request_body = Login, responses((status = 200, body = Identity), (status = 401, body = ErrorBody), (status = 429, body = ErrorBody)))]
+#[utoipa::path(post, path = "/api/v1/session", tag = "access", request_body = Login,
+    params(("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields")),
+    responses((status = 200, body = Identity), (status = 401, body = ErrorBody), (status = 429, body = ErrorBody)))]
 pub(super) async fn sign_in(
     system: web::Data<System>,
     request: HttpRequest,
     before: Caller,
     login: web::Json<Login>,
 ) -> Result<HttpResponse, ApiError> {
-    let (access, Login { name, password }) = (system.service().access(), login.0);
-    let (caller, value, lasts) = access.sign_in(&name, password, before.address).await?;
+    let (access, login) = (system.service().access(), login.0);
+    let unknown = Vec::from_iter(login.unknown.keys().map(|name| format!("/{name}")));
+    let warnings = unknown_fields::warnings(&request, &unknown)?;
+    let (caller, value, lasts) = access
+        .sign_in(&login.name, login.password, before.address)
+        .await?;
     Ok(HttpResponse::Ok()
         .insert_header(cookie(&system, &request, &value.0, lasts))
-        .json(identity(caller, false)))
+        .json(Identity {
+            warnings,
+            ..identity(caller, false)
+        }))
 }
 
 /// Signs out, at all gateways.
@@ -89,6 +106,7 @@ fn identity(caller: Caller, open: bool) -> Identity {
         scopes: caller.scopes,
         address: caller.address.map(|address| address.to_string()),
         expires_at: caller.expires_at.map(times::iso),
+        warnings: Vec::new(),
     }
 }
 

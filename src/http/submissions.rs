@@ -42,11 +42,12 @@ pub(crate) struct ListQuery {
     /// With this verdict.
     verdict: Option<String>,
     /// That have come so far: `queued`, `judging` or `done`.
-    #[param(value_type = Option<String>)]
+    #[param(inline)]
     status: Option<Status>,
     /// The `next` of the page before.
     before: Option<u64>,
     /// At most so many, 50 unless said otherwise, 200 at most.
+    #[param(minimum = 1, maximum = 200)]
     limit: Option<usize>,
     /// Says nothing: pages add it lest an old answer is taken for a new one.
     #[serde(rename = "_")]
@@ -55,7 +56,7 @@ pub(crate) struct ListQuery {
 }
 
 /// Lists submissions, newest first.
-#[utoipa::path(get, path = "/api/v1/submissions", tag = "submissions", params(ListQuery),
+#[utoipa::path(get, path = "/api/v1/submissions", operation_id = "list_submissions", tag = "submissions", params(ListQuery),
     responses((status = 200, body = SubmissionPage), (status = 400, body = super::error::ErrorBody)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
@@ -102,7 +103,7 @@ pub(crate) struct ReadQuery {
 }
 
 /// Reads one submission: its verdict with the evidence, or how far it has come.
-#[utoipa::path(get, path = "/api/v1/submissions/{id}", tag = "submissions",
+#[utoipa::path(get, path = "/api/v1/submissions/{id}", operation_id = "read_submission", tag = "submissions",
     params(("id" = String, Path, description = "a submission's id"), ReadQuery),
     responses((status = 200, body = SubmissionView), (status = 404, body = super::error::ErrorBody),
         (status = 503, body = super::error::ErrorBody)))]

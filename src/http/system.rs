@@ -26,10 +26,8 @@ pub(crate) struct SystemView {
     uptime_ms: f64,
     draining: bool,
     /// Long-lived actors and threads by name; children by kind.
-    #[schema(value_type = Vec<Object>)]
     actors: Vec<ActorStatus>,
     /// Who is let in, and the breakers of admission.
-    #[schema(value_type = Object)]
     admission: GateStatus,
     pools: Vec<PoolView>,
     queue: QueueView,
@@ -67,7 +65,6 @@ pub(crate) struct PoolView {
     #[serde(skip_serializing_if = "Option::is_none")]
     cold_start_ms: Option<f64>,
     /// The breaker of its wall.
-    #[schema(value_type = Object)]
     breaker: BreakerState,
 }
 
@@ -131,12 +128,11 @@ pub(crate) struct MemberView {
     silent_ms: u64,
     /// What it says of itself: role, name, slots, walls, languages, what runs, load.
     #[serde(flatten)]
-    #[schema(value_type = Object)]
     says: Announcement,
 }
 
 /// Shows the state of the whole.
-#[utoipa::path(get, path = "/api/v1/system", tag = "system", responses((status = 200, body = SystemView)))]
+#[utoipa::path(get, path = "/api/v1/system", operation_id = "read_system", tag = "system", responses((status = 200, body = SystemView)))]
 pub(crate) async fn read(
     system: web::Data<System>,
     caller: Caller,

@@ -25,6 +25,7 @@ use tokio::sync::{Semaphore, mpsc};
 use utoipa::{IntoParams, ToSchema};
 
 use super::error::{ApiError, Code};
+use super::intake::Archive;
 
 use crate::service::views::times;
 use crate::service::{Caller, Scope};
@@ -63,7 +64,6 @@ pub(crate) struct UploadedView {
     /// Content hash: names this version.
     hash: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
-    #[schema(value_type = String)]
     format: Format,
     testcases: usize,
     samples: usize,
@@ -100,7 +100,7 @@ pub(crate) struct VersionView {
 
 /// Takes a problem package in: a `.zip` or `.kpp` as the body, or as a file of a form. It is judged with from then on.
 #[utoipa::path(post, path = "/api/v1/problems", tag = "problems", params(UploadQuery),
-    request_body(content_type = "application/zip", content = Vec<u8>, description = "the archive; multipart/form-data works too"),
+    request_body(content((inline(Archive) = "application/octet-stream")), description = "the archive; application/zip and multipart/form-data work too"),
     responses(
         (status = 201, body = UploadedView, description = "a new version"),
         (status = 200, body = UploadedView, description = "this version was there already"),

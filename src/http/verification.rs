@@ -11,6 +11,7 @@ use judging::packages::ProblemPackage;
 use serde::Serialize;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
+use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
 use crate::service::{Caller, Scope};
@@ -23,7 +24,7 @@ use crate::verify::package::{Bench, OnBench, Wishes};
 static AT_ONCE: Semaphore = Semaphore::const_new(1);
 
 /// The last line.
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Sums {
     summary: bool,
@@ -35,12 +36,21 @@ struct Sums {
 }
 
 /// The last line when there will be no more.
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 struct BrokenOff<'a> {
     summary: bool,
     ok: bool,
     code: &'a str,
     message: &'a str,
+}
+
+/// One line of the answer.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+enum VerifyLine<'a> {
+    Submission(Line),
+    Sums(Sums),
+    BrokenOff(BrokenOff<'a>),
 }
 
 /// Ends the work when nobody reads its lines any more.
@@ -57,8 +67,8 @@ impl Drop for Working {
 
 /// Judges every jury submission of a problem and answers with a line for each, as they are judged.
 #[utoipa::path(post, path = "/api/v1/problems/{id}/verify", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
-    responses((status = 200, body = Line, content_type = "application/x-ndjson", description = "a line per submission, then one with the sums"),
-        (status = 404, body = super::error::ErrorBody), (status = 503, body = super::error::ErrorBody)))]
+    responses((status = 200, body = VerifyLine<'_>, content_type = "application/x-ndjson", description = "a line per submission, then one with the sums"),
+        (status = 404, body = super::error::ErrorBody), (status = 501, body = super::error::ErrorBody), (status = 503, body = super::error::ErrorBody)))]
 pub(crate) async fn verify(
     system: web::Data<System>,
     caller: Caller,
@@ -105,14 +115,14 @@ async fn work(
         ledger: Ledger::default(),
         wishes: Wishes::default(),
     };
-    let send = |value: Result<String, serde_json::Error>| {
+    let send = |line: VerifyLine<'_>| {
         // Who does not read any more is noticed when the answer is dropped.
-        let _ = lines.send(value.unwrap_or_default() + "\n");
+        let _ = lines.send(serde_json::to_string(&line).unwrap_or_default() + "\n");
     };
-    let tell = |line: Line| send(serde_json::to_string(&line));
+    let tell = |line: Line| send(VerifyLine::Submission(line));
     let shown = package.id.to_string();
     match OnBench::new(&bench, package, shown, &tell).verify().await {
-        Ok(verified) => send(serde_json::to_string(&Sums {
+        Ok(verified) => send(VerifyLine::Sums(Sums {
             summary: true,
             ok: verified.counts.violated == 0,
             verified,
@@ -120,7 +130,7 @@ async fn work(
         })),
         Err(error) => {
             let error = ApiError::internal("verify a problem", &error);
-            send(serde_json::to_string(&BrokenOff {
+            send(VerifyLine::BrokenOff(BrokenOff {
                 summary: true,
                 ok: false,
                 code: error.code(),

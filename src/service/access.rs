@@ -14,11 +14,13 @@ pub(crate) mod tenants;
 mod tokens;
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use actors::admission::{Addresses, Standing};
 use actors::records::Records;
 use judging::ids::Timestamp;
 use judging::records::SITE;
@@ -71,6 +73,8 @@ pub(crate) struct Access {
     /// One change at a time, so that a name is not given twice here.
     changing: tokio::sync::Mutex<()>,
     logins: Arc<Logins>,
+    /// None behind something that authenticates, whose address is everybody's.
+    addresses: Option<Addresses>,
     issuers: Issuers,
     session_lifetime: Duration,
     quotas: bool,
@@ -94,6 +98,8 @@ impl Access {
             keys: RwLock::default(),
             changing: tokio::sync::Mutex::default(),
             logins: Arc::default(),
+            addresses: (!config.http.behind_access_control)
+                .then(|| Addresses::new(config.admission.address_bucket)),
             issuers,
             session_lifetime: config.access.session_lifetime.0,
             quotas: config.http.quotas,
@@ -118,6 +124,15 @@ impl Access {
             tracing::error!(%error, "failed to note in the data directory that there are accounts");
         }
         Ok(false)
+    }
+
+    /// Counts a request that has proved nothing against its address: what is left then, and its refusal if nothing was.
+    pub(crate) fn count_stranger(
+        &self,
+        address: Option<IpAddr>,
+    ) -> Option<(Standing, Option<Refusal>)> {
+        let (standing, refusal) = self.addresses.as_ref()?.take(address?);
+        Some((standing, refusal.map(Into::into)))
     }
 
     /// Waits until there is an account.

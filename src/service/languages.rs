@@ -1,13 +1,15 @@
 //! In which language something is handed in, and whether somebody here can judge it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::judge::ANSWERS;
-use actors::pool::Pools;
+use actors::pool::{PoolHandle, Pools, Routing};
 use actors::toolchains::ToolchainState;
 use cluster::gateway::Members;
 use judging::drafts::{Code, Refusal};
 use judging::ids::LanguageId;
+use judging::submissions::Submission;
 
 use super::{Caller, Draft, Service};
 
@@ -23,6 +25,26 @@ pub(super) struct Spoken {
 }
 
 impl Service {
+    /// When a pool may work again, if the breakers of all that could judge a submission are open.
+    pub(super) fn pools_back_in(&self, submission: &Submission) -> Option<Duration> {
+        let Speakers {
+            pools,
+            members,
+            routing,
+        } = &self.parts.speakers;
+        if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
+            return None;
+        }
+        let package = self.parts.problems.get(&submission.problem)?;
+        let language = submission.language.as_str();
+        let kind = routing.wanted(&submission.full_user(), language, package.memory_given());
+        let language = Some(language).filter(|_| !package.kind.submit_answer);
+        match members {
+            Some(members) => members.back_in(kind, language),
+            None => pools.as_ref()?.back_in(kind, language),
+        }
+    }
+
     /// The language that somebody named for a problem, or none for answers. Whether there is the problem is asked later.
     pub(super) fn spoken(&self, caller: &Caller, draft: &Draft) -> Result<Spoken, Refusal> {
         let package = self.package(caller, &draft.body.problem);
@@ -65,6 +87,8 @@ pub(crate) struct Speakers {
     pub(crate) pools: Option<Pools>,
     /// The judgehosts of its cluster.
     pub(crate) members: Option<Arc<Members>>,
+    /// Which pool a submission is for.
+    pub(crate) routing: Routing,
 }
 
 impl Speakers {

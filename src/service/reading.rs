@@ -43,7 +43,10 @@ impl Service {
         id: SubmissionId,
     ) -> Result<Seen<SubmissionView>, Refusal> {
         let (found, sight) = self.find(caller, id)?;
-        let view = self.blocking(move |store| whole(store, found)).await?;
+        let mut view = self.blocking(move |store| whole(store, found)).await?;
+        if view.status == Status::Queued {
+            view.queue = self.parts.reception.gate().place(id).map(Into::into);
+        }
         Ok(Seen::by(sight.audience, view))
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use actors::admission::{self, Receipt, RefusalKind};
+use actors::admission::{self, Client, Receipt, RefusalKind, Standing};
 use actors::judge::ANSWERS;
 use cluster::messages::Envelope;
 use judging::drafts::{self, Code};
@@ -77,6 +77,12 @@ impl Service {
             .await
     }
 
+    /// What is left of each limit on a caller's submissions.
+    pub(crate) fn allowances(&self, caller: &Caller) -> Vec<Standing> {
+        let gate = self.parts.reception.gate();
+        gate.standings(&caller.tenant, &caller.user, &caller.limits)
+    }
+
     /// Whether the disk has room for more submissions.
     pub(crate) fn has_room(&self) -> bool {
         self.parts.store.has_room()
@@ -109,8 +115,11 @@ impl Service {
     }
 
     async fn take(&self, caller: &Caller, submission: Submission) -> Result<Receipt, Refusal> {
-        let reception = &self.parts.reception;
-        Ok(reception.accept(submission, &caller.limits).await?)
+        let client = Client {
+            pools_back_in: self.pools_back_in(&submission),
+            ..caller.limits.clone()
+        };
+        Ok(self.parts.reception.accept(submission, &client).await?)
     }
 
     /// Whether a submission may be taken now: its problem exists, somebody has its language, and its team may take part. What was taken before

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actors::sessions::{Content, Frame, Inbox, Session, SubscribeError, Topic};
+use actors::store::State;
 use bytestring::ByteString;
 use judging::audiences::Audience;
 use judging::events::Event;
@@ -12,7 +13,7 @@ use judging::judgements::VerdictReport;
 
 use super::rights::Sight;
 use super::views::standings::ScoreboardMessage;
-use super::views::{feed, times};
+use super::views::{feed, sees, times};
 use super::{Caller, Refusal, Scope, Service};
 
 /// Events of one submission that are read at once.
@@ -25,6 +26,8 @@ pub(crate) struct Watch {
     session: Session,
     /// Of the submissions among its topics; `None` for one that is not here yet.
     sights: HashMap<SubmissionId, Option<Sight>>,
+    /// Those among them whose position is wanted, with the one that was said last.
+    positions: HashMap<SubmissionId, usize>,
 }
 
 impl Service {
@@ -36,6 +39,7 @@ impl Service {
             caller,
             session,
             sights: HashMap::new(),
+            positions: HashMap::new(),
         };
         (watch, inbox)
     }
@@ -121,6 +125,7 @@ impl Watch {
         self.session.unsubscribe(topic);
         if let Topic::Submission(id) = topic {
             self.sights.remove(id);
+            self.positions.remove(id);
         }
     }
 
@@ -154,6 +159,31 @@ impl Watch {
         frame.encoded(audience, |frame| {
             self.service.encode(frame, audience).map(ByteString::from)
         })
+    }
+
+    /// Has [`Watch::moves`] tell where a submission among its topics waits.
+    pub(crate) fn follow_position(&mut self, id: SubmissionId) {
+        self.positions.insert(id, 0);
+    }
+
+    /// A message for each submission that has moved in the queue; `None` when none waits any more.
+    pub(crate) fn moves(&mut self) -> Option<Vec<String>> {
+        let (service, mut messages) = (&self.service, Vec::new());
+        self.positions.retain(|id, said| {
+            // One that is not here may come, or its subscription is given up.
+            let Ok((found, sight)) = service.find(&self.caller, *id) else {
+                return true;
+            };
+            let waits = found.state == State::Queued && sees(sight.audience, "", "queue");
+            if waits
+                && let Some(place) = service.parts.reception.gate().place(*id)
+                && std::mem::replace(said, place.position) != place.position
+            {
+                messages.push(feed::position(*id, place.into()));
+            }
+            waits
+        });
+        (!self.positions.is_empty()).then_some(messages)
     }
 
     /// The number from which it can go on at another gateway.

@@ -33,7 +33,7 @@ pub(super) struct Keeping {
     pub(super) log: Arc<dyn EventLog>,
     pub(super) hub: Arc<Hub>,
     pub(super) cluster: Option<Gateway>,
-    gate: Arc<AdmissionGate>,
+    pub(super) gate: Arc<AdmissionGate>,
     boards: Arc<Boards>,
     contests: Arc<Contests>,
     _followers: Followers,
@@ -147,6 +147,7 @@ impl Half<'_> {
             catalogue: catalogue.clone(),
             contests: Arc::clone(&keeping.contests),
             speakers: Speakers {
+                routing: pools::routing(self.config)?,
                 pools: judging.map(|half| half.pools.clone()),
                 members: gateway.map(|gateway| Arc::clone(&gateway.wire.members)),
             },

@@ -66,6 +66,7 @@ impl System {
 /// Shows the progress of judgehosts, and stops those that work on what was cancelled.
 fn showing(keeping: &Keeping, stop: Stop) -> impl Fn(News) + use<> {
     let (store, hub) = (keeping.store.clone(), Arc::clone(&keeping.hub));
+    let gate = Arc::clone(&keeping.gate);
     move |news| match news {
         News::Held(judgement)
         | News::Progress(
@@ -80,6 +81,7 @@ fn showing(keeping: &Keeping, stop: Stop) -> impl Fn(News) + use<> {
             } = &event
             {
                 store.note_begun(*judgement, *attempt);
+                gate.begun(judgement.submission);
             }
             hub.publish_live(event, at);
         }

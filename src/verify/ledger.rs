@@ -22,7 +22,7 @@ pub(crate) struct Ledger {
 }
 
 /// The sums.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Cost {
     /// From the first submission handed in to the last verdict.

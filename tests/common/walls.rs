@@ -3,6 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use serde_json::json;
+
+use super::people::Who;
 use super::server::Options;
 
 /// The image that `deploy/images/build` makes in the daemon of `DOCKER_HOST`.
@@ -88,4 +91,42 @@ pub(crate) fn try_docker(arguments: &[&str]) -> Option<String> {
     let output = Command::new("docker").args(arguments).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     output.status.success().then_some(said)
+}
+
+/// Breaks the only pool of the server at `host`: the one at `door` refuses submissions until that works again, and none is lost.
+pub(crate) fn break_and_mend(host: &str, door: &str) {
+    let anybody = Who::default();
+    let plant = |failures: u64| {
+        let body = json!({"pool": "container", "failures": failures});
+        assert_eq!(
+            anybody
+                .send(host, "POST /api/v1/system/faults", &body)
+                .json()["hit"],
+            true
+        );
+    };
+    let mut taken = Vec::new();
+    let mut offer_until = |status| {
+        let answers = (0..200).map(|n| {
+            std::thread::sleep(std::time::Duration::from_millis(200));
+            anybody
+                .with("x-gavel-user", &n.to_string())
+                .offer(door, &json!({}))
+        });
+        let mut answers =
+            answers.inspect(|it| taken.extend(it.json()["id"].as_str().map(str::to_owned)));
+        answers.find(|it| it.status == status).expect("in time")
+    };
+    anybody.follow(door, &anybody.submit(door, &json!({})));
+    plant(1_000_000);
+    let refused = offer_until(503);
+    refused.refused(503, "wall_unavailable");
+    assert!(refused.header("retry-after").is_some());
+    plant(0);
+    offer_until(202);
+    let verdicts: Vec<_> = taken
+        .iter()
+        .map(|id| anybody.follow(door, id).pop().unwrap())
+        .collect();
+    assert_eq!(verdicts.last().unwrap()["payload"]["verdict"], "WA");
 }

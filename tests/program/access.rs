@@ -1,5 +1,6 @@
 //! Servers with accounts: the tenants `a` and `b`, and four contests of `a`.
 
+mod limits;
 mod opening;
 mod proofs;
 mod routes;
@@ -46,7 +47,11 @@ impl Site {
             started_in: Some(dir.path().to_owned()),
             ..Options::default()
         };
-        let usual = ["paths.problems=problems", "paths.contests=contests"];
+        let usual = [
+            "paths.problems=problems",
+            "paths.contests=contests",
+            "admission.address_bucket.burst=10000",
+        ];
         let server = Server::start(
             usual
                 .iter()

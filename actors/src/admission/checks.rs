@@ -1,26 +1,21 @@
 //! All checks of admission together: buckets, quota, breakers and load give one decision. Pure: times are arguments.
 
-use std::collections::HashMap;
-use std::net::IpAddr;
 use std::time::Duration;
 
-use judging::ids::{TenantId, Timestamp, UserId};
-use judging::submissions::Submission;
+use judging::submissions::{Priority, Submission};
 
-use super::client::{Client, Rule};
+use super::client::Client;
+use super::clients::{Clients, Limits, Moment};
 use super::config::AdmissionConfig;
 use super::fairness::goes_direct;
 use super::load::Load;
-use super::quota::{QuotaLimits, QuotaLog, QuotaWindow};
+use super::marks::Mark;
 use super::refusal::Refusal;
-use super::shedding::Shedding;
-use super::token_bucket::TokenBucket;
+use super::shedding::{Shedding, Waiting};
 use crate::breaker::Breaker;
 
-/// The breaker of the store.
-pub const STORE_BREAKER: &str = "store";
-
-pub(super) type PerUser<T> = HashMap<TenantId, HashMap<UserId, T>>;
+/// When to ask again while nobody knows how fast the queue is worked off.
+const UNMEASURED: Duration = Duration::from_secs(30);
 
 /// What an admitted submission is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,247 +27,134 @@ pub struct Admitted {
 /// The state that all checks need.
 #[derive(Default)]
 pub(super) struct Checks {
-    pub(super) buckets: PerUser<TokenBucket>,
-    pub(super) ips: HashMap<IpAddr, TokenBucket>,
-    pub(super) quotas: PerUser<QuotaLog>,
-    pub(super) remembered: usize,
+    pub(super) clients: Clients,
     pub(super) shedding: Shedding,
-    pub(super) breakers: HashMap<String, Breaker>,
+    /// Of the log, once it has failed.
+    pub(super) breaker: Option<Breaker>,
+    /// Whether the log is the stream of a broker.
+    pub(super) has_broker: bool,
     pub(super) load: Load,
     /// Why everything is refused, while it is.
     pub(super) held: Option<String>,
 }
 
-/// One moment on both clocks.
-#[derive(Clone, Copy)]
-pub(super) struct Moment {
-    pub(super) now: Duration,
-    pub(super) wall: Timestamp,
-}
-
-pub(super) fn of_user<'a, T>(
-    map: &'a mut PerUser<T>,
-    tenant: &TenantId,
-    user: &UserId,
-) -> Option<&'a mut T> {
-    map.get_mut(tenant)?.get_mut(user)
+/// A submission that asks, with all that can be worked out before the lock is taken.
+pub(super) struct Asking<'a> {
+    pub(super) submission: &'a Submission,
+    pub(super) client: &'a Client,
+    pub(super) id: Mark,
+    pub(super) limits: Limits,
+    pub(super) at: Moment,
 }
 
 impl Checks {
     pub(super) fn decide(
         &mut self,
         config: &AdmissionConfig,
-        submission: &Submission,
-        client: &Client,
-        quota: Option<&QuotaLimits>,
-        at: Moment,
+        asking: &Asking<'_>,
     ) -> Result<Admitted, Refusal> {
-        let mut refusals = Vec::new();
-        refusals.extend(self.check_buckets(config, submission, client, at.now));
-        refusals.extend(quota.and_then(|limits| self.check_quota(submission, limits, at.wall)));
-        refusals.extend(self.check_breakers(client, at.now));
-        refusals.extend(self.check_load(config, submission, client));
-        if let Some(longest) = refusals
-            .iter()
-            .filter_map(|refusal| refusal.retry_after)
-            .max()
-        {
-            let mut first = refusals.swap_remove(0);
-            first.retry_after = Some(longest);
-            return Err(first);
+        let Asking {
+            submission,
+            client,
+            id,
+            limits,
+            at,
+        } = asking;
+        let waiting = self.load.waiting(limits.tenant);
+        let mut first: Option<Refusal> = None;
+        let mut note = |refusal: Option<Refusal>| {
+            if let Some(refusal) = refusal {
+                let wait = refusal.retry_after;
+                let first = first.get_or_insert(refusal);
+                first.retry_after = first.retry_after.max(wait);
+            }
+        };
+        note(self.clients.check_bucket(limits, at.now));
+        note(self.clients.check_quota(limits, at.wall));
+        note(self.check_log(at.now));
+        note(client.pools_back_in.map(without_pools));
+        note(self.check_load(config, submission.priority, waiting));
+        note(client.is_run.then(|| self.check_wait(config)).flatten());
+        note(self.clients.check_room(limits, config.remembered_clients));
+        if let Some(refusal) = first {
+            return Err(refusal);
         }
-        self.take(config, submission, client, at)
+        // With the time that the log will show, so that it counts once.
+        self.clients.take(
+            limits,
+            submission.id,
+            Moment {
+                wall: submission.received_at,
+                ..*at
+            },
+        );
+        if let Some(breaker) = &mut self.breaker {
+            breaker.enter(at.now);
+        }
+        self.load
+            .add(*id, limits.tenant, submission.priority, at.now);
+        let deferred = !goes_direct(&config.fairness, waiting.of_tenant, waiting.total);
+        Ok(Admitted { deferred })
     }
 
-    fn check_buckets(
-        &self,
-        config: &AdmissionConfig,
-        submission: &Submission,
-        client: &Client,
-        now: Duration,
-    ) -> Option<Refusal> {
-        let of_user = self
-            .buckets
-            .get(&submission.tenant)
-            .and_then(|of| of.get(client.holder(&submission.user)));
-        let user = client
-            .bucket
-            .or(config.user_bucket)
-            .and_then(|limits| of_user?.wait(&limits, now));
-        let of_ip = client.ip.and_then(|ip| self.ips.get(&ip));
-        let ip = client
-            .bucket
-            .or(config.ip_bucket)
-            .and_then(|limits| of_ip?.wait(&limits, now));
-        match (user, ip) {
-            (Some(wait), other) => {
-                let wait = other.map_or(wait, |other| other.max(wait));
-                Some(Refusal::too_many(
-                    "rate_limited",
-                    "You are submitting too fast.",
-                    wait,
-                ))
-            }
-            (None, Some(wait)) => Some(Refusal::too_many(
-                "rate_limited_address",
-                "Too many submissions come from your address.",
-                wait,
-            )),
-            (None, None) => None,
-        }
+    /// What the breaker is called.
+    pub(super) fn log_name(&self) -> &'static str {
+        if self.has_broker { "broker" } else { "store" }
     }
 
-    fn check_quota(
-        &self,
-        submission: &Submission,
-        limits: &QuotaLimits,
-        wall: Timestamp,
-    ) -> Option<Refusal> {
-        let log = self.quotas.get(&submission.tenant)?.get(&submission.user)?;
-        let (wait, window) = log.wait(limits, wall)?;
-        Some(match window {
-            QuotaWindow::Minute => {
-                let message = format!(
-                    "Your quota is {} submissions per minute.",
-                    limits.per_minute
-                );
-                Refusal::too_many("quota_minute", message, wait)
+    fn check_log(&self, now: Duration) -> Option<Refusal> {
+        let wait = self.breaker.as_ref().and_then(|breaker| breaker.wait(now));
+        let mut refusal = match (&self.held, wait) {
+            (None, None) => return None,
+            (Some(reason), _) => Refusal::without_broker(reason),
+            (None, Some(_)) if self.has_broker => {
+                Refusal::without_broker("the last ones did not come back from the broker")
             }
-            QuotaWindow::Day => {
-                let message = format!("Your quota is {} submissions per day.", limits.per_day);
-                Refusal::too_many("quota_day", message, wait)
-            }
-        })
-    }
-
-    fn check_breakers(&self, client: &Client, now: Duration) -> Option<Refusal> {
-        if let Some(reason) = &self.held {
-            return Some(Refusal::without_broker(reason));
-        }
-        let names =
-            std::iter::once(STORE_BREAKER).chain(client.breakers.iter().map(String::as_str));
-        let waits = names.filter_map(|name| Some((name, self.breakers.get(name)?.wait(now)?)));
-        let (name, wait) = waits.max_by_key(|(_, wait)| *wait)?;
-        Some(if name == STORE_BREAKER {
-            Refusal::unavailable(
+            (None, Some(wait)) => Refusal::unavailable(
                 "store_unavailable",
                 "The store fails; submissions are not taken for the moment.",
                 wait,
-            )
-        } else {
-            Refusal::unavailable(
-                "wall_unavailable",
-                "The sandboxes for this submission fail for the moment.",
-                wait,
-            )
-        })
+            ),
+        };
+        refusal.retry_after = wait.or(refusal.retry_after);
+        Some(refusal)
     }
 
     fn check_load(
         &mut self,
         config: &AdmissionConfig,
-        submission: &Submission,
-        client: &Client,
+        priority: Priority,
+        waiting: Waiting,
     ) -> Option<Refusal> {
-        const UNMEASURED: Duration = Duration::from_secs(30);
-        let waiting = self.load.waiting(&submission.tenant);
-        self.shedding.follow(&config.shedding, waiting.total);
-        if self
-            .shedding
-            .refuses(&config.shedding, submission.priority, waiting)
-        {
-            let surplus = waiting.total.saturating_sub(config.shedding.low_water) + 1;
-            let wait = self
-                .load
-                .drain
-                .time_for(surplus)
-                .unwrap_or(UNMEASURED)
-                .max(Duration::from_secs(1));
-            return Some(Refusal::unavailable(
-                "overloaded",
-                "Too many submissions wait already.",
-                wait,
-            ));
-        }
+        let marks = &config.shedding;
+        self.shedding.follow(marks, waiting.total);
+        self.shedding.refuses(marks, priority, waiting).then(|| {
+            // Who has little waiting is refused only at twice the mark.
+            let wait = match waiting.is_longest() {
+                true => self
+                    .load
+                    .time_to_shed(waiting.total.saturating_sub(marks.low_water) + 1),
+                false => self
+                    .load
+                    .drain()
+                    .time_for(waiting.total - marks.high_water * 2 + 1),
+            };
+            let wait = wait.unwrap_or(UNMEASURED).max(Duration::from_secs(1));
+            Refusal::unavailable("overloaded", "Too many submissions wait already.", wait)
+        })
+    }
+
+    fn check_wait(&self, config: &AdmissionConfig) -> Option<Refusal> {
         let bound = Duration::from_secs_f64(config.run_wait_seconds.clamp(0.0, 86_400.0));
-        let expected = self.load.drain.time_for(waiting.total)?;
-        let excess = expected
-            .checked_sub(bound)
-            .filter(|excess| client.is_run && !excess.is_zero())?;
-        let message = format!(
-            "The expected wait is {} s, longer than a run is worth.",
-            expected.as_secs()
-        );
+        let expected = self.load.drain().time_for(self.load.total())?;
+        let excess = expected.checked_sub(bound).filter(|it| !it.is_zero())?;
+        let seconds = expected.as_secs();
+        let message = format!("The expected wait is {seconds} s, longer than a run is worth.");
         Some(Refusal::unavailable("wait_too_long", message, excess))
     }
+}
 
-    fn take(
-        &mut self,
-        config: &AdmissionConfig,
-        submission: &Submission,
-        client: &Client,
-        at: Moment,
-    ) -> Result<Admitted, Refusal> {
-        if self.remembered >= config.remembered_clients {
-            self.forget_idle(at.now, at.wall);
-            if self.remembered >= config.remembered_clients {
-                let wait = Duration::from_secs(5);
-                return Err(Refusal::unavailable(
-                    "too_many_clients",
-                    "Too many clients are active at once.",
-                    wait,
-                ));
-            }
-        }
-        if let Some(limits) = client.bucket.or(config.user_bucket) {
-            let of_tenant = self.buckets.entry(submission.tenant.clone()).or_default();
-            let bucket = of_tenant
-                .entry(client.holder(&submission.user).clone())
-                .or_insert_with(|| {
-                    self.remembered += 1;
-                    TokenBucket::default()
-                });
-            bucket.take(&limits, at.now);
-        }
-        if let (Some(limits), Some(ip)) = (client.bucket.or(config.ip_bucket), client.ip) {
-            let bucket = self.ips.entry(ip).or_insert_with(|| {
-                self.remembered += 1;
-                TokenBucket::default()
-            });
-            bucket.take(&limits, at.now);
-        }
-        if client.quota != Rule::Off
-            && let Some(log) = of_user(&mut self.quotas, &submission.tenant, &submission.user)
-        {
-            log.take(at.wall);
-        }
-        for name in std::iter::once(STORE_BREAKER).chain(client.breakers.iter().map(String::as_str))
-        {
-            if let Some(breaker) = self.breakers.get_mut(name) {
-                breaker.enter(at.now);
-            }
-        }
-        let waiting = self.load.waiting(&submission.tenant);
-        let deferred = !goes_direct(&config.fairness, waiting.of_tenant, waiting.total);
-        self.load.add(
-            submission.id,
-            &submission.tenant,
-            submission.priority,
-            at.now,
-        );
-        Ok(Admitted { deferred })
-    }
-
-    pub(super) fn forget_idle(&mut self, now: Duration, wall: Timestamp) {
-        for of_tenant in self.buckets.values_mut() {
-            of_tenant.retain(|_, bucket| !bucket.is_full(now));
-        }
-        self.buckets.retain(|_, of_tenant| !of_tenant.is_empty());
-        for of_tenant in self.quotas.values_mut() {
-            of_tenant.retain(|_, log| !log.is_idle(wall));
-        }
-        self.quotas.retain(|_, of_tenant| !of_tenant.is_empty());
-        self.ips.retain(|_, bucket| !bucket.is_full(now));
-        self.remembered = self.ips.len() + self.buckets.values().map(HashMap::len).sum::<usize>();
-    }
+fn without_pools(wait: Duration) -> Refusal {
+    let sentence = "The sandboxes for this submission fail for the moment.";
+    Refusal::unavailable("wall_unavailable", sentence, wait)
 }

@@ -1,6 +1,6 @@
 //! Who asks for admission, and which limits apply to it.
 
-use std::net::IpAddr;
+use std::time::Duration;
 
 use judging::ids::UserId;
 
@@ -34,21 +34,28 @@ impl<T: Copy> Rule<T> {
 pub struct Client {
     /// Under which name its bucket is kept, if not under the user's: all users of a key with a limit share one.
     pub key: Option<UserId>,
-    /// The peer's address; `None` where it identifies nobody, as on loopback behind a proxy.
-    pub ip: Option<IpAddr>,
-    /// Buckets of user and address.
+
+    /// Bucket of the user, or of the key.
     pub bucket: Rule<BucketLimits>,
     /// Quota of the user.
     pub quota: Rule<QuotaLimits>,
     /// Whether a person waits for the answer, so that it is worth nothing if it comes too late.
     pub is_run: bool,
-    /// Breakers besides the store's that must be closed: those of the pools that can judge it.
-    pub breakers: Vec<String>,
+    /// When a pool that could judge it is tried again, if the breakers of all such pools are open.
+    pub pools_back_in: Option<Duration>,
 }
 
-impl Client {
-    /// Whose bucket counts for a user.
-    pub(super) fn holder<'a>(&'a self, user: &'a UserId) -> &'a UserId {
-        self.key.as_ref().unwrap_or(user)
-    }
+/// How much of one limit is left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Standing {
+    /// `rate`, `minute`, `day` or `address`.
+    pub name: &'static str,
+    /// How many it allows in a window.
+    pub limit: u32,
+    /// That window; of a bucket the time in which it fills.
+    pub window: Duration,
+    /// How many would pass now.
+    pub left: u32,
+    /// Until that is one more; zero when nothing is used.
+    pub more_in: Duration,
 }

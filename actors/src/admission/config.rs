@@ -14,19 +14,21 @@ use crate::breaker::BreakerConfig;
 pub struct AdmissionConfig {
     /// Rate limit of each user.
     pub user_bucket: BucketLimits,
-    /// Rate limit of each address; without effect, because no interface counts by address.
+    /// Requests of each address that are not signed in.
+    pub address_bucket: BucketLimits,
+    /// Ignored.
     pub ip_bucket: BucketLimits,
     /// Quota of each user; see `http.quotas`.
     pub quota: QuotaLimits,
     /// Shedding of load.
     pub shedding: SheddingConfig,
-    /// Circuit breakers of the store and of each pool.
+    /// Circuit breakers of the store, the broker and each pool.
     pub breaker: BreakerConfig,
     /// Shares of tenants, in a cluster.
     pub fairness: FairnessConfig,
     /// Longest expected wait of a run without a problem, in seconds; without effect, because no interface takes such runs.
     pub run_wait_seconds: f64,
-    /// Users and addresses that are remembered at most; a stranger is refused while all of them are active.
+    /// Users and keys that are remembered at most; a stranger is refused while all of them are active.
     pub remembered_clients: usize,
     /// Seconds to wait for the store before it counts as failing.
     pub store_timeout_seconds: u64,
@@ -36,6 +38,10 @@ impl Default for AdmissionConfig {
     fn default() -> Self {
         Self {
             user_bucket: BucketLimits::default(),
+            address_bucket: BucketLimits {
+                burst: 100,
+                refill_per_second: 20.0,
+            },
             ip_bucket: BucketLimits::default(),
             quota: QuotaLimits::default(),
             shedding: SheddingConfig::default(),

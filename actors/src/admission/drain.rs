@@ -7,6 +7,9 @@ use std::time::Duration;
 /// Busy time after which a verdict counts half.
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
+/// Less time is left to pass with the next: a power costs more than all else of an admission.
+const STEP: Duration = Duration::from_millis(1);
+
 /// The rate; `now` is monotonic time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DrainRate {
@@ -29,13 +32,17 @@ impl DrainRate {
 
     /// Takes note of how much is outstanding from now on.
     pub fn outstanding(&mut self, count: usize, now: Duration) {
-        self.pass(now);
+        if (count > 0) != (self.outstanding > 0) || now >= self.at + STEP {
+            self.pass(now);
+        }
         self.outstanding = count;
     }
 
     /// Takes note of a verdict.
     pub fn verdict(&mut self, now: Duration) {
-        self.pass(now);
+        if now >= self.at + STEP {
+            self.pass(now);
+        }
         self.verdicts += 1.0;
     }
 

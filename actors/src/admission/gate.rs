@@ -3,7 +3,7 @@
 //! **Invariants**: nothing is taken from a bucket or quota unless all checks agree, so a refused request costs its sender nothing. A
 //! refusal names the longest of all waits, so that the same request passes after it. Nothing blocks under the lock.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use judging::events::{Event, Sequenced};
@@ -12,14 +12,22 @@ use judging::submissions::{Priority, Submission};
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::checks::{Admitted, Checks, Moment, of_user};
-use super::client::{Client, Rule};
+use super::checks::{Admitted, Asking, Checks};
+use super::client::{Client, Standing};
+use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
-use super::quota::QuotaLog;
+use super::line::{self, Place};
+use super::marks::{ByMark, Mark};
+use super::quota::DAY_MS;
 use super::refusal::Refusal;
 use crate::breaker::{Breaker, BreakerState};
 use crate::clock::Clock;
 use crate::store::{PendingJudgement, Store};
+
+/// Positions are used for so long for each submission that waits: some hundred times what working them out takes.
+const LINE_LASTS: Duration = Duration::from_micros(50);
+/// Up to this length they are worked out anew for a submission that has just come.
+const SHORT_LINE: usize = 4096;
 
 /// What the gate needs to know to give back what it took.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +59,7 @@ pub enum Outcome {
 }
 
 /// The state of admission, for `GET /api/v1/system`.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GateStatus {
     /// Accepted and without a verdict.
@@ -72,6 +80,10 @@ pub struct AdmissionGate {
     clock: Arc<dyn Clock>,
     store: Store,
     checks: Mutex<Checks>,
+    /// The positions of those that wait, and until when they are used.
+    line: Mutex<(Duration, ByMark<usize>)>,
+    /// By priority, and by whether it was deferred: finding a counter by its name costs as much as deciding.
+    admitted: [[OnceLock<metrics::Counter>; 2]; 3],
 }
 
 impl AdmissionGate {
@@ -82,6 +94,8 @@ impl AdmissionGate {
             clock,
             store: store.clone(),
             checks: Mutex::default(),
+            line: Mutex::default(),
+            admitted: Default::default(),
         };
         gate.reconcile();
         gate
@@ -99,96 +113,107 @@ impl AdmissionGate {
     /// # Errors
     /// The [`Refusal`] for the client.
     pub fn check(&self, submission: &Submission, client: &Client) -> Result<Admitted, Refusal> {
-        let quota = client.quota.or(self.config.quota);
-        if quota.is_some() {
-            self.recall(submission);
+        let limits = Limits::of(&self.config, &submission.tenant, &submission.user, client);
+        let at = self.moment(&limits);
+        if let Some((user, quota)) = limits.quota {
+            self.recall(submission, user, quota.depth(), at);
         }
-        let moment = Moment {
-            now: self.clock.monotonic(),
-            wall: self.clock.now(),
+        let asking = Asking {
+            submission,
+            client,
+            id: Mark::of(submission.id),
+            limits,
+            at,
         };
-        let mut checks = self.checks.lock();
-        let verdict = checks.decide(&self.config, submission, client, quota.as_ref(), moment);
-        drop(checks);
-        match &verdict {
-            Ok(admitted) => {
-                let deferred = if admitted.deferred { "yes" } else { "no" };
-                metrics::counter!("gavel_admitted_total", "priority" => label(submission.priority), "deferred" => deferred)
-                    .increment(1);
-            }
-            Err(refusal) => {
-                metrics::counter!("gavel_refused_total", "code" => refusal.code, "priority" => label(submission.priority))
-                    .increment(1);
-            }
+        let decision = self.checks.lock().decide(&self.config, &asking);
+        let priority = submission.priority;
+        let admitted = decision.inspect_err(|refusal| refusal.count(priority.name()))?;
+        let counter = self.admitted[priority as usize][usize::from(admitted.deferred)].get_or_init(|| {
+let deferred = if admitted.deferred { "yes" } else { "no" };
+metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferred" => deferred) });
+        counter.increment(1);
+        Ok(admitted)
+    }
+
+    /// Only quotas need the time of day.
+    fn moment(&self, limits: &Limits) -> Moment {
+        Moment {
+            now: self.clock.monotonic(),
+            wall: limits.quota.map_or(Timestamp(0), |_| self.clock.now()),
         }
-        verdict
     }
 
     /// Reads a user's last day from the store when it is not in memory: quotas outlive the process.
-    fn recall(&self, submission: &Submission) {
-        let known = |checks: &Checks| {
-            checks
-                .quotas
-                .get(&submission.tenant)
-                .is_some_and(|of| of.contains_key(&submission.user))
-        };
-        if known(&self.checks.lock()) {
+    fn recall(&self, submission: &Submission, user: Mark, depth: usize, at: Moment) {
+        let most = self.config.remembered_clients;
+        if !self
+            .checks
+            .lock()
+            .clients
+            .count_for(user, depth, most, at.now)
+        {
             return;
         }
-        let since = Timestamp(self.clock.now().0.saturating_sub(24 * 3600 * 1000));
-        let limit = usize::try_from(self.config.quota.per_day)
-            .unwrap_or(0)
-            .max(64);
-        // If the store cannot be read, nobody is refused by quota; the store's breaker takes care of it.
-        let times = self
+        let since = Timestamp(at.wall.0.saturating_sub(DAY_MS));
+        let stored = self
             .store
-            .received_since(&submission.tenant, &submission.user, since, limit)
-            .unwrap_or_default();
-        let mut checks = self.checks.lock();
-        if !known(&checks) {
-            let of_tenant = checks.quotas.entry(submission.tenant.clone()).or_default();
-            of_tenant.insert(submission.user.clone(), QuotaLog::from_times(times));
+            .received_since(&submission.tenant, &submission.user, since, depth);
+        // If the store cannot be read, nobody is refused by quota; its breaker takes care of it.
+        if let Ok(times) = stored {
+            self.checks.lock().clients.recall(user, depth, &times);
         }
+    }
+
+    /// What is left of each limit of a user.
+    #[must_use]
+    pub fn standings(&self, tenant: &TenantId, user: &UserId, client: &Client) -> Vec<Standing> {
+        let limits = Limits::of(&self.config, tenant, user, client);
+        let at = self.moment(&limits);
+        self.checks.lock().clients.standings(&limits, at)
+    }
+
+    /// Where a submission waits, if it does.
+    #[must_use]
+    pub fn place(&self, id: SubmissionId) -> Option<Place> {
+        let (id, now) = (Mark::of(id), self.clock.monotonic());
+        let (until, positions) = &mut *self.line.lock();
+        let checks = Some(self.checks.lock()).filter(|checks| checks.load.waits(id))?;
+        let drain = *checks.load.drain();
+        if now >= *until || checks.load.total() <= SHORT_LINE && !positions.contains_key(&id) {
+            let (waiting, fairness) = (checks.load.line(), self.config.fairness);
+            let direct = checks
+                .has_broker
+                .then_some(fairness.alpha * fairness.buffer as f64);
+            drop(checks);
+            *until = now + LINE_LASTS.mul_f64(waiting.len() as f64);
+            *positions = line::positions(waiting, direct.unwrap_or(0.0) as usize);
+        }
+        let position = *positions.get(&id)?;
+        Some(Place {
+            position,
+            wait: drain.time_for(position),
+        })
     }
 
     /// Gives back what [`AdmissionGate::check`] took, for a submission that certainly was not stored.
     pub fn cancel(&self, ticket: &Ticket, client: &Client) {
-        let now = self.clock.monotonic();
+        let limits = Limits::of(&self.config, &ticket.tenant, &ticket.user, client);
+        let (id, now) = (Mark::of(ticket.submission), self.clock.monotonic());
         let mut checks = self.checks.lock();
-        checks.load.remove(ticket.submission, now);
-        if let Some(limits) = client.bucket.or(self.config.user_bucket)
-            && let Some(bucket) = of_user(
-                &mut checks.buckets,
-                &ticket.tenant,
-                client.holder(&ticket.user),
-            )
-        {
-            bucket.give_back(&limits);
-        }
-        if let Some(limits) = client.bucket.or(self.config.ip_bucket)
-            && let Some(bucket) = client.ip.and_then(|ip| checks.ips.get_mut(&ip))
-        {
-            bucket.give_back(&limits);
-        }
-        if client.quota != Rule::Off
-            && let Some(log) = of_user(&mut checks.quotas, &ticket.tenant, &ticket.user)
-        {
-            log.give_back();
-        }
+        checks.load.remove(id, now);
+        checks.clients.give_back(&limits, ticket.submission);
     }
 
-    /// Feeds a breaker: [`super::STORE_BREAKER`], or one of your own name (bounded by what the configuration names: back ends, webhooks).
-    pub fn report(&self, breaker: &str, outcome: Outcome) {
-        let now = self.clock.monotonic();
+    /// Feeds the breaker of the log: the store's, or in a cluster the broker's.
+    pub fn report(&self, outcome: Outcome) {
         let mut checks = self.checks.lock();
-        if outcome == Outcome::Succeeded && !checks.breakers.contains_key(breaker) {
+        if outcome == Outcome::Succeeded && checks.breaker.is_none() {
             return;
         }
-        let config = self.config.breaker;
+        let (breaker, now) = (checks.log_name(), self.clock.monotonic());
         let core = checks
-            .breakers
-            .entry(breaker.to_owned())
-            .or_insert_with(|| Breaker::new(config));
+            .breaker
+            .get_or_insert_with(|| Breaker::new(self.config.breaker));
         let before = core.state(now);
         match outcome {
             Outcome::Succeeded => core.succeeded(),
@@ -198,34 +223,43 @@ impl AdmissionGate {
         drop(checks);
         if before != after {
             tracing::warn!(breaker, ?before, ?after, "circuit breaker changed");
-            metrics::counter!("gavel_breaker_changes_total", "breaker" => breaker.to_owned())
-                .increment(1);
+            metrics::counter!("gavel_breaker_changes_total", "breaker" => breaker).increment(1);
         }
+    }
+
+    /// Follows the log: what was accepted anywhere counts against its user's quota, and is outstanding until its verdict.
+    pub fn observe(&self, events: &[Arc<Sequenced>]) {
+        let now = self.clock.monotonic();
+        let Checks { load, clients, .. } = &mut *self.checks.lock();
+        for Sequenced { event, .. } in events.iter().map(AsRef::as_ref) {
+            let id = || Mark::of(event.submission());
+            match event {
+                Event::SubmissionAccepted(one) => {
+                    let tenant = Mark::of(&one.tenant);
+                    load.add(id(), tenant, one.priority, now);
+                    clients.note(|| tenant.and(one.user.as_str()), one.received_at, one.id);
+                }
+                Event::JudgingStarted { .. } => load.begin(id(), now),
+                // It says nothing of how fast judging is.
+                Event::Judged(report) if report.cancellation().is_some() => {
+                    load.remove(id(), now);
+                }
+                Event::Judged(_) => load.judged(id(), now),
+                Event::Compiled { .. } | Event::RunJudged { .. } => {}
+            }
+        }
+    }
+
+    /// Takes note that a judgehost has begun a submission, which the log of a cluster does not say.
+    pub fn begun(&self, id: SubmissionId) {
+        let (id, now) = (Mark::of(id), self.clock.monotonic());
+        self.checks.lock().load.begin(id, now);
     }
 
     /// Refuses everything while something that every submission needs is away: the broker of a cluster. `None` lets in again.
     pub fn hold(&self, reason: Option<String>) {
-        self.checks.lock().held = reason;
-    }
-
-    /// Follows the log: what was accepted anywhere is outstanding until its verdict.
-    pub fn observe(&self, events: &[Arc<Sequenced>]) {
-        let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
-        for event in events {
-            match &event.event {
-                Event::SubmissionAccepted(one) => {
-                    checks.load.add(one.id, &one.tenant, one.priority, now)
-                }
-                Event::Judged(report) => {
-                    if checks.load.remove(report.judgement.submission, now) {
-                        checks.load.drain.verdict(now);
-                    }
-                }
-                Event::JudgingStarted { .. } | Event::Compiled { .. } | Event::RunJudged { .. } => {
-                }
-            }
-        }
+        (checks.has_broker, checks.held) = (true, reason);
     }
 
     /// Takes over what the store says is pending; heals every count that a lost answer or a panic left wrong.
@@ -240,29 +274,42 @@ impl AdmissionGate {
         const ON_ITS_WAY: Duration = Duration::from_secs(10);
         let now = self.clock.monotonic();
         // Before the lock is taken, which every request needs: there may be some hundred thousand.
-        let owed = pending.iter().map(|one| one.judgement.submission).collect();
-        let mut checks = self.checks.lock();
-        checks.load.reconcile(pending, &owed, ON_ITS_WAY, now);
+        let marked = |one: &PendingJudgement| {
+            (
+                Mark::of(one.judgement.submission),
+                Mark::of(&one.tenant),
+                one.priority,
+            )
+        };
+        let pending: Vec<_> = pending.iter().map(marked).collect();
+        let owed = pending.iter().map(|(id, ..)| (*id, ())).collect();
+        let load = &mut self.checks.lock().load;
+        load.keep_only(&owed, ON_ITS_WAY, now);
+        for (id, tenant, priority) in pending {
+            load.add(id, tenant, priority, now);
+        }
     }
 
     /// Forgets full buckets and idle users, updates load shedding, and sets the gauges. Called regularly by the actor.
     pub fn tick(&self) {
-        let (now, wall) = (self.clock.monotonic(), self.clock.now());
+        let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
-        checks.forget_idle(now, wall);
+        checks
+            .clients
+            .forget_idle(self.config.remembered_clients, now);
         let total = checks.load.total();
         let shedding = checks.shedding.follow(&self.config.shedding, total);
         for priority in [Priority::High, Priority::Normal, Priority::Low] {
             let count = checks.load.of_priority(priority) as f64;
-            metrics::gauge!("gavel_outstanding", "priority" => label(priority)).set(count);
+            metrics::gauge!("gavel_outstanding", "priority" => priority.name()).set(count);
         }
         metrics::gauge!("gavel_shedding").set(f64::from(u8::from(shedding)));
-        metrics::gauge!("gavel_admission_clients").set(checks.remembered as f64);
+        metrics::gauge!("gavel_admission_clients").set(checks.clients.len() as f64);
         metrics::gauge!("gavel_drain_per_second")
-            .set(checks.load.drain.per_second().unwrap_or(0.0));
-        for (name, breaker) in &checks.breakers {
+            .set(checks.load.drain().per_second().unwrap_or(0.0));
+        if let Some(breaker) = &checks.breaker {
             let open = breaker.state(now) != BreakerState::Closed;
-            metrics::gauge!("gavel_breaker_open", "breaker" => name.clone())
+            metrics::gauge!("gavel_breaker_open", "breaker" => checks.log_name())
                 .set(f64::from(u8::from(open)));
         }
     }
@@ -272,26 +319,14 @@ impl AdmissionGate {
     pub fn status(&self) -> GateStatus {
         let now = self.clock.monotonic();
         let checks = self.checks.lock();
-        let mut breakers: Vec<_> = checks
-            .breakers
-            .iter()
-            .map(|(name, core)| (name.clone(), core.state(now)))
-            .collect();
-        breakers.sort_by(|one, other| one.0.cmp(&other.0));
+        let state = |core: &Breaker| (checks.log_name().to_owned(), core.state(now));
+        let breakers = checks.breaker.iter().map(state).collect();
         GateStatus {
             outstanding: checks.load.total(),
             tenants: checks.load.tenants(),
             shedding: checks.shedding.is_active(),
-            drain_per_second: checks.load.drain.per_second(),
+            drain_per_second: checks.load.drain().per_second(),
             breakers,
         }
-    }
-}
-
-fn label(priority: Priority) -> &'static str {
-    match priority {
-        Priority::Low => "low",
-        Priority::Normal => "normal",
-        Priority::High => "high",
     }
 }

@@ -1,31 +1,44 @@
 //! What is outstanding: accepted and without a verdict, by priority and tenant. Counts reservations too, so that a burst that is
 //! not durable yet is seen by the next request.
 
-use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
-use judging::ids::{SubmissionId, TenantId};
 use judging::submissions::Priority;
 
 use super::drain::DrainRate;
+use super::marks::{ByMark, Mark};
 use super::shedding::Waiting;
-use crate::store::PendingJudgement;
 
-struct Member {
-    tenant: TenantId,
-    priority: Priority,
+/// With so many that have not begun, every slot is taken to be busy.
+const BACKLOG: usize = 8;
+
+/// One outstanding submission.
+#[derive(Clone, Copy)]
+pub(super) struct Member {
+    pub(super) tenant: Mark,
+    pub(super) priority: Priority,
+    /// In the order of arrival.
+    pub(super) number: u64,
+    has_begun: bool,
     added_at: Duration,
 }
 
 /// The outstanding submissions.
 #[derive(Default)]
 pub(super) struct Load {
-    members: HashMap<SubmissionId, Member>,
-    tenants: HashMap<TenantId, usize>,
+    members: ByMark<Member>,
+    tenants: ByMark<usize>,
     low: usize,
     normal: usize,
     high: usize,
-    pub(super) drain: DrainRate,
+    begun: usize,
+    arrivals: u64,
+    /// Verdicts while anything is outstanding.
+    drain: DrainRate,
+    /// Verdicts while there is a backlog: what all slots together can do.
+    capacity: DrainRate,
+    /// Arrivals meanwhile that shedding would let pass.
+    passing: DrainRate,
 }
 
 impl Load {
@@ -45,18 +58,6 @@ impl Load {
         }
     }
 
-    /// What waits, as a submission of `tenant` arrives. The arriving tenant counts even with nothing waiting.
-    pub(super) fn waiting(&self, tenant: &TenantId) -> Waiting {
-        let of_tenant = self.tenants.get(tenant).copied();
-        let tenants = self.tenants.len() + usize::from(of_tenant.is_none());
-        Waiting {
-            total: self.total(),
-            low: self.low,
-            of_tenant: of_tenant.unwrap_or(0),
-            tenants,
-        }
-    }
-
     fn slot(&mut self, priority: Priority) -> &mut usize {
         match priority {
             Priority::Low => &mut self.low,
@@ -65,35 +66,94 @@ impl Load {
         }
     }
 
+    /// What waits, as a submission of `tenant` arrives. The arriving tenant counts even with nothing waiting.
+    pub(super) fn waiting(&self, tenant: Mark) -> Waiting {
+        let of_tenant = self.tenants.get(&tenant).copied();
+        Waiting {
+            total: self.total(),
+            low: self.low,
+            of_tenant: of_tenant.unwrap_or(0),
+            tenants: self.tenants.len() + usize::from(of_tenant.is_none()),
+        }
+    }
+
+    /// Whether a submission is outstanding and has not begun.
+    pub(super) fn waits(&self, id: Mark) -> bool {
+        self.members.get(&id).is_some_and(|it| !it.has_begun)
+    }
+
+    /// All that have not begun.
+    pub(super) fn line(&self) -> Vec<(Mark, Member)> {
+        let waiting = self.members.iter().filter(|(_, it)| !it.has_begun);
+        waiting.map(|(id, it)| (*id, *it)).collect()
+    }
+
+    /// How fast a queue is worked off.
+    pub(super) fn drain(&self) -> &DrainRate {
+        match self.capacity.per_second() {
+            Some(_) => &self.capacity,
+            None => &self.drain,
+        }
+    }
+
+    /// How long until `count` fewer are outstanding while load is shed: those who are not refused keep coming.
+    pub(super) fn time_to_shed(&self, count: usize) -> Option<Duration> {
+        let refilled = self.passing.per_second().unwrap_or(0.0) / self.drain().per_second()?;
+        // Where they alone fill the judge no time is right, and a client should ask again some day.
+        Some(
+            self.drain()
+                .time_for(count)?
+                .div_f64((1.0 - refilled).max(0.1)),
+        )
+    }
+
     /// Adds a submission; one that is known stays as it is.
-    pub(super) fn add(
-        &mut self,
-        id: SubmissionId,
-        tenant: &TenantId,
-        priority: Priority,
-        now: Duration,
-    ) {
+    pub(super) fn add(&mut self, id: Mark, tenant: Mark, priority: Priority, now: Duration) {
         if self.members.contains_key(&id) {
             return;
         }
+        if self.has_backlog() && (priority == Priority::High || !self.waiting(tenant).is_longest())
+        {
+            self.passing.verdict(now);
+        }
+        self.arrivals += 1;
         self.members.insert(
             id,
             Member {
-                tenant: tenant.clone(),
+                tenant,
                 priority,
+                number: self.arrivals,
+                has_begun: false,
                 added_at: now,
             },
         );
-        match self.tenants.get_mut(tenant) {
-            Some(count) => *count += 1,
-            None => drop(self.tenants.insert(tenant.clone(), 1)),
-        }
+        *self.tenants.entry(tenant).or_default() += 1;
         *self.slot(priority) += 1;
-        self.drain.outstanding(self.total(), now);
+        self.changed(now);
+    }
+
+    /// Takes note that a judgehost has a submission.
+    pub(super) fn begin(&mut self, id: Mark, now: Duration) {
+        if let Some(member) = self.members.get_mut(&id).filter(|it| !it.has_begun) {
+            member.has_begun = true;
+            self.begun += 1;
+            self.changed(now);
+        }
+    }
+
+    /// Takes out a submission that was judged.
+    pub(super) fn judged(&mut self, id: Mark, now: Duration) {
+        let had_backlog = self.has_backlog();
+        if self.remove(id, now) {
+            self.drain.verdict(now);
+            if had_backlog {
+                self.capacity.verdict(now);
+            }
+        }
     }
 
     /// Takes a submission out; says whether it was there.
-    pub(super) fn remove(&mut self, id: SubmissionId, now: Duration) -> bool {
+    pub(super) fn remove(&mut self, id: Mark, now: Duration) -> bool {
         let Some(member) = self.members.remove(&id) else {
             return false;
         };
@@ -104,29 +164,32 @@ impl Load {
             }
         }
         *self.slot(member.priority) -= 1;
-        self.drain.outstanding(self.total(), now);
+        self.begun -= usize::from(member.has_begun);
+        self.changed(now);
         true
     }
 
-    /// Takes over what the store says is pending; `owed` names the same submissions. What is younger than `patience` is kept: it
-    /// may be on its way, or newer than what the store said.
-    pub(super) fn reconcile(
-        &mut self,
-        pending: &[PendingJudgement],
-        owed: &HashSet<SubmissionId>,
-        patience: Duration,
-        now: Duration,
-    ) {
+    /// Drops what the store does not say is `owed`. What is younger than `patience` is kept: it may be on its way, or newer than what the
+    /// store said.
+    pub(super) fn keep_only(&mut self, owed: &ByMark<()>, patience: Duration, now: Duration) {
         let young = |member: &Member| now.saturating_sub(member.added_at) < patience;
         let gone = self
             .members
             .iter()
-            .filter(|(id, member)| !young(member) && !owed.contains(id));
+            .filter(|(id, member)| !young(member) && !owed.contains_key(id));
         for id in gone.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.remove(id, now);
         }
-        for one in pending {
-            self.add(one.judgement.submission, &one.tenant, one.priority, now);
-        }
+    }
+
+    fn has_backlog(&self) -> bool {
+        self.total() - self.begun >= BACKLOG
+    }
+
+    fn changed(&mut self, now: Duration) {
+        let backlog = usize::from(self.has_backlog());
+        self.drain.outstanding(self.total(), now);
+        self.capacity.outstanding(backlog, now);
+        self.passing.outstanding(backlog, now);
     }
 }

@@ -3,11 +3,13 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use judging::ids::Timestamp;
+use judging::ids::{SubmissionId, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::client::Standing;
+
 const MINUTE_MS: i64 = 60_000;
-const DAY_MS: i64 = 86_400_000;
+pub(super) const DAY_MS: i64 = 86_400_000;
 
 /// The quota of one user; 0 means none in that window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,77 +39,80 @@ pub enum QuotaWindow {
     Day,
 }
 
-/// When one user's submissions of the last day came; `now` is wall time, since it outlives the process.
+impl QuotaLimits {
+    /// How many of a user's newest submissions decide.
+    pub(super) fn depth(self) -> usize {
+        self.per_minute.max(self.per_day) as usize
+    }
+
+    fn windows(self) -> impl Iterator<Item = (QuotaWindow, u32, i64)> {
+        let both = [
+            (QuotaWindow::Minute, self.per_minute, MINUTE_MS),
+            (QuotaWindow::Day, self.per_day, DAY_MS),
+        ];
+        both.into_iter().filter(|(_, limit, _)| *limit > 0)
+    }
+}
+
+/// When one user's newest submissions came, at whichever gateway; `now` is wall time, since it outlives the process.
 #[derive(Clone, Debug, Default)]
 pub struct QuotaLog {
-    times: VecDeque<i64>,
+    times: VecDeque<(Timestamp, SubmissionId)>,
 }
 
 impl QuotaLog {
-    /// The log of submissions at these moments, in any order.
-    #[must_use]
-    pub fn from_times(times: impl IntoIterator<Item = Timestamp>) -> Self {
-        let mut times: Vec<i64> = times.into_iter().map(|time| time.0).collect();
-        times.sort_unstable();
-        Self {
-            times: times.into(),
-        }
-    }
-
     /// How long until the quota allows one more, and which window says so; `None` when it does now. Changes nothing.
     #[must_use]
     pub fn wait(&self, limits: &QuotaLimits, now: Timestamp) -> Option<(Duration, QuotaWindow)> {
-        let minute = self
-            .wait_in(limits.per_minute, MINUTE_MS, now)
-            .map(|wait| (wait, QuotaWindow::Minute));
-        let day = self
-            .wait_in(limits.per_day, DAY_MS, now)
-            .map(|wait| (wait, QuotaWindow::Day));
-        minute.into_iter().chain(day).max_by_key(|(wait, _)| *wait)
+        let full = self.standings(limits, now).filter(|(_, it)| it.left == 0);
+        full.map(|(window, it)| (it.more_in, window))
+            .max_by_key(|(wait, _)| *wait)
     }
 
-    fn wait_in(&self, limit: u32, window_ms: i64, now: Timestamp) -> Option<Duration> {
-        let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-        // The one that must leave the window first.
-        let blocking = self.times.len().checked_sub(limit).filter(|_| limit > 0)?;
-        let leaves_at = self.times.get(blocking)?.saturating_add(window_ms);
-        u64::try_from(leaves_at.saturating_sub(now.0))
-            .ok()
-            .filter(|ms| *ms > 0)
-            .map(Duration::from_millis)
+    /// What is left in each window that has a limit.
+    pub fn standings(
+        &self,
+        limits: &QuotaLimits,
+        now: Timestamp,
+    ) -> impl Iterator<Item = (QuotaWindow, Standing)> {
+        let millis = |ms: i64| Duration::from_millis(ms.unsigned_abs());
+        limits.windows().map(move |(window, limit, length)| {
+            let leaves_in = |at: Timestamp| at.0.saturating_add(length).saturating_sub(now.0);
+            let outside = self.times.partition_point(|(at, _)| leaves_in(*at) <= 0);
+            let used = (self.times.len() - outside).min(limit as usize);
+            let first = self.times.get(self.times.len() - used);
+            let standing = Standing {
+                name: match window {
+                    QuotaWindow::Minute => "minute",
+                    QuotaWindow::Day => "day",
+                },
+                limit,
+                window: millis(length),
+                left: limit - used as u32,
+                more_in: millis(first.map_or(0, |(at, _)| leaves_in(*at))),
+            };
+            (window, standing)
+        })
     }
 
-    /// Takes note of a submission, and forgets those that no window sees any more.
-    pub fn take(&mut self, now: Timestamp) {
-        // A wall clock that went back must not unsort the log.
-        let at = self.times.back().map_or(now.0, |last| now.0.max(*last));
-        self.times.push_back(at);
-        while self
-            .times
-            .front()
-            .is_some_and(|first| first.saturating_add(DAY_MS) <= now.0)
-        {
-            self.times.pop_front();
+    /// Takes note of a submission, once however often it is told, and keeps the newest `depth`.
+    pub fn note(&mut self, at: Timestamp, id: SubmissionId, depth: usize) {
+        if let Err(place) = self.times.binary_search(&(at, id)) {
+            self.times.insert(place, (at, id));
         }
+        self.times.drain(..self.times.len().saturating_sub(depth));
     }
 
-    /// Takes the last one back.
-    pub fn give_back(&mut self) {
-        self.times.pop_back();
-    }
-
-    /// Whether the last submission is more than a minute ago, so that the store can be asked again when the user comes back.
-    #[must_use]
-    pub fn is_idle(&self, now: Timestamp) -> bool {
-        self.times
-            .back()
-            .is_none_or(|last| last.saturating_add(MINUTE_MS) <= now.0)
+    /// Takes one back.
+    pub fn give_back(&mut self, id: SubmissionId) {
+        self.times.retain(|(_, noted)| *noted != id);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+use crate::store::samples::id;
     use proptest::prelude::*;
 
     #[test]
@@ -115,7 +120,7 @@ mod tests {
         let (limits, mut log) = (QuotaLimits::default(), QuotaLog::default());
         for n in 0..5 {
             assert_eq!(log.wait(&limits, Timestamp(n * 1000)), None);
-            log.take(Timestamp(n * 1000));
+            log.note(Timestamp(n * 1000), id(0), limits.depth());
         }
         assert_eq!(
             log.wait(&limits, Timestamp(5000)),
@@ -130,7 +135,8 @@ mod tests {
             per_minute: 0,
             per_day: 0,
         };
-        let log = QuotaLog::from_times((0..100).map(Timestamp));
+        let mut log = QuotaLog::default();
+(0..100).for_each(|at| log.note(Timestamp(at), id(0), 100));
         assert_eq!(log.wait(&limits, Timestamp(100)), None);
     }
 
@@ -139,13 +145,13 @@ mod tests {
         fn no_window_ever_holds_more_and_every_wait_is_honest(gaps in prop::collection::vec(0i64..4_000_000, 1..300)) {
             let limits = QuotaLimits::default();
             let (mut log, mut now, mut taken) = (QuotaLog::default(), 0, Vec::<i64>::new());
-            for gap in gaps {
+            for (number, gap) in (0..).zip(gaps) {
                 now += gap;
                 let within = |window: i64| taken.iter().filter(|at| **at > now - window).count();
                 match log.wait(&limits, Timestamp(now)) {
                     None => {
                         prop_assert!(within(MINUTE_MS) < 5 && within(DAY_MS) < 50);
-                        log.take(Timestamp(now));
+                        log.note(Timestamp(now), id(number), limits.depth());
                         taken.push(now);
                     }
                     Some((wait, _)) => {

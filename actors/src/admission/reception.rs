@@ -7,7 +7,7 @@ use judging::events::Event;
 use judging::ids::{SubmissionId, TenantId};
 use judging::submissions::Submission;
 
-use super::checks::{Admitted, STORE_BREAKER};
+use super::checks::Admitted;
 use super::client::Client;
 use super::gate::{AdmissionGate, Outcome, Ticket};
 use super::refusal::{Refusal, RefusalKind};
@@ -120,7 +120,7 @@ impl Reception {
         };
         match tokio::time::timeout(patience, appended).await {
             Ok(Ok(seq)) => {
-                self.gate.report(STORE_BREAKER, Outcome::Succeeded);
+                self.gate.report(Outcome::Succeeded);
                 Ok(seq)
             }
             Ok(Err(LogError::Busy)) => {
@@ -134,7 +134,7 @@ impl Reception {
             }
             Ok(Err(LogError::Failed(reason))) => {
                 tracing::error!(submission = %ticket.submission, reason, "failed to store a submission");
-                self.gate.report(STORE_BREAKER, Outcome::Failed);
+                self.gate.report(Outcome::Failed);
                 let message = "The store failed; whether the submission was taken is unknown.";
                 Err(Refusal::unavailable(
                     "store_failed",
@@ -144,7 +144,7 @@ impl Reception {
             }
             Err(_) => {
                 tracing::error!(submission = %ticket.submission, "the store did not answer in time");
-                self.gate.report(STORE_BREAKER, Outcome::Failed);
+                self.gate.report(Outcome::Failed);
                 let message = "The store did not answer in time; whether the submission was taken is unknown.";
                 Err(Refusal::unavailable(
                     "store_timeout",

@@ -52,6 +52,11 @@ impl Refusal {
         )
     }
 
+    pub(super) fn count(&self, priority: &'static str) {
+        metrics::counter!("gavel_refused_total", "code" => self.code, "priority" => priority)
+            .increment(1);
+    }
+
     pub(crate) fn new(
         code: &'static str,
         kind: RefusalKind,

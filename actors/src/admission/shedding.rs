@@ -40,6 +40,13 @@ pub struct Waiting {
     pub tenants: usize,
 }
 
+impl Waiting {
+    /// Whether the arriving one's tenant has at least the mean of all.
+    pub(super) fn is_longest(self) -> bool {
+        self.of_tenant.saturating_mul(self.tenants.max(1)) >= self.total
+    }
+}
+
 /// Whether it sheds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Shedding {
@@ -75,8 +82,8 @@ impl Shedding {
                     && (low_is_few || waiting.total > config.high_water.saturating_mul(3) / 2)
             }
         };
-        let longest = waiting.of_tenant.saturating_mul(waiting.tenants.max(1)) >= waiting.total;
-        touched && (longest || waiting.total >= config.high_water.saturating_mul(2))
+
+        touched && (waiting.is_longest() || waiting.total >= config.high_water.saturating_mul(2))
     }
 }
 

@@ -101,23 +101,46 @@ async fn a_flood_is_limited_honestly_and_others_pass() {
 }
 
 #[tokio::test]
-async fn an_address_is_limited_across_users() {
-    let house = house(AdmissionConfig::default());
-    let client = Client {
-        ip: Some("10.0.0.1".parse().expect("an address")),
-        ..bucket_only()
+async fn known_clients_go_on_when_the_table_is_full() {
+    let house = house(AdmissionConfig {
+        remembered_clients: 2,
+        ..AdmissionConfig::default()
+    });
+    let mut numbers = 0..;
+    let mut code = |user, client: &Client| {
+        let asked = house
+            .reception
+            .gate()
+            .check(&house.by(numbers.next().unwrap(), user), client);
+        asked.map_or_else(|refusal| refusal.code, |_| "")
     };
-    for n in 0..10 {
-        house
-            .accept(n, &format!("user{n}"), &client)
-            .await
-            .expect("the burst passes");
-    }
-    let refusal = house
-        .accept(10, "user10", &client)
-        .await
-        .expect_err("it is refused");
-    assert_eq!(refusal.code, "rate_limited_address");
+    let usual = Client::default();
+    assert_eq!(
+        ["ada", "once", "new", "ada"].map(|user| code(user, &usual)),
+        ["", "", "too_many_clients", ""]
+    );
+    assert_eq!(code("a service", &free()), "", "it needs no place");
+    house.clock.advance(Duration::from_secs(30));
+    house.reception.gate().tick();
+    assert_eq!(
+        ["new", "newer", "ada"].map(|user| code(user, &usual)),
+        ["", "too_many_clients", ""]
+    );
+}
+
+#[tokio::test]
+async fn a_broker_that_loses_submissions_is_left_alone_until_a_probe_comes_back() {
+    let house = house(AdmissionConfig::default());
+    let gate = house.reception.gate();
+    gate.hold(None);
+    (0..5).for_each(|_| gate.report(Outcome::Failed));
+    let ask = |n| gate.check(&house.by(n, "user"), &free());
+    let refusal = ask(0).unwrap_err();
+    assert_eq!(refusal.code, "broker_unavailable");
+    house.clock.advance(refusal.retry_after.unwrap());
+    assert!(ask(1).is_ok() && ask(2).is_err());
+    gate.report(Outcome::Succeeded);
+    assert!(ask(3).is_ok() && ask(4).is_ok());
 }
 
 #[tokio::test]
@@ -353,8 +376,8 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
             break;
         }
     }
-    gate.report(STORE_BREAKER, Outcome::Failed);
-    gate.report(STORE_BREAKER, Outcome::Failed);
+    gate.report(Outcome::Failed);
+    gate.report(Outcome::Failed);
     assert_eq!(
         gate.status().breakers,
         [("store".to_owned(), BreakerState::Open)]

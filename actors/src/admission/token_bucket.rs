@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::client::Standing;
+
 /// Size and refill of a bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct BucketLimits {
-    /// Submissions that may come at once.
+    /// So many at once.
     pub burst: u32,
-    /// Submissions per second after that.
+    /// So many a second after that.
     pub refill_per_second: f64,
 }
 
@@ -57,6 +59,21 @@ impl TokenBucket {
     /// Takes a token, which [`TokenBucket::wait`] said is there.
     pub fn take(&mut self, limits: &BucketLimits, now: Duration) {
         self.full_at = self.full_at.max(now) + limits.interval();
+    }
+
+    /// How much is left.
+    #[must_use]
+    pub fn standing(&self, name: &'static str, limits: &BucketLimits, now: Duration) -> Standing {
+        let (interval, missing) = (limits.interval(), self.full_at.saturating_sub(now));
+        let used = missing.as_nanos().div_ceil(interval.as_nanos().max(1));
+        let used = u32::try_from(used).unwrap_or(u32::MAX).min(limits.burst);
+        Standing {
+            name,
+            limit: limits.burst,
+            window: interval.saturating_mul(limits.burst),
+            left: limits.burst - used,
+            more_in: missing.saturating_sub(interval * used.saturating_sub(1)),
+        }
     }
 
     /// Gives a token back.

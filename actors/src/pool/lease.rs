@@ -205,6 +205,18 @@ impl PoolHandle {
         self.shared.state.lock().breaker.state(now) == BreakerState::Closed
     }
 
+    /// When it may work again, if its breaker is not closed: after the next probe, or the one under way.
+    #[must_use]
+    pub fn back_in(&self) -> Option<Duration> {
+        let now = self.shared.clock.monotonic();
+        let breaker = &self.shared.state.lock().breaker;
+        match breaker.state(now) {
+            BreakerState::Closed => None,
+            BreakerState::Open => breaker.wait(now),
+            BreakerState::HalfOpen => Some(Duration::from_secs(1)),
+        }
+    }
+
     /// Waits for a slot. Dropping the future gives up the place in the queue.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use judging::ids::UserId;
 use sandboxes::languages::Catalogue;
@@ -183,6 +184,23 @@ impl Pools {
                 };
                 speaks && memory_bytes.is_none_or(|asked| asked <= most)
             })
+    }
+
+    /// When the first pool may work again, if the breakers of all that could serve a kind of work are open; in a language, or in any.
+    #[must_use]
+    pub fn back_in(&self, wanted: PoolKind, language: Option<&str>) -> Option<Duration> {
+        let lacks = |pool: &PoolHandle| {
+            let state = language.and_then(|it| pool.toolchains().state(it));
+            matches!(state, Some((_, ToolchainState::Off { .. })))
+        };
+        let path = self
+            .path(wanted)
+            .into_iter()
+            .filter_map(|kind| self.get(kind));
+        // `None`, which a pool that works gives, is the least.
+        path.filter(|pool| !lacks(pool))
+            .map(PoolHandle::back_in)
+            .min()?
     }
 
     /// Slots of all pools that are ever leased at once.

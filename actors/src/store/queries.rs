@@ -245,17 +245,18 @@ impl Store {
         user: &UserId,
         since: Timestamp,
         limit: usize,
-    ) -> Result<Vec<Timestamp>, StoreError> {
+    ) -> Result<Vec<(Timestamp, SubmissionId)>, StoreError> {
         self.shared.with(|db| {
             let mut times = Vec::new();
             let list = keys::of_user(tenant.as_str(), user.as_str());
             for id in newest_first(db, &list, None).take(limit) {
-                let key = keys::submission(id?);
+                let id = id?;
+                let key = keys::submission(id);
                 let record = read::<SubmissionRecord>(db, Table::Submissions, &key)?;
                 let Some(record) = record.filter(|record| record.received_at >= since.0) else {
                     break;
                 };
-                times.push(Timestamp(record.received_at));
+                times.push((Timestamp(record.received_at), id));
             }
             Ok(times)
         })

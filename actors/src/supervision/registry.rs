@@ -13,7 +13,7 @@ use super::{InjectPanic, PanicPlace, Ping};
 use crate::clock::wall_now;
 
 /// How an actor is kept alive.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ActorKind {
     /// Long-lived, restarted in place.
@@ -25,7 +25,7 @@ pub enum ActorKind {
 }
 
 /// One line of the registry: a long-lived actor or thread, or all children of one kind.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ActorStatus {
     /// Name of the actor, or kind of the children.

@@ -21,6 +21,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         reads: Vec::new(),
         records: None,
         leads: false,
+        broken: Vec::new(),
         slots: 2,
         walls: Vec::new(),
         serves: vec![PoolKind::Container],

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::clock::Clock;
 use actors::pool::PoolKind;
@@ -20,8 +21,11 @@ pub(super) const FORGET_AFTER: Millis = 15_000;
 /// Who has listened for so long has heard everybody: a little more than from one announcement to the next.
 const ROUND: Millis = 2500;
 
+/// When to ask again while all judgehosts are unfit, which do not say for how long.
+const UNFIT: Millis = 5000;
+
 /// What a process says of itself.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Announcement {
     /// What it is.
@@ -57,6 +61,9 @@ pub struct Announcement {
     /// Judgehosts: the kinds of work that it serves, by whatever pool.
     #[serde(default)]
     pub serves: Vec<PoolKind>,
+    /// Judgehosts: those for which the breakers of all its pools are open, with the milliseconds until one may work again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub broken: Vec<(PoolKind, u64)>,
     /// Judgehosts: languages that work, by id.
     #[serde(default)]
     pub languages: Vec<String>,
@@ -209,6 +216,25 @@ impl Members {
             }
         });
         hosts > 0 && !may_have_it
+    }
+
+    /// When the first judgehost may work again, if all that could judge a kind of work in a language are unfit or have no pool for it. Without
+    /// any such judgehost work waits for one.
+    #[must_use]
+    pub fn back_in(&self, kind: PoolKind, language: Option<&str>) -> Option<Duration> {
+        let presence = self.presence.lock();
+        let could = |member: &Member<'_, Announcement>| {
+            let state = member.state;
+            let speaks =
+                |language| state.testing || state.languages.iter().any(|id| id == language);
+            state.serves.contains(&kind) && language.is_none_or(speaks)
+        };
+        let waits = presence.members(self.now()).filter(could).map(|member| {
+            let broken = member.state.broken.iter().find(|(of, _)| *of == kind);
+            let wait = broken.map(|(_, wait)| wait.saturating_sub(member.silent_ms));
+            wait.or(member.state.unfit.as_ref().map(|_| UNFIT))
+        });
+        waits.min()?.map(Duration::from_millis)
     }
 
     /// What each member says that it works on.

@@ -14,9 +14,20 @@ pub const MEMBERS_MAX: usize = 4096;
 
 /// What a process is in the cluster.
 #[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, serde::Deserialize,
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    serde::Deserialize,
+    utoipa::ToSchema,
 )]
 #[serde(rename_all = "lowercase")]
+#[schema(as = MemberRole)]
 pub enum Role {
     /// Takes submissions and shows verdicts.
     Gateway,

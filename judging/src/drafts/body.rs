@@ -1,6 +1,6 @@
 //! A draft as JSON, the same over HTTP and RabbitMQ: read field by field, so that a refusal says where the mistake is.
 //!
-//! Unknown fields are ignored and null is the same as absent: a client may be newer than its server.
+//! Unknown fields are no mistake and null is the same as absent: a client may be newer than its server.
 
 use serde_json::{Map, Value};
 
@@ -40,6 +40,8 @@ pub struct Fields {
     /// Where the object lies in the body, as a JSON pointer.
     at: String,
     names: Names,
+    /// What was not read of its files.
+    unread_below: Vec<String>,
 }
 
 impl Fields {
@@ -53,7 +55,12 @@ impl Fields {
 
     fn within(value: Value, at: String, names: Names) -> Result<Self, Refusal> {
         match value {
-            Value::Object(map) => Ok(Self { map, at, names }),
+            Value::Object(map) => Ok(Self {
+                map,
+                at,
+                names,
+                unread_below: Vec::new(),
+            }),
             _ => Err(Refusal::new(Code::InvalidRequest, "this should be an object").at(at)),
         }
     }
@@ -62,7 +69,7 @@ impl Fields {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], and as [`Source::read`].
-    pub fn body(mut self) -> Result<Body, Refusal> {
+    pub fn body(&mut self) -> Result<Body, Refusal> {
         Ok(Body {
             entry: self.entry()?,
             priority: self.priority()?,
@@ -71,6 +78,13 @@ impl Fields {
             entry_point: self.name(&["entryPoint", "entry_point"])?,
             source: self.source()?,
         })
+    }
+
+    /// The fields that were not read, as JSON pointers.
+    #[must_use]
+    pub fn unread(self) -> Vec<String> {
+        let own = self.map.keys().map(|name| format!("{}/{name}", self.at));
+        own.chain(self.unread_below).collect()
     }
 
     /// A text that may be absent.
@@ -139,7 +153,10 @@ impl Fields {
             None | Some(Value::Null) => None,
             Some(Value::Array(files)) => {
                 let read = |(index, file)| {
-                    Self::within(file, format!("/files/{index}"), self.names)?.file()
+                    let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
+                    let file = fields.file();
+                    self.unread_below.extend(fields.unread());
+                    file
                 };
                 let files = files.into_iter().enumerate().map(read);
                 Some(files.collect::<Result<_, _>>()?)
@@ -149,7 +166,7 @@ impl Fields {
         Source::read(source, files)
     }
 
-    fn file(mut self) -> Result<FileDraft, Refusal> {
+    fn file(&mut self) -> Result<FileDraft, Refusal> {
         Ok(FileDraft {
             name: self.needed(&["name"])?,
             content: self.text("content")?,

@@ -129,7 +129,7 @@ impl fmt::Display for Unsupported {
 }
 
 /// A version of the problem package format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, utoipa::ToSchema)]
 pub enum Format {
     /// `legacy`, also when no version is given.
     #[serde(rename = "legacy")]

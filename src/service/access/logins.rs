@@ -5,11 +5,11 @@
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::admission::{BucketLimits, TokenBucket};
+use actors::admission::{BucketLimits, TokenBucket, network};
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -202,14 +202,6 @@ fn verify(password: &Secret, stored: Option<&str>) -> bool {
     Argon2::default()
         .verify_password(password.0.as_bytes(), stored)
         .is_ok()
-}
-
-/// Who has one address of IPv6 has 2^64.
-pub(super) fn network(address: IpAddr) -> IpAddr {
-    match address {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-        IpAddr::V4(_) => address,
-    }
 }
 
 #[cfg(test)]

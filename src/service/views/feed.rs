@@ -2,13 +2,13 @@
 
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
-use judging::ids::JudgementId;
+use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::shapes::{CancelledView, CompileView, ProvenanceView, RunView};
+use super::shapes::{CancelledView, CompileView, PlaceView, ProvenanceView, RunView};
 use super::{Seen, times};
 
 /// One message from the server.
@@ -22,7 +22,7 @@ struct Envelope<P> {
 
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Queued<'a> {
+pub(crate) struct Queued<'a> {
     submission_id: String,
     problem: &'a str,
     language: &'a str,
@@ -30,6 +30,7 @@ pub(super) struct Queued<'a> {
     contest_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     team_id: Option<&'a str>,
+    #[schema(required = false)]
     priority: &'static str,
 }
 
@@ -44,22 +45,30 @@ struct Of<P> {
 
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Started<'a> {
+pub(crate) struct Started<'a> {
+    #[schema(required = false)]
     judgehost: &'a str,
+    #[schema(required = false)]
     attempt: u32,
+    #[schema(required = false)]
     testcase_count: u32,
 }
 
 /// The verdict. The runs and the compiler's words were events of their own; in a cluster those are not kept, so there it has both.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Verdict<'a> {
+pub(crate) struct Verdict<'a> {
     verdict: &'static str,
     score: Option<f64>,
+    #[schema(required = false)]
     message: &'a str,
+    #[schema(required = false)]
     run_count: usize,
+    #[schema(required = false)]
     testcase_count: u32,
+    #[schema(required = false)]
     time_limit_ms: f64,
+    #[schema(required = false)]
     memory_limit_bytes: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     staff_message: Option<&'a str>,
@@ -115,6 +124,15 @@ pub(in crate::service) fn event(
             envelope("run_judged", seq, at, of(*judgement, what))
         }
     })
+}
+
+/// Where a submission waits. It is no event of the log, and has no number.
+pub(in crate::service) fn position(submission: SubmissionId, place: PlaceView) -> String {
+    let judgement = JudgementId {
+        submission,
+        generation: 1,
+    };
+    envelope("queue_position", 0, times::now(), of(judgement, place))
 }
 
 /// Writes any message of the feed.

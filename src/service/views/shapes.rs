@@ -1,5 +1,6 @@
 //! What a submission, its judgement and its runs look like on the wire; also read by the client commands.
 
+use actors::admission::Place;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::evidence::{Evidence, Exit, Stop};
@@ -78,9 +79,31 @@ pub(crate) struct SubmissionView {
     /// Where the verdict came from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) provenance: Option<ProvenanceView>,
+    /// Where it waits, while it does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) queue: Option<PlaceView>,
     /// Who cancelled it, and when; its verdict is `JE` then.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cancelled: Option<CancelledView>,
+}
+
+/// Where a submission waits, as far as can be foreseen: more urgent ones and those of other tenants may still come before it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PlaceView {
+    /// 1 for the next to begin.
+    pub(crate) position: usize,
+    /// Until it begins; null before the first verdict of this server.
+    pub(crate) expected_wait_ms: Option<f64>,
+}
+
+impl From<Place> for PlaceView {
+    fn from(place: Place) -> Self {
+        Self {
+            position: place.position,
+            expected_wait_ms: place.wait.map(|wait| times::millis(wait).round()),
+        }
+    }
 }
 
 /// Who cancelled a submission, and when.
@@ -229,6 +252,7 @@ impl SubmissionView {
             ended_at: None,
             provenance: None,
             cancelled: None,
+            queue: None,
         }
     }
 

@@ -15,23 +15,19 @@ pub(crate) struct StandingsView {
     pub(crate) contest_id: String,
     /// `public` or `jury`.
     #[serde(default = "public")]
-    #[schema(value_type = String, example = "public")]
     pub(crate) view: View,
     pub(crate) name: String,
     /// How often it changed; subscribe with it as `since` to miss nothing after it.
     pub(crate) seq: u64,
     /// `before`, `running`, `frozen` or `over`.
-    #[schema(value_type = String, example = "running")]
     pub(crate) phase: Phase,
     pub(crate) start_time: String,
     pub(crate) end_time: String,
     /// Why some results are not shown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) freeze_notice: Option<String>,
-    #[schema(value_type = Vec<Object>)]
     pub(crate) problems: Vec<ContestProblem>,
     /// By rank, then by name.
-    #[schema(value_type = Vec<Object>)]
     pub(crate) rows: Vec<Row>,
 }
 
@@ -49,9 +45,7 @@ pub(crate) enum ScoreboardMessage {
     Delta {
         contest_id: String,
         #[serde(default = "public")]
-        #[schema(value_type = String, example = "public")]
         view: View,
-        #[schema(value_type = Vec<Object>)]
         rows: Vec<Row>,
     },
 }
@@ -69,16 +63,13 @@ pub(crate) struct ContestView {
     #[serde(skip_serializing_if = "Option::is_none")]
     freeze_time: Option<String>,
     /// `before`, `running`, `frozen` or `over`.
-    #[schema(value_type = String, example = "running")]
     phase: Phase,
     penalty_minutes: u32,
     /// The tenant that it belongs to.
     tenant: String,
     /// Whether those outside of it may watch.
     public: bool,
-    #[schema(value_type = Vec<Object>)]
     problems: Vec<ContestProblem>,
-    #[schema(value_type = Vec<Object>)]
     teams: Vec<judging::contests::Team>,
 }
 

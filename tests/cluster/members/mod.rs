@@ -1,6 +1,7 @@
 //! Rows of gateways and judgehosts, and what else they do together.
 
 mod access;
+mod admission;
 mod cancelling;
 mod doctor;
 mod draining;

@@ -13,6 +13,7 @@ GET /healthz                                         200  200  200  200  200  20
 GET /readyz                                          200  200  200  200  200  200  200  200  200
 GET /metrics                                         401  403  403  403  403  403  403  200  200
 GET /api/openapi.json                                200  200  200  200  200  200  200  200  200
+GET /api/asyncapi.json                               200  200  200  200  200  200  200  200  200
 GET /ws                                              101  101  101  101  101  101  101  101  101
 GET /api/v1/submissions                              401  200  200  200  200  200  200  200  200
 POST /api/v1/submissions                             401  403  202  403  202  202  422  403  202
@@ -119,6 +120,20 @@ fn each_route_says_who_may_call_it() {
     assert_eq!(Vec::from_iter(rows.iter().map(|row| row.0)), routes);
 
     let site = Site::open(&["pools.judging=false", "debug.faults=true"]).closed();
+    let described = Who::default()
+        .send(site.url(), "GET /api/openapi.json", &Value::Null)
+        .json();
+    let is_missing = |route: &&str| {
+        let (method, path) = route.split_once(' ').unwrap();
+        described["paths"][path][method.to_lowercase()].is_null()
+    };
+    let apart = [
+        "GET /api/openapi.json",
+        "GET /api/asyncapi.json",
+        "GET /ws",
+        "POST /api/v1/system/faults",
+    ];
+    assert_eq!(Vec::from_iter(routes.into_iter().filter(is_missing)), apart);
     let callers = [&[Who::default()][..], &CALLERS.map(|line| site.who(line))].concat();
     let submission =
         callers[2].submit(site.url(), &json!({"contest": "private", "team": "otters"}));

@@ -1,0 +1,293 @@
+//! The users and keys that were heard of lately, with their buckets and quotas. Pure: times are arguments.
+//!
+//! **Invariants**: the table is bounded, and when it is full only strangers are refused; nobody is forgotten whose bucket is not full; a
+//! quota counts each submission once, whether this gateway admitted it, the log showed it, or the store had it.
+
+use std::time::Duration;
+
+use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
+
+use super::client::{Client, Standing};
+use super::config::AdmissionConfig;
+use super::marks::{ByMark, Mark};
+use super::quota::{QuotaLimits, QuotaLog, QuotaWindow};
+use super::refusal::Refusal;
+use super::token_bucket::{BucketLimits, TokenBucket};
+
+/// How long a client keeps its place without asking.
+const KEPT: Duration = Duration::from_secs(60);
+/// The same for one that came once only, while places are scarce: longer than a submission takes into the store.
+const BRIEFLY: Duration = Duration::from_secs(1);
+
+/// One moment on both clocks.
+#[derive(Clone, Copy)]
+pub(super) struct Moment {
+    pub(super) now: Duration,
+    pub(super) wall: Timestamp,
+}
+
+/// The limits that hold for a request, each with whom it counts for.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    pub(super) tenant: Mark,
+    pub(super) bucket: Option<(Mark, BucketLimits)>,
+    pub(super) quota: Option<(Mark, QuotaLimits)>,
+}
+
+impl Limits {
+    pub(super) fn of(
+        config: &AdmissionConfig,
+        tenant: &TenantId,
+        user: &UserId,
+        client: &Client,
+    ) -> Self {
+        let (tenant, holder) = (Mark::of(tenant), client.key.as_ref().unwrap_or(user));
+        let quota = client.quota.or(config.quota).filter(|it| it.depth() > 0);
+        Self {
+            tenant,
+            bucket: client
+                .bucket
+                .or(config.user_bucket)
+                .map(|it| (tenant.and(holder.as_str()), it)),
+            quota: quota.map(|it| (tenant.and(user.as_str()), it)),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Known {
+    bucket: TokenBucket,
+    quota: Option<Box<Counted>>,
+    heard_at: Duration,
+    admitted: u8,
+}
+
+#[derive(Default)]
+struct Counted {
+    log: QuotaLog,
+    /// How many submissions it keeps.
+    depth: usize,
+    /// How many were asked of the store.
+    recalled: usize,
+}
+
+/// The table.
+#[derive(Default)]
+pub(super) struct Clients {
+    known: ByMark<Known>,
+    has_quotas: bool,
+}
+
+impl Clients {
+    pub(super) fn len(&self) -> usize {
+        self.known.len()
+    }
+
+    /// Begins to count for a user what the log shows, if there is a place. Whether the store has to be asked for what came before.
+    pub(super) fn count_for(
+        &mut self,
+        user: Mark,
+        depth: usize,
+        most: usize,
+        now: Duration,
+    ) -> bool {
+        if self.len() >= most && !self.known.contains_key(&user) {
+            return false;
+        }
+        self.has_quotas = true;
+        let known = self.known.entry(user).or_default();
+        known.heard_at = now;
+        let counted = known.quota.get_or_insert_default();
+        counted.depth = counted.depth.max(depth);
+        counted.recalled < depth
+    }
+
+    /// Takes over the newest `depth` submissions that the store has of a user.
+    pub(super) fn recall(
+        &mut self,
+        user: Mark,
+        depth: usize,
+        newest_first: &[(Timestamp, SubmissionId)],
+    ) {
+        if let Some(counted) = self.counted(user) {
+            for (at, id) in newest_first.iter().rev() {
+                counted.log.note(*at, *id, counted.depth);
+            }
+            counted.recalled = counted.recalled.max(depth);
+        }
+    }
+
+    /// Counts a submission against its user's quota, where one is counted.
+    pub(super) fn note(&mut self, user: impl FnOnce() -> Mark, at: Timestamp, id: SubmissionId) {
+        if self.has_quotas
+            && let Some(counted) = self.counted(user())
+        {
+            counted.log.note(at, id, counted.depth);
+        }
+    }
+
+    /// Refuses who has no token.
+    pub(super) fn check_bucket(&self, limits: &Limits, now: Duration) -> Option<Refusal> {
+        let (holder, limits) = limits.bucket?;
+        let wait = self.known.get(&holder)?.bucket.wait(&limits, now)?;
+        Some(Refusal::too_many(
+            "rate_limited",
+            "You are submitting too fast.",
+            wait,
+        ))
+    }
+
+    /// Refuses who has used its quota.
+    pub(super) fn check_quota(&self, limits: &Limits, wall: Timestamp) -> Option<Refusal> {
+        let (user, limits) = limits.quota?;
+        let (wait, window) = self.log(user)?.wait(&limits, wall)?;
+        let (code, many, time) = match window {
+            QuotaWindow::Minute => ("quota_minute", limits.per_minute, "minute"),
+            QuotaWindow::Day => ("quota_day", limits.per_day, "day"),
+        };
+        let message = format!("Your quota is {many} submissions per {time}.");
+        Some(Refusal::too_many(code, message, wait))
+    }
+
+    /// Refuses a stranger who would need a place while there is none.
+    pub(super) fn check_room(&self, limits: &Limits, most: usize) -> Option<Refusal> {
+        let is_stranger = |(holder, _)| !self.known.contains_key(&holder);
+        let lacks = self.len() >= most && limits.bucket.is_some_and(is_stranger)
+            || limits
+                .quota
+                .is_some_and(|(user, _)| self.log(user).is_none());
+        let sentence = "Too many clients are active at once.";
+        lacks.then(|| Refusal::unavailable("too_many_clients", sentence, Duration::from_secs(5)))
+    }
+
+    /// Takes a token and a part of the quota, which the checks said are there.
+    pub(super) fn take(&mut self, limits: &Limits, id: SubmissionId, at: Moment) {
+        let holder = limits.bucket.map(|(holder, _)| holder);
+        if let Some((holder, limits)) = limits.bucket {
+            self.admit(holder, at.now).bucket.take(&limits, at.now);
+        }
+        if let Some((user, _)) = limits.quota {
+            if holder != Some(user) {
+                self.admit(user, at.now);
+            }
+            self.note(|| user, at.wall, id);
+        }
+    }
+
+    /// Gives back what [`Clients::take`] took.
+    pub(super) fn give_back(&mut self, limits: &Limits, id: SubmissionId) {
+        if let Some((holder, limits)) = limits.bucket
+            && let Some(known) = self.known.get_mut(&holder)
+        {
+            known.bucket.give_back(&limits);
+        }
+        if let Some(counted) = limits.quota.and_then(|(user, _)| self.counted(user)) {
+            counted.log.give_back(id);
+        }
+    }
+
+    /// What is left of each limit.
+    pub(super) fn standings(&self, limits: &Limits, at: Moment) -> Vec<Standing> {
+        let mut all = Vec::from_iter(limits.bucket.map(|(holder, limits)| {
+            let bucket = self.known.get(&holder).map(|known| known.bucket);
+            bucket.unwrap_or_default().standing("rate", &limits, at.now)
+        }));
+        if let Some((user, limits)) = limits.quota
+            && let Some(log) = self.log(user)
+        {
+            all.extend(log.standings(&limits, at.wall).map(|(_, it)| it));
+        }
+        all
+    }
+
+    /// Forgets those who have been silent. A crowd of strangers makes room among itself, and takes nobody's place who came again.
+    pub(super) fn forget_idle(&mut self, most: usize, now: Duration) {
+        let is_scarce = self.len() >= most / 2;
+        self.known.retain(|_, known| {
+            let kept = if is_scarce && known.admitted < 2 {
+                BRIEFLY
+            } else {
+                KEPT
+            };
+            now < known.heard_at + kept || !known.bucket.is_full(now)
+        });
+    }
+
+    fn admit(&mut self, who: Mark, now: Duration) -> &mut Known {
+        let known = self.known.entry(who).or_default();
+        (known.heard_at, known.admitted) = (now, known.admitted.saturating_add(1));
+        known
+    }
+
+    fn log(&self, user: Mark) -> Option<&QuotaLog> {
+        Some(&self.known.get(&user)?.quota.as_ref()?.log)
+    }
+
+    fn counted(&mut self, user: Mark) -> Option<&mut Counted> {
+        self.known.get_mut(&user)?.quota.as_deref_mut()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::store::samples::id;
+
+    proptest! {
+        /// Three gateways that read one log late, forget, and are started anew. The model counts what each could know.
+        #[test]
+        fn a_quota_counts_over_all_gateways(
+            (per_minute, per_day) in (1..5u32, 1..12u32),
+            steps in prop::collection::vec((0..3usize, 0..8u8, prop_oneof![9 => 0..30_000i64, 1 => 0..90_000_000i64]), 1..200),
+        ) {
+            check(QuotaLimits { per_minute, per_day }, &steps);
+        }
+    }
+
+    fn check(quota: QuotaLimits, steps: &[(usize, u8, i64)]) {
+        let user = Mark::of("ada");
+        let limits = Limits {
+            tenant: user,
+            bucket: None,
+            quota: Some((user, quota)),
+        };
+        let mut gateways: [(Clients, usize); 3] = Default::default();
+        let (mut log, mut wall) = (Vec::new(), Timestamp(0));
+        for (number, &(at, what, passed)) in (0..).zip(steps) {
+            wall.0 += passed;
+            let now = Duration::from_millis(wall.0.unsigned_abs());
+            let (clients, read) = &mut gateways[at];
+            match what {
+                0 => *clients = Clients::default(),
+                1 => clients.forget_idle(10, now),
+                2 | 3 => {}
+                _ => {
+                    if clients.count_for(user, quota.depth(), 10, now) {
+                        let newest = log[..*read].iter().rev().take(quota.depth());
+                        clients.recall(user, quota.depth(), &Vec::from_iter(newest.copied()));
+                    }
+                    let passes = |when: i64| {
+                        let within =
+                            |ms| log[..*read].iter().filter(|it| it.0.0 + ms > when).count() as u32;
+                        within(60_000) < quota.per_minute && within(86_400_000) < quota.per_day
+                    };
+                    let refusal = clients.check_quota(&limits, wall);
+                    assert_eq!(refusal.is_none(), passes(wall.0));
+                    if let Some(wait) = refusal.and_then(|it| it.retry_after) {
+                        let then = wall.0 + wait.as_millis() as i64;
+                        assert!(passes(then) && !passes(then - 1));
+                        continue;
+                    }
+                    clients.take(&limits, id(number), Moment { now, wall });
+                    log.push((wall, id(number)));
+                }
+            }
+            // A gateway answers only when it has read its own submission back.
+            for (at, id) in &log[std::mem::replace(read, log.len())..] {
+                clients.note(|| user, *at, *id);
+            }
+        }
+    }
+}

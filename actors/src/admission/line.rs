@@ -1,0 +1,43 @@
+//! In which order the waiting submissions will begin if no other comes: priorities by their weights, tenants in turns. An estimate that
+//! every gateway can make; it knows nothing of pools. Pure.
+
+use std::time::Duration;
+
+use judging::submissions::Priority;
+
+use super::load::Member;
+use super::marks::{ByMark, Mark};
+use crate::job_source::Weights;
+
+/// Where a submission waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Place {
+    /// 1 for the next to begin.
+    pub position: usize,
+    /// `None` while nothing was measured.
+    pub wait: Option<Duration>,
+}
+
+/// The position of each. The first `direct` of a tenant go by their arrival, as they do in the queues of a broker.
+pub(super) fn positions(mut waiting: Vec<(Mark, Member)>, direct: usize) -> ByMark<usize> {
+    let weights = Weights::default();
+    waiting.sort_unstable_by_key(|(_, member)| member.number);
+    let mut all = Vec::with_capacity(waiting.len());
+    for (priority, weight) in [
+        (Priority::High, weights.high),
+        (Priority::Normal, weights.normal),
+        (Priority::Low, weights.low),
+    ] {
+        let (mut turns, mut class) = (ByMark::<usize>::default(), Vec::new());
+        for (id, member) in waiting.iter().filter(|(_, it)| it.priority == priority) {
+            let turn = turns.entry(member.tenant).or_default();
+            *turn += 1;
+            class.push((turn.saturating_sub(direct), *id));
+        }
+        class.sort_by_key(|(turn, _)| *turn);
+        let due = |(before, (_, id))| ((before as f64 + 0.5) / f64::from(weight), id);
+        all.extend(class.into_iter().enumerate().map(due));
+    }
+    all.sort_by(|one, other| one.0.total_cmp(&other.0));
+    all.into_iter().map(|(_, id)| id).zip(1..).collect()
+}

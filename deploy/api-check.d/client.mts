@@ -1,0 +1,56 @@
+// Hands in programs with the client that was generated from /api/openapi.json, and holds all that /ws says against /api/asyncapi.json.
+import assert from 'node:assert/strict';
+import { on, once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { Parser } from '@asyncapi/parser';
+import { Ajv } from 'ajv';
+import createClient from 'openapi-fetch';
+import WebSocket from 'ws';
+import type { paths } from './api.js';
+
+type Message = { type: string; payload?: object };
+
+const text = readFileSync('asyncapi.json', 'utf8');
+const { diagnostics } = await new Parser().parse(text);
+assert.deepEqual(diagnostics.filter(({ severity }) => severity <= 1), []);
+const document = JSON.parse(text);
+const described = document.channels.ws.messages;
+const ajv = new Ajv({ strict: false, validateFormats: false }).addSchema(document, 'ws');
+// Only a client that falls behind by thousands of events gets a `resync`.
+const unseen = new Set(Object.keys(described).filter((type) => type !== 'resync'));
+
+function checked(message: Message): Message {
+  const fits = ajv.validate(`ws#/channels/ws/messages/${message.type}/payload`, message);
+  assert(fits, `${JSON.stringify(message)}: ${ajv.errorsText()}`);
+  const fields = described[message.type].payload.properties.payload.properties;
+  if (fields) assert.deepEqual(Object.keys(message.payload ?? {}).filter((name) => !(name in fields)), []);
+  unseen.delete(message.type);
+  return message;
+}
+
+const headers = { authorization: `Bearer ${process.env.KEY}` };
+const client = createClient<paths>({ baseUrl: process.env.URL, headers });
+const socket = new WebSocket(`${process.env.URL}/ws`, { headers });
+const messages = on(socket, 'message', { signal: AbortSignal.timeout(120_000) });
+const send = (message: Message) => socket.send(JSON.stringify(checked(message)));
+await once(socket, 'open');
+send({ type: 'ping' });
+send({ type: 'subscribe', payload: { contestId: 'demo' } });
+send({ type: 'subscribe', payload: { contestId: 'none' } });
+
+// So many that the last has to wait.
+let id = '';
+for (let count = 0; count < 20; count += 1) {
+  const body = { problem: 'hello', language: 'bash', source: 'sleep 0.3', contest: 'demo', team: 'otters' };
+  const { data, error } = await client.POST('/api/v1/submissions', { body });
+  assert(data, error?.message);
+  id = data.id;
+}
+send({ type: 'subscribe', payload: { submissionId: id, queue: true } });
+for await (const [message] of messages) if (checked(JSON.parse(message)).type === 'verdict') break;
+send({ type: 'unsubscribe', payload: { contestId: 'demo' } });
+socket.close();
+assert.deepEqual([...unseen], []);
+const { data } = await client.GET('/api/v1/submissions/{id}', { params: { path: { id } } });
+assert.equal(data?.verdict, 'WA');
+console.log('TypeScript client: WA; the messages of /ws are as described');

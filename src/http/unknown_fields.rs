@@ -1,0 +1,31 @@
+//! Fields of a body that mean nothing here: named in `warnings`, or refused on `Prefer: handling=strict` (RFC 7240, 4.4).
+
+use actix_web::HttpRequest;
+
+use super::error::{ApiError, Code};
+
+/// So many are named, each with so many characters: an answer must not grow with what a client makes up.
+const NAMED: (usize, usize) = (16, 80);
+
+/// The warnings for these fields, which are JSON pointers.
+pub(super) fn warnings(request: &HttpRequest, unknown: &[String]) -> Result<Vec<String>, ApiError> {
+    let (fields, characters) = NAMED;
+    let warn = |field: &String| format!("the field {field:.characters$} is unknown or said twice");
+    let warnings: Vec<_> = unknown.iter().take(fields).map(warn).collect();
+    if !warnings.is_empty() && is_strict(request) {
+        return Err(ApiError::new(Code::InvalidRequest, warnings.join("; ")));
+    }
+    Ok(warnings)
+}
+
+fn is_strict(request: &HttpRequest) -> bool {
+    let lines = request
+        .headers()
+        .get_all("prefer")
+        .filter_map(|it| it.to_str().ok());
+    let mut all = lines
+        .flat_map(|line| line.split(','))
+        .filter_map(|one| one.split(';').next()?.split_once('='));
+    let handling = all.find(|(name, _)| name.trim().eq_ignore_ascii_case("handling"));
+    handling.is_some_and(|(_, value)| value.trim().trim_matches('"') == "strict")
+}

@@ -1,0 +1,158 @@
+//! Limits as a client meets them, and what it is told of waiting.
+
+use std::io::{BufRead, BufReader, Read};
+use std::net::TcpStream;
+use std::process::Stdio;
+
+use serde_json::{Value, json};
+
+use super::{Site, until};
+use crate::common::people::{Who, gavel};
+
+#[test]
+fn an_address_is_limited_for_strangers_only() {
+    let few = [
+        "admission.address_bucket.burst=3",
+        "admission.address_bucket.refill_per_second=0.01",
+        "admission.ip_bucket.burst=0",
+        "http.trusted_proxies=127.0.0.1",
+    ];
+    let ask = |site: &Site, who: &Who, from| {
+        who.with("x-forwarded-for", from)
+            .get(site.url(), "contests")
+    };
+    let passing = |site: &Site, who: &Who| {
+        (0..9)
+            .filter(|_| ask(site, who, "2001:db8::1").status == 200)
+            .count()
+    };
+    let (site, nobody) = (Site::open(&few), Who::default());
+    assert_eq!(passing(&site, &nobody), 9);
+    let site = site.closed();
+    assert_eq!(
+        [
+            passing(&site, &nobody),
+            passing(&site, &site.who("key add"))
+        ],
+        [3, 9]
+    );
+    let refused = ask(&site, &Who::bearer("wrong"), "2001:db8::2");
+    refused.refused(429, "rate_limited_address");
+    let left = format!(
+        "\"address\";r=0;t={}",
+        refused.header("retry-after").unwrap()
+    );
+    assert_eq!(refused.header("ratelimit"), Some(&*left));
+    assert_eq!(
+        ask(&site, &nobody, "192.0.2.1").header("ratelimit"),
+        Some("\"address\";r=2;t=100")
+    );
+    let behind = Site::open(&[&few[..], &["http.behind_access_control=true"]].concat());
+    assert_eq!(passing(&behind.closed(), &nobody), 9);
+}
+
+#[test]
+fn an_address_gets_half_of_the_connections() {
+    let site = Site::open(&[
+        "http.max_connections=8",
+        "http.workers=1",
+        "http.request_timeout=60s",
+    ])
+    .closed();
+    let mut all = [(); 5].map(|()| TcpStream::connect(&site.url()["http://".len()..]).unwrap());
+    assert_eq!(all[4].read(&mut [0]).unwrap(), 0);
+    all[3].set_nonblocking(true).unwrap();
+    assert!(all[3].read(&mut [0]).is_err(), "it is open");
+    drop(all);
+    until("there is room again", || {
+        Who::default().feed(site.url()).is_some()
+    });
+}
+
+#[test]
+fn answers_say_what_is_left_and_a_quota_survives_a_restart() {
+    let mut site = Site::open(&["http.quotas=true", "pools.judging=false"]).closed();
+    let first = site.who("user add ada").offer(site.url(), &json!({}));
+    assert_eq!(
+        first.header("ratelimit-policy"),
+        Some(r#""rate";q=10;w=5, "minute";q=5;w=60, "day";q=50;w=86400"#)
+    );
+    assert!(
+        first
+            .header("ratelimit")
+            .unwrap()
+            .contains(r#", "minute";r=4;t="#),
+        "{first:?}"
+    );
+    let key = site.who("key add --per-day 70");
+    for _ in 0..69 {
+        key.submit(site.url(), &json!({}));
+    }
+    site.server.kill();
+    site.server.start_again();
+    key.submit(site.url(), &json!({}));
+    key.offer(site.url(), &json!({})).refused(429, "quota_day");
+}
+
+#[test]
+fn unknown_fields_are_named_or_refused() {
+    let site = Site::open(&["pools.judging=false"]);
+    let body = json!({"priorty": "low", "source": null, "files": [{"name": "a.sh", "content": "", "mode": 1}]});
+    let warnings = Who::default().offer(site.url(), &body).json()["warnings"].to_string();
+    assert!(
+        warnings.contains("/priorty ") && warnings.contains("/files/0/mode "),
+        "{warnings}"
+    );
+    let strict = Who::default().with("prefer", "wait=1, Handling = \"strict\"; x");
+    strict
+        .offer(site.url(), &body)
+        .refused(400, "invalid_request");
+    assert_eq!(strict.offer(site.url(), &json!({})).json()["seq"], 2);
+}
+
+#[test]
+fn who_waits_is_told_its_position() {
+    let site = Site::open(&["pools.judging=false"]);
+    let (url, anybody) = (site.url(), Who::default());
+    let all = [
+        ("many", "normal"),
+        ("many", "normal"),
+        ("many", "normal"),
+        ("one", "normal"),
+        ("one", "high"),
+    ];
+    let ids = all.map(|(user, it)| {
+        anybody
+            .with("x-gavel-user", user)
+            .submit(url, &json!({"priority": it}))
+    });
+    let position =
+        |id| anybody.get(url, &format!("submissions/{id}")).json()["queue"]["position"].take();
+    assert_eq!(ids.each_ref().map(position), [2, 4, 5, 3, 1]);
+
+    let mut watching = gavel(&format!("watch {} --url {url}", ids[2]))
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut said = BufReader::new(watching.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
+    let cancel = |id| {
+        anybody.send(
+            url,
+            &format!("POST /api/v1/submissions/{id}/cancel"),
+            &Value::Null,
+        )
+    };
+    assert!(said.any(|line| line == "queued at position 5"));
+    cancel(&ids[0]);
+    assert!(said.any(|line| line == "queued at position 4"));
+    assert_eq!(cancel(&ids[2]).json().get("queue"), None);
+    watching.wait().unwrap();
+}
+
+#[test]
+fn what_no_pool_can_judge_is_refused_until_a_probe_works() {
+    let site = Site::open(&["debug.faults=true", "admission.breaker.open_seconds=3"]);
+    crate::common::walls::break_and_mend(site.url(), site.url());
+}
