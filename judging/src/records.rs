@@ -21,12 +21,18 @@ pub const TENANT: &str = "tenant";
 pub const PRODUCER: &str = "producer";
 /// An account, under `NAME/TENANT`.
 pub const ACCOUNT: &str = "account";
+/// The rights that an account was given later, under its id.
+pub const RIGHTS: &str = "rights";
+/// The hash of a password that an account was given later, under its id.
+pub const PASSWORD: &str = "password";
 /// An API key, under the hash of its token.
 pub const KEY: &str = "key";
 /// A session of a browser, under `NAME/TENANT/PLACE`.
 pub const SESSION: &str = "session";
 /// The kinds that this version acts on. It keeps the others.
-pub const KINDS: &[&str] = &[PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, KEY, SESSION];
+pub const KINDS: &[&str] = &[
+    PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION,
+];
 
 /// One write of a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

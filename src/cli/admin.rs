@@ -219,20 +219,14 @@ impl User {
                 tenant,
                 rights,
                 password,
-            } => {
-                let (tenant, name) = match name.split_once('/').filter(|_| tenant.is_none()) {
-                    Some((tenant, name)) => (Some(tenant.to_owned()), name.to_owned()),
-                    None => (tenant, name),
-                };
-                Order::AddUser(NewUser {
-                    name,
-                    tenant,
-                    role: rights.role,
-                    team: rights.team,
-                    judge_of: rights.judge_of,
-                    password: secret(password.password_file)?,
-                })
-            }
+            } => Order::AddUser(NewUser {
+                name,
+                tenant,
+                role: rights.role,
+                team: rights.team,
+                judge_of: rights.judge_of,
+                password: secret(password.password_file)?,
+            }),
         };
         give(place, order)
     }

@@ -29,7 +29,7 @@ pub(super) async fn document() -> impl Responder {
 }
 
 fn whole() -> Value {
-    use Kind::{Request, Progress, Notice};
+    use Kind::{Notice, Progress, Request};
     let operation =
         |action| json!({"action": action, "channel": {"$ref": "#/channels/ws"}, "messages": []});
     let mut all = Document(json!({

@@ -93,7 +93,7 @@ async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> 
     served.context("failed to make the socket for gavel admin in the data directory")?;
     let (listen, data) = (http.listen, config.paths.data.display());
     let command = format!("gavel admin init --data {data}");
-    let is_local = listen.ip().is_loopback();
+    let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
     if !access.is_open()? {
         if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
             tracing::warn!(%listen, "passwords and keys travel in clear: see http.tls");
@@ -105,8 +105,13 @@ async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> 
     } else if http.behind_access_control {
         tracing::warn!(%listen, "http.behind_access_control is on: whoever reaches this address may run programs and read everything");
     } else {
+        let way = if listen.ip().is_loopback() {
+            "http.trusted_proxies: a proxy leads here".to_owned()
+        } else {
+            format!("http.listen: {listen} is no loopback address")
+        };
         let reason = format!(
-            "http.listen: {listen} is no loopback address, and without an account anyone who connects could run programs here. Make the first one: {command}"
+            "{way}, and without an account anyone who connects could run programs here. Make the first one: {command}"
         );
         anyhow::ensure!(
             system.gateway().is_some(),

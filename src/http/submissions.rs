@@ -7,7 +7,7 @@
 
 use actix_web::web;
 use actors::store::{Filter, Phase};
-use judging::ids::{ContestId, LanguageId, ProblemId, TeamId, UserId};
+use judging::ids::{ContestId, LanguageId, ProblemId, TeamId, TenantId, UserId};
 use judging::verdicts::Verdict;
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -39,6 +39,8 @@ pub(crate) struct ListQuery {
     /// By this user.
     #[serde(alias = "userId")]
     user: Option<String>,
+    /// Of this tenant; for operators.
+    tenant: Option<String>,
     /// With this verdict.
     verdict: Option<String>,
     /// That have come so far: `queued`, `judging` or `done`.
@@ -69,6 +71,7 @@ pub(crate) async fn list(
         contest,
         team,
         user,
+        tenant,
         verdict,
         status,
         before,
@@ -76,7 +79,7 @@ pub(crate) async fn list(
         _unique: _,
     } = query.into_inner();
     let filter = Filter {
-        tenant: None,
+        tenant: tenant.as_deref().map(TenantId::named),
         user: user.map(UserId),
         problem: problem.map(ProblemId),
         contest: contest.map(ContestId),

@@ -71,7 +71,7 @@ impl Caller {
         self.rights.role == Role::Service && self.tenant.name().is_none()
     }
 
-    /// Whether it may know of a problem that these contests have: not before one of them has begun.
+    /// Whether it may know of a problem that these contests have: not before one of them has begun, or has ended if it is private.
     pub(super) fn knows_problem<'a>(
         &self,
         contests: impl Iterator<Item = &'a Contest>,
@@ -82,7 +82,8 @@ impl Caller {
         if self.is_operator() || self.is_stray() || contests.peek().is_none() {
             return is_known || public_problems;
         }
-        contests.any(|one| self.is_staff_of(one) || one.start <= now && (is_known || one.public))
+        let is_shown = |one: &Contest| self.watches(one) || is_known && !one.is_open(now);
+        contests.any(|one| self.is_staff_of(one) || one.start <= now && is_shown(one))
     }
 
     /// Whether it may hand in for a team.
@@ -124,6 +125,7 @@ impl Caller {
     pub(super) fn narrow(&self, filter: &mut Filter) -> Result<(), Refusal> {
         match self.rights.role {
             Role::Operator => return Ok(()),
+            _ if filter.tenant.is_some() => return Err(self.may_not("filter by tenant")),
             Role::Public if filter.contest.is_some() => return Ok(()),
             Role::Public => return Err(self.may_not("list submissions without a contest")),
             Role::User | Role::Team if filter.contest.is_none() && filter.team.is_none() => {

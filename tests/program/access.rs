@@ -1,6 +1,7 @@
-//! Servers with accounts: the tenants `a` and `b`, and four contests of `a`.
+//! Servers with accounts: the tenants `a` and `b`, and five contests of `a`.
 
 mod limits;
+mod managing;
 mod opening;
 mod proofs;
 mod routes;
@@ -31,12 +32,14 @@ impl Site {
         let [problems, contests] = ["problems", "contests"].map(|name| dir.path().join(name));
         packages::sum(&problems);
         Package::new(&problems, "unseen", 64).testcase("secret/1", "1", "1");
+        Package::new(&problems, "exam", 64).testcase("secret/1", "1", "1");
         std::fs::create_dir(&contests).unwrap();
         for (id, start, problem, more) in [
             ("open", "-1", "sum", ""),
             ("frozen", "-1", "sum", "scoreboard_freeze_duration: 4:30:00"),
             ("private", "-1", "sum", "public: false"),
             ("later", "+1", "unseen", ""),
+            ("test", "-1", "exam", "public: false"),
         ] {
             let text = format!(
                 "id: {id}\ntenant: a\nstart_time: now{start}:00:00\nduration: 5:00:00\nproblems: [{{id: {problem}}}]\nteams: [{{id: otters, name: O}}, {{id: newts, name: N}}]\n{more}"
@@ -45,6 +48,7 @@ impl Site {
         }
         let options = Options {
             started_in: Some(dir.path().to_owned()),
+            data: Some(dir.path().join("data")),
             ..Options::default()
         };
         let usual = [
@@ -61,10 +65,15 @@ impl Site {
         Self { server, dir }
     }
 
+    /// With accounts, and the tests as its proxy.
+    fn proxied(set: &[&str]) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        make_tenants(&dir.path().join("data"));
+        Self::of(dir, &[set, &["http.trusted_proxies=127.0.0.1"]].concat())
+    }
+
     fn closed(self) -> Self {
-        for line in ["init", "tenant add a", "tenant add b"] {
-            self.admin(line);
-        }
+        make_tenants(&self.server.data());
         self
     }
 
@@ -85,6 +94,12 @@ impl Site {
         let path = self.dir.path().join(name);
         std::fs::write(&path, content).unwrap();
         path
+    }
+}
+
+fn make_tenants(data: &std::path::Path) {
+    for line in ["init", "tenant add a", "tenant add b"] {
+        admin(data, line);
     }
 }
 

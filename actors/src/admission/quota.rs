@@ -112,7 +112,7 @@ impl QuotaLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-use crate::store::samples::id;
+    use crate::store::samples::id;
     use proptest::prelude::*;
 
     #[test]
@@ -136,7 +136,7 @@ use crate::store::samples::id;
             per_day: 0,
         };
         let mut log = QuotaLog::default();
-(0..100).for_each(|at| log.note(Timestamp(at), id(0), 100));
+        (0..100).for_each(|at| log.note(Timestamp(at), id(0), 100));
         assert_eq!(log.wait(&limits, Timestamp(100)), None);
     }
 

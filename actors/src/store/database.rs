@@ -140,6 +140,8 @@ impl Database {
             })
         };
         std::fs::create_dir_all(dir).map_err(at)?;
+        // It holds the hashes of passwords. Some file systems know no modes.
+        let _ = std::fs::set_permissions(dir, std::os::unix::fs::PermissionsExt::from_mode(0o700));
         remove_half_written(dir).map_err(at)?;
         let open = || -> Result<(sled::Db, sled::Tree), sled::Error> {
             let config = sled::Config::new()

@@ -92,6 +92,7 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     );
     // Files that another user makes there would keep the server from starting.
     let own = rustix::process::geteuid().as_raw();
+    let is_new = stored.is_err();
     let owner = stored
         .or_else(|_| data.metadata())
         .map_or(own, |it| it.uid());
@@ -105,6 +106,13 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     if store.position()?.is_some() {
         store.close();
         anyhow::bail!(GATEWAY);
+    }
+    if is_new {
+        let whole = std::path::absolute(data)?;
+        anstream::eprintln!(
+            "note: {} is a new store; a server with another --data stays as it is",
+            whole.display()
+        );
     }
     let records = Records::new(&store, store.clone());
     Ok((

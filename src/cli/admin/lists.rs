@@ -27,6 +27,11 @@ const READ: [&str; 10] = [
     "username", "login", "name", "tenant", "role", "type", "teamid", "team", "judgeof", "password",
 ];
 
+/// Of each of these the first that a list has counts: beside a user name, the name is one to be shown.
+const NAME: &[&str] = &["username", "login", "name"];
+const ROLE: &[&str] = &["role", "type"];
+const TEAM: &[&str] = &["teamid", "team"];
+
 /// Makes the accounts of a file.
 pub(super) fn import(place: &Place, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
     let rows = read(file).with_context(|| format!("failed to read {}", file.display()))?;
@@ -67,6 +72,15 @@ fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Resul
     for other in headings.iter().filter(|it| !READ.contains(&it.as_str())) {
         anstream::eprintln!("warning: the column {other:?} is not read");
     }
+    for user in users
+        .iter()
+        .filter(|it| it.role == Some(Role::Judge) && it.judge_of.is_none())
+    {
+        anstream::eprintln!(
+            "warning: {0} judges no contest: gavel admin user set {0} --judge-of CONTEST",
+            user.name
+        );
+    }
     Ok(users)
 }
 
@@ -80,6 +94,17 @@ fn read(file: &Path) -> anyhow::Result<Vec<Row>> {
     };
     rows.retain(|row| !row.is_empty());
     ensure!(!rows.is_empty(), "it has no account");
+    let has = |rows: &[Row], heading| rows.iter().any(|row| row.contains_key(heading));
+    ensure!(
+        NAME.iter().any(|it| has(&rows, *it)),
+        "it has no column name or username; a table begins with its heading"
+    );
+    for headings in [NAME, ROLE, TEAM] {
+        let lesser = Vec::from_iter(headings.iter().filter(|it| has(&rows, **it)).skip(1));
+        for row in &mut rows {
+            row.retain(|heading, _| !lesser.contains(&&heading.as_str()));
+        }
+    }
     Ok(rows)
 }
 
@@ -105,8 +130,17 @@ fn of_csv(content: &str) -> anyhow::Result<Vec<Row>> {
         .trim(csv::Trim::All)
         .from_reader(content.as_bytes());
     let headings = reader.headers()?.clone();
+    let named = || headings.iter().filter(|it| !it.is_empty());
+    ensure!(
+        row(named().map(|it| (it, it.to_owned()))).len() == named().count(),
+        "a heading stands twice"
+    );
     let rows = (1..).zip(reader.records()).map(|(number, cells)| {
         let cells = cells?;
+        ensure!(
+            !cells.as_slice().contains(['\n', '\r']),
+            "account {number} has a cell of several lines: is a quote not closed?"
+        );
         ensure!(
             cells.iter().skip(headings.len()).all(str::is_empty),
             "account {number} has more cells than the heading"
@@ -132,16 +166,15 @@ fn of_yaml(content: &str) -> anyhow::Result<Vec<Row>> {
 
 fn user(row: &Row, tenant: Option<&str>) -> anyhow::Result<NewUser> {
     let cell = |headings: &[&str]| headings.iter().find_map(|it| row.get(*it).cloned());
-    let role = cell(&["role", "type"]).map(|role| Role::from_str(&role, true));
+    let role = cell(ROLE).map(|role| Role::from_str(&role, true));
     let contests = |all: String| all.split([' ', ',', ';']).map(str::to_owned).collect();
     Ok(NewUser {
-        // Where there is a user name, the name is one to be shown.
-        name: cell(&["username", "login", "name"]).context("it has no name or username")?,
+        name: cell(NAME).context("it has no name or username")?,
         tenant: cell(&["tenant"]).or(tenant.map(str::to_owned)),
         role: role
             .transpose()
             .map_err(|_| anyhow!("a role is user, team, judge, admin or operator"))?,
-        team: cell(&["teamid", "team"]),
+        team: cell(TEAM),
         judge_of: cell(&["judgeof"]).map(contests),
         password: cell(&["password"]).map(Secret),
     })

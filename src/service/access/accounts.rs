@@ -1,7 +1,10 @@
 //! Accounts: people with a name and a password in a tenant.
+//!
+//! **Invariant**: an account's record is written once. Later rights and passwords have records of their own, so that a change at one
+//! gateway undoes neither a change of the other kind nor a removal at another.
 
 use judging::ids::Timestamp;
-use judging::records::{ACCOUNT, SITE};
+use judging::records::{ACCOUNT, PASSWORD, RIGHTS, SITE};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -90,12 +93,22 @@ impl Account {
 
 impl NewRights {
     fn over(self, old: Rights) -> Result<Rights, Refusal> {
+        let implied = Role::of_person(old.team.as_deref(), &old.judge_of);
         let mut new = Rights {
             role: self.role.unwrap_or(old.role),
             team: self.team.or(old.team).filter(|team| !team.is_empty()),
             judge_of: self.judge_of.unwrap_or(old.judge_of),
         };
         new.judge_of.retain(|contest| !contest.is_empty());
+        if self.role.is_none() && old.role == implied {
+            new.role = Role::of_person(new.team.as_deref(), &new.judge_of);
+        }
+        let is_id = |id: &String| id.len() <= 256 && !id.contains(char::is_control);
+        if !new.team.iter().chain(&new.judge_of).all(is_id) {
+            return Err(Refusal::invalid(
+                "the id of a team or a contest is one line of at most 256 bytes",
+            ));
+        }
         match new.role {
             Role::Public | Role::Service => Err(Refusal::invalid(
                 "an account is a user, team, judge, admin or operator; a service has a key",
@@ -138,7 +151,7 @@ impl Access {
         caller.needs(Scope::Admin)?;
         let all = self.records.all::<Account>(ACCOUNT, "")?.into_iter();
         all.filter(|(_, it)| caller.is_of(&it.tenant))
-            .map(|(_, it)| self.view(it, None))
+            .map(|(_, it)| self.view(self.current(it)?, None))
             .collect()
     }
 
@@ -164,7 +177,9 @@ impl Access {
         let mut account = self.managed_account(caller, login)?;
         account.rights = new.over(account.rights)?;
         self.managed(caller, Some(&account.tenant), account.rights.role)?;
-        self.records.set(ACCOUNT, &account.key(), &account).await?;
+        self.records
+            .set(RIGHTS, &account.id, &account.rights)
+            .await?;
         self.view(account, None)
     }
 
@@ -186,23 +201,32 @@ impl Access {
         let _alone = self.changing.lock().await;
         let account = self.managed_account(caller, login)?;
         self.revoke_keys_of(&account.id).await?;
-        Ok(self.records.delete(ACCOUNT, &account.key()).await?)
+        self.records.delete(ACCOUNT, &account.key()).await?;
+        self.records.delete(RIGHTS, &account.id).await?;
+        Ok(self.records.delete(PASSWORD, &account.id).await?)
     }
 
     /// The account that would be made, without a password.
     pub(super) fn check_user(&self, caller: &Caller, new: NewUser) -> Result<Account, Refusal> {
         caller.needs(Scope::Admin)?;
-        let contests = new.judge_of.as_deref().unwrap_or_default();
-        let usual = Role::of_person(new.team.as_deref(), contests);
+
+        let (tenant, name) = match new
+            .name
+            .split_once('/')
+            .filter(|(it, _)| new.tenant.as_ref().is_none_or(|named| named == it))
+        {
+            Some((tenant, name)) => (Some(tenant), name),
+            None => (new.tenant.as_deref(), &*new.name),
+        };
         let rights = NewRights {
             role: new.role,
             team: new.team,
             judge_of: new.judge_of,
         };
-        let rights = rights.over(usual.into())?;
-        let tenant = self.managed(caller, new.tenant.as_deref(), rights.role)?;
+        let rights = rights.over(Role::User.into())?;
+        let tenant = self.managed(caller, tenant, rights.role)?;
         check_password(new.password.as_ref())?;
-        let account = blank(tenant, new.name, rights)?;
+        let account = blank(tenant, name.to_owned(), rights)?;
         match self.account(&account.key())? {
             Some(Account { tenant, name, .. }) => Err(Refusal::Conflict(format!(
                 "there is an account {tenant}/{name} already"
@@ -212,7 +236,26 @@ impl Access {
     }
 
     pub(super) fn account(&self, key: &str) -> Result<Option<Account>, Refusal> {
-        Ok(self.records.get(ACCOUNT, key)?)
+        self.records
+            .get(ACCOUNT, key)?
+            .map(|it| self.current(it))
+            .transpose()
+    }
+
+    fn current(&self, first: Account) -> Result<Account, Refusal> {
+        Ok(Account {
+            rights: self.records.get(RIGHTS, &first.id)?.unwrap_or(first.rights),
+            password: self
+                .records
+                .get(PASSWORD, &first.id)?
+                .unwrap_or(first.password),
+            ..first
+        })
+    }
+
+    fn namesakes(&self, name: &str) -> Result<Vec<Account>, Refusal> {
+        let all = self.records.all(ACCOUNT, &Account::key_of("", name))?;
+        Ok(all.into_iter().map(|(_, it)| it).collect())
     }
 
     /// `TENANT/NAME`; a bare name is the oldest account that has it, so that no tenant can take another one's login away.
@@ -220,17 +263,23 @@ impl Access {
         if let Some((tenant, name)) = login.split_once('/') {
             return self.account(&Account::key_of(tenant, name));
         }
-        let all = self
-            .records
-            .all::<Account>(ACCOUNT, &Account::key_of("", login))?;
-        Ok(all
+        let oldest = self
+            .namesakes(login)?
             .into_iter()
-            .map(|(_, it)| it)
-            .min_by_key(|it| it.created_at))
+            .min_by_key(|it| it.created_at);
+        oldest.map(|it| self.current(it)).transpose()
     }
 
     pub(super) fn managed_account(&self, caller: &Caller, login: &str) -> Result<Account, Refusal> {
         self.managed(caller, None, Role::User)?;
+        if caller.is_operator()
+            && let [one, other, ..] = &self.namesakes(login)?[..]
+        {
+            let (one, other) = (&one.tenant, &other.tenant);
+            return Err(Refusal::invalid(format!(
+                "several accounts have this name: say {one}/{login} or {other}/{login}"
+            )));
+        }
         let account = self
             .account_named(login)?
             .filter(|it| caller.is_of(&it.tenant));
@@ -246,8 +295,15 @@ impl Access {
     ) -> Result<UserView, Refusal> {
         let is_made = given.is_none();
         let password = given.unwrap_or_else(|| Secret([4; 4].map(random).join("-")));
+        let is_new = account.password.is_empty();
         account.password = self.logins.hash(&password).await?;
-        self.records.set(ACCOUNT, &account.key(), &account).await?;
+        if is_new {
+            self.records.set(ACCOUNT, &account.key(), &account).await?;
+        } else {
+            self.records
+                .set(PASSWORD, &account.id, &account.password)
+                .await?;
+        }
         self.view(account, is_made.then_some(password))
     }
 

@@ -212,6 +212,9 @@ impl Access {
         };
         let tenant = self.managed(caller, tenant, role)?;
         new.check(role)?;
+        if new.tenant.as_ref().is_some_and(|named| *named != tenant) {
+            return Err(Refusal::invalid("this user belongs to another tenant"));
+        }
         let made = Secret(format!("gvl_{id}_{}", random(32)));
         let hash = Hash::of(&new.token.as_ref().unwrap_or(&made).0).to_string();
         if self.records.get::<Key>(KEY, &hash)?.is_some() {

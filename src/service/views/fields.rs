@@ -64,6 +64,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("files.name", Owner),
     ("files.content", Owner),
     ("files.contentBase64", Owner),
+    ("tenant", Staff),
     ("staffMessage", Staff),
     ("judgehost", Staff),
     ("attempt", Staff),

@@ -31,6 +31,9 @@ pub(crate) struct SubmissionLine {
     team: Option<String>,
     #[schema(required = false)]
     user: String,
+    /// Whose it is, once there are accounts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenant: Option<String>,
     received_at: String,
     verdict: Option<&'static str>,
     score: Option<f64>,
@@ -70,6 +73,7 @@ pub(in crate::service) fn line(view: actors::store::SubmissionView) -> Submissio
         team,
         user,
         received_at,
+        tenant,
         ..
     } = view.submission;
     let summary = match &view.state {
@@ -88,6 +92,7 @@ pub(in crate::service) fn line(view: actors::store::SubmissionView) -> Submissio
         contest: contest.map(|id| id.0),
         team: team.map(|id| id.0),
         user: user.0,
+        tenant: tenant.name().map(str::to_owned),
         received_at: times::iso(received_at),
         verdict: summary.map(|summary| summary.verdict.code()),
         score: summary.and_then(|summary| summary.score),

@@ -42,6 +42,9 @@ pub(crate) struct SubmissionView {
     pub(crate) team: Option<String>,
     #[serde(default)]
     pub(crate) user: String,
+    /// Whose it is, once there are accounts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenant: Option<String>,
     /// `high`, `normal` or `low`.
     #[serde(default)]
     pub(crate) priority: String,
@@ -236,6 +239,7 @@ impl SubmissionView {
             contest: submission.contest.as_ref().map(ToString::to_string),
             team: submission.team.as_ref().map(ToString::to_string),
             user: submission.user.to_string(),
+            tenant: submission.tenant.name().map(str::to_owned),
             priority: submission.priority.name().to_owned(),
             received_at: times::iso(submission.received_at),
             generation: 1,

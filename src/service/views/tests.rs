@@ -125,7 +125,7 @@ fn report() -> VerdictReport {
 fn one_submission_has_three_views() {
     let report = report();
     let submission = json!({
-        "id": report.judgement.submission, "problem": "PUBLIC", "language": "c", "files": [], "tenant": "t", "user": "OWNER",
+        "id": report.judgement.submission, "problem": "PUBLIC", "language": "c", "files": [], "tenant": "STAFF/", "user": "OWNER",
         "contest": "demo", "team": "otters", "priority": "high", "receivedAt": 0,
     });
     let whole = SubmissionView::queued(&serde_json::from_value(submission).unwrap());
@@ -155,7 +155,7 @@ fn one_submission_has_three_views() {
         [
             ([1, 0, 0], [0, 0, 0]),
             ([1, 5, 0], [0, 6, 0]),
-            ([1, 5, 4], [0, 6, 7])
+            ([1, 5, 5], [0, 6, 7])
         ]
     );
 }

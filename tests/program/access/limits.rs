@@ -15,7 +15,6 @@ fn an_address_is_limited_for_strangers_only() {
         "admission.address_bucket.burst=3",
         "admission.address_bucket.refill_per_second=0.01",
         "admission.ip_bucket.burst=0",
-        "http.trusted_proxies=127.0.0.1",
     ];
     let ask = |site: &Site, who: &Who, from| {
         who.with("x-forwarded-for", from)
@@ -28,7 +27,7 @@ fn an_address_is_limited_for_strangers_only() {
     };
     let (site, nobody) = (Site::open(&few), Who::default());
     assert_eq!(passing(&site, &nobody), 9);
-    let site = site.closed();
+    let site = Site::proxied(&few);
     assert_eq!(
         [
             passing(&site, &nobody),

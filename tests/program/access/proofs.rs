@@ -106,7 +106,7 @@ fn a_session_survives_a_restart_and_ends_with_signing_out_or_a_new_password() {
     assert_eq!(roles(), ["user", "user", "user", "public"]);
     all[0].send(url, "DELETE /api/v1/session", &Value::Null);
     assert_eq!(roles(), ["public", "user", "user", "public"]);
-    let anew = site.who("password ada");
+    let anew = site.who("password a/ada");
     assert_eq!(roles(), ["public", "public", "unauthorized", "public"]);
     assert_eq!(anew.role(url), "user");
     feeds.into_iter().for_each(is_thrown_out);
@@ -114,7 +114,7 @@ fn a_session_survives_a_restart_and_ends_with_signing_out_or_a_new_password() {
 
 #[test]
 fn of_a_thousand_passwords_a_handful_are_looked_at() {
-    let site = Site::open(&["http.trusted_proxies=127.0.0.1"]).closed();
+    let site = Site::proxied(&[]);
     let (url, ada) = (site.url(), site.who("user add a/ada"));
     let from = |who: &Who, address| {
         who.with("x-forwarded-for", address)

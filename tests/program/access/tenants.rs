@@ -71,8 +71,20 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
         let nothing = told(&site, who, &uuid::Uuid::now_v7().to_string(), "nowhere");
         assert_eq!(told(&site, who, &hidden, "private"), nothing);
         assert!(!who.get(url, "contests").text.contains("private"));
+        assert!(!who.get(url, "problems").text.contains("\"exam\""));
     }
     assert_eq!(listed(&site, &a, ""), [&*hidden]);
+    assert_eq!(
+        listed(&site, &site.who("key add --role operator"), "tenant=a"),
+        [&*hidden]
+    );
+    b.get(url, "submissions?tenant=a").refused(403, "forbidden");
+    assert_eq!(
+        site.who("user add a/pupil")
+            .get(url, "problems/exam")
+            .status,
+        200
+    );
     assert_eq!(listed(&site, &b, ""), [&*bobs, &own]);
     assert_eq!(listed(&site, &b, "user=ada"), [&*own]);
     assert_eq!(listed(&site, &namesake, ""), [&*own]);

@@ -1,0 +1,40 @@
+//! Slips of an operator's hand.
+
+use super::Site;
+use crate::common::people::gavel;
+
+fn refusal(site: &Site, line: &str) -> String {
+    let output = gavel(line).current_dir(site.dir.path()).output().unwrap();
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn what_could_mean_something_else_is_refused() {
+    let site = Site::open(&[]).closed();
+    site.admin("user add a/zed");
+    site.admin("user add b/zed");
+    for (line, said) in [
+        ("admin user remove zed", "a/zed or b/zed"),
+        ("admin key add --tenant b --user a/zed", "another tenant"),
+        (
+            "serve --data new --listen 127.0.0.1:0 --set http.trusted_proxies=127.0.0.1",
+            "admin init",
+        ),
+    ] {
+        assert!(refusal(&site, line).contains(said), "{line}");
+    }
+    for (list, said) in [
+        ("name,team\nq1,\"t1\nq2,t2\n", "quote"),
+        ("name,team,Team\nq1,t1,t2\n", "twice"),
+        ("username,name\nq1,Newts\n,Otters\n", "account 2"),
+    ] {
+        site.file("list.csv", list);
+        assert!(
+            refusal(&site, "admin user import list.csv").contains(said),
+            "{list}"
+        );
+    }
+    site.admin("user set a/zed --judge-of open");
+    assert_eq!(site.who("password a/zed").role(site.url()), "judge");
+}
