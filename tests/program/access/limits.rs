@@ -96,10 +96,10 @@ fn answers_say_what_is_left_and_a_quota_survives_a_restart() {
 #[test]
 fn unknown_fields_are_named_or_refused() {
     let site = Site::open(&["pools.judging=false"]);
-    let body = json!({"priorty": "low", "source": null, "files": [{"name": "a.sh", "content": "", "mode": 1}]});
+    let body = json!({"urgency": "low", "source": null, "files": [{"name": "a.sh", "content": "", "mode": 1}]});
     let warnings = Who::default().offer(site.url(), &body).json()["warnings"].to_string();
     assert!(
-        warnings.contains("/priorty ") && warnings.contains("/files/0/mode "),
+        warnings.contains("/urgency ") && warnings.contains("/files/0/mode "),
         "{warnings}"
     );
     let strict = Who::default().with("prefer", "wait=1, Handling = \"strict\"; x");
