@@ -198,7 +198,7 @@ fn what_cannot_run_here_is_skipped_loudly_and_never_ok() {
     let (code, lines, _) = shop.verify(&["sum"]);
     assert_eq!(code, Some(0), "{lines:#?}");
     let old = line(&lines, "accepted/old.py2");
-    check(old, "skipped", false, "Python 2");
+    check(old, "skipped", false, "python2 cannot be judged here");
     assert_eq!(
         (&old["skipped"], &old["language"]),
         (&Value::Bool(true), &Value::from("python2"))
