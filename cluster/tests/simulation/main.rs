@@ -37,7 +37,7 @@ use world::World;
 const SEEDS: u64 = 1000;
 
 /// A mutation that is not caught within so many seeds is not caught.
-const SEEDS_PER_MUTATION: u64 = 1500;
+const SEEDS_PER_MUTATION: u64 = 3000;
 
 fn from_environment(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
