@@ -1,7 +1,6 @@
 //! A judgehost's half, with nobody who judges.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use actors::clock::SystemClock;
 use actors::job_source::JobSource;
@@ -82,18 +81,13 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
     let queue = bench.topology.job_queue("trusted", "normal");
     assert_eq!(bench.ready(&queue).await, 0);
     jobs.stop_pulling();
-    let back = async {
-        while bench.ready(&queue).await == 0 {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::time::timeout(PATIENCE, back).await.unwrap();
+    bench.until_ready(&queue, 1).await;
     jobs.fetch(&KINDS).await;
     assert!(jobs.take(&KINDS).is_none());
     assert_eq!(jobs.running(), [begun.judgement]);
     jobs.give_back(begun);
     jobs.drained().await;
-    assert_eq!(bench.ready(&queue).await, 2);
+    bench.until_ready(&queue, 2).await;
     host.abort();
     bench.remove().await;
 }

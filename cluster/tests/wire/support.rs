@@ -126,6 +126,22 @@ impl Bench {
             .message_count()
     }
 
+    /// Waits until exactly so many messages are ready. A quorum queue counts a rejected one only when its log has the rejection, which is
+    /// after the channel has read it.
+    pub(crate) async fn until_ready(&self, queue: &str, count: u32) {
+        let counted = async {
+            while self.ready(queue).await != count {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        let counted = tokio::time::timeout(PATIENCE, counted).await;
+        assert!(
+            counted.is_ok(),
+            "{queue} has {}, not {count}",
+            self.ready(queue).await
+        );
+    }
+
     /// Takes everything out of a queue and returns the ids.
     pub(crate) async fn drain(&self, queue: &str) -> Vec<String> {
         let ready = self.ready(queue).await;
