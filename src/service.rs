@@ -13,10 +13,12 @@ mod languages;
 mod reading;
 mod refusal;
 mod rights;
+mod running;
 mod status;
 mod submitting;
 pub(crate) mod views;
 mod watching;
+pub(crate) mod webhooks;
 
 use std::sync::Arc;
 
@@ -33,9 +35,10 @@ use self::access::Access;
 pub(crate) use self::caller::{Caller, Rights, Role, Scope};
 pub(crate) use self::cancelling::Stop;
 pub(crate) use self::draft::Draft;
-pub(crate) use self::languages::{Speakers, off_here};
+pub(crate) use self::languages::{Offered, Speakers, off_here};
 pub(crate) use self::reading::submission_id;
 pub(crate) use self::refusal::Refusal;
+pub(crate) use self::running::{Ran, SnippetDraft};
 pub(crate) use self::status::StoreView;
 pub(crate) use self::submitting::Taken;
 pub(crate) use self::watching::Watch;
@@ -58,6 +61,10 @@ pub(crate) struct Parts {
     pub(crate) stop: Stop,
     /// What may be handed in where a package does not ask for more.
     pub(crate) usual: Bounds,
+    /// The largest limits of runs.
+    pub(crate) ceilings: judging::snippets::Ceilings,
+    pub(crate) records: actors::records::Records,
+    pub(crate) webhooks: webhooks::Webhooks,
 }
 
 /// The service.

@@ -91,6 +91,8 @@ pub(crate) struct System {
     pub(crate) proxies: Vec<IpNet>,
     /// Limits of WebSocket sessions.
     pub(crate) websocket: WebSocket,
+    /// Largest request for a run or a batch.
+    pub(crate) max_run_body: usize,
 
     /// The problems.
     pub(crate) problems: ProblemLibrary,
@@ -177,6 +179,7 @@ impl System {
                 .filter_map(|it| network(it))
                 .collect(),
             websocket: config.websocket.clone(),
+            max_run_body: config.runs.max_body.bytes(),
             catalogue,
             open_sessions: Arc::default(),
             problems,
@@ -304,6 +307,7 @@ impl System {
         if let Some(judging) = &self.judging {
             judging.stop(deadline).await;
         }
+        self.keeping.iter().for_each(|half| half.closing.close());
         let store = self.keeping.as_ref().map(|half| half.store.clone());
         let wire = self.wire.clone();
         let closed = tokio::task::spawn_blocking(move || {

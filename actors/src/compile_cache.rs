@@ -245,7 +245,7 @@ fn found(artifact: Artifact) -> Build {
     Build::Ready(artifact, report)
 }
 
-fn refused_sources(reason: &str) -> CompileReport {
+pub(crate) fn refused_sources(reason: &str) -> CompileReport {
     CompileReport {
         success: false,
         message: reason.to_owned(),

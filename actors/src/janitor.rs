@@ -28,6 +28,8 @@ pub struct JanitorConfig {
     pub keep_days: u32,
     /// Days a contest's result is kept; 0: for ever.
     pub keep_contest_days: u32,
+    /// Seconds that outputs above 4 kB are kept; 0: as long as their verdicts.
+    pub keep_output_seconds: u32,
     /// Seconds between two rounds of deleting.
     pub every_seconds: u64,
 }
@@ -37,6 +39,7 @@ impl Default for JanitorConfig {
         Self {
             keep_days: 7,
             keep_contest_days: 365,
+            keep_output_seconds: 86_400,
             every_seconds: 600,
         }
     }
@@ -136,6 +139,8 @@ async fn pass(config: JanitorConfig, store: Store, now: Timestamp) -> Result<Swe
             break;
         }
     }
+    let outputs = Timestamp(now.0 - i64::from(config.keep_output_seconds) * 1000);
+    while config.keep_output_seconds > 0 && store.expire(outputs).await? {}
     let mut names = store
         .artifact_names()
         .map_err(|error| LogError::Failed(error.to_string()))?;

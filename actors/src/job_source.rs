@@ -2,6 +2,7 @@
 //! Embedded: the store's pending submissions. Cluster: quorum queues, pulled when a slot is free.
 
 mod embedded;
+mod overtaking;
 mod queue;
 mod shares;
 mod weighted;

@@ -37,6 +37,7 @@ mod real_validators;
 mod refused;
 mod report;
 mod slot_runs;
+mod snippet;
 mod sources_check;
 #[cfg(test)]
 mod tests;

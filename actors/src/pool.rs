@@ -12,6 +12,7 @@ mod lease;
 mod ledger;
 mod load;
 mod ping;
+mod reuse;
 mod router;
 pub mod selection;
 mod self_test;
@@ -134,6 +135,8 @@ pub struct PoolReport {
 #[rtype(result = "Result<SandboxHandle, WallError>")]
 pub(crate) struct TakeSandbox {
     pub(crate) slot: usize,
+    /// The program for which a [used one](reuse) will do.
+    pub(crate) or_of: Option<judging::ids::ContentHash>,
 }
 
 /// Asks the pool to try a sandbox as soon as the breaker allows it, and to serve those who wait if it works.
@@ -159,6 +162,7 @@ type Taker = oneshot::Sender<Result<SandboxHandle, WallError>>;
 #[derive(Default)]
 struct SlotSandboxes {
     spare: Option<SandboxHandle>,
+    used: Option<reuse::Used>,
     preparing: bool,
     /// The spare one is being checked.
     checking: bool,
@@ -368,6 +372,7 @@ impl Supervised for Pool {
             sandboxes.checking = false;
             sandboxes.spare = None;
             sandboxes.takers.clear();
+            sandboxes.used = None;
         }
         self.count_spares();
     }
@@ -378,6 +383,13 @@ impl Handler<TakeSandbox> for Pool {
 
     fn handle(&mut self, message: TakeSandbox, ctx: &mut Self::Context) -> Self::Result {
         let sandboxes = &mut self.sandboxes[message.slot];
+        if let Some(used) = sandboxes
+            .used
+            .take()
+            .and_then(|it| it.take_for(message.or_of, ctx))
+        {
+            return Box::pin(std::future::ready(Ok(used)));
+        }
         let spare = sandboxes.spare.take();
         if let Some(spare) = spare {
             self.count_spares();

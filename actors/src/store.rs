@@ -14,6 +14,7 @@ mod database;
 mod deferred;
 mod disk;
 mod excuses;
+mod expiry;
 mod fold;
 mod followers;
 #[cfg(test)]
@@ -21,6 +22,7 @@ mod golden;
 mod groups;
 mod intake;
 mod keys;
+mod news;
 mod pages;
 mod queries;
 mod reads;
@@ -170,7 +172,8 @@ impl StoreError {
     }
 
     /// Whether it is about one record or artifact, which is damaged or missing, and not about the store.
-    pub(crate) fn is_of_a_record(&self) -> bool {
+    #[must_use]
+    pub fn is_of_a_record(&self) -> bool {
         match self {
             Self::ArtifactContent { .. } | Self::Codec(_) => true,
             Self::Artifact { source, .. } => {
@@ -295,6 +298,11 @@ impl Store {
     #[must_use]
     pub fn has_room(&self) -> bool {
         self.shared.has_room.load(Ordering::Relaxed)
+    }
+
+    /// Has what `hand_in` appends written in as few commits as their bounds allow. It must not wait for any.
+    pub fn together<T>(&self, hand_in: impl FnOnce() -> T) -> T {
+        self.shared.intake.gather(hand_in)
     }
 
     /// Notes that this process is asked to end: the attempts that end with it are no submission's fault.

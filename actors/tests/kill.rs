@@ -98,6 +98,7 @@ fn submission(n: u64) -> Submission {
         priority: Priority::Normal,
         received_at: Timestamp(1_700_000_000_000),
         idempotency_key: Some(format!("key-{n}")),
+        extras: Default::default(),
     }
 }
 

@@ -18,6 +18,8 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("walls", walls::run),
     ("judge", judge::run),
     ("first", first::run),
+    ("runs", crate::runs::run),
+    ("trainers", crate::trainers::run),
     ("interactive", interactive::run),
     ("accept", accept::run),
     ("admission", admission::run),

@@ -16,6 +16,16 @@ pub(super) struct Load {
     pub(super) latencies_ms: Vec<f64>,
 }
 
+impl Load {
+    /// What was answered between `began` and now.
+    pub(super) fn since(began: Instant, latencies_ms: Vec<f64>) -> Self {
+        Self {
+            per_second: latencies_ms.len() as f64 / began.elapsed().as_secs_f64(),
+            latencies_ms,
+        }
+    }
+}
+
 /// Builds a POST with a JSON body.
 pub(super) fn post(path: &str, body: &str) -> Vec<u8> {
     post_with(path, "", body)
@@ -45,14 +55,7 @@ pub(super) fn run(
         let begin = Instant::now();
         let each = (0..connections).map(|_| repeat(address, request, expected, begin + duration));
         let all = futures_util::future::try_join_all(each).await?;
-        let elapsed = begin.elapsed().as_secs_f64();
-        let latencies_ms: Vec<f64> = all.into_iter().flatten().collect();
-        #[expect(clippy::cast_precision_loss, reason = "a count far below 2^52")]
-        let per_second = latencies_ms.len() as f64 / elapsed;
-        Ok(Load {
-            per_second,
-            latencies_ms,
-        })
+        Ok(Load::since(begin, all.concat()))
     })
 }
 

@@ -302,6 +302,7 @@ mod tests {
             priority: Priority::Normal,
             received_at: Timestamp(5),
             idempotency_key: Some("once".to_owned()),
+            extras: Default::default(),
         }
     }
 

@@ -251,10 +251,7 @@ impl Shared {
         let note = note.unwrap_or_default();
         let destination = (self.route)(&submission);
         let id = submission.id;
-        let queue = JobQueue {
-            pool: destination.pool,
-            priority: submission.priority,
-        };
+        let queue = JobQueue::of(destination.pool, &submission);
         let (mut envelope, large) = Envelope::pack(submission);
         envelope.package = destination.package;
         envelope.via.clone_from(&self.name);

@@ -25,8 +25,8 @@ use crate::broker::{Broker, BrokerError};
 
 /// The kinds of pools, in the words of routing keys and queue names.
 pub const KINDS: [&str; 3] = ["container", "microvm", "trusted"];
-/// The priorities of jobs, most urgent first.
-pub const PRIORITIES: [&str; 3] = ["high", "normal", "low"];
+/// What follows the pool there: the priorities of submissions, and those of runs.
+pub const PRIORITIES: [&str; 6] = ["high", "normal", "low", "run.high", "run.normal", "run.low"];
 /// The prefix of everything this version declares.
 pub const PREFIX: &str = "gavel.v1";
 /// The routing key of verdicts, the only one of facts under which judgehosts may publish.

@@ -55,6 +55,7 @@ fn accepted(number: u8) -> Event {
         priority: Priority::Normal,
         received_at: Timestamp(1_000_000),
         idempotency_key: None,
+        extras: Default::default(),
     }))
 }
 

@@ -37,7 +37,7 @@ spec:
         # Not amqp: that counts waiting jobs only, and takes pods away whose jobs are all running.
         protocol: http
         mode: QueueLength
-        queueName: '^gavel\.v1\.job\.container\.(high|normal|low)$'
+        queueName: '^gavel\.v1\.job\.container\.(run\.)?(high|normal|low)$'
         useRegex: "true"
         operation: sum
         excludeUnacknowledged: "false"
@@ -81,7 +81,7 @@ spec:
         # Not amqp: that counts waiting jobs only, and takes pods away whose jobs are all running.
         protocol: http
         mode: QueueLength
-        queueName: '^gavel\.v1\.job\.microvm\.(high|normal|low)$'
+        queueName: '^gavel\.v1\.job\.microvm\.(run\.)?(high|normal|low)$'
         useRegex: "true"
         operation: sum
         excludeUnacknowledged: "false"

@@ -98,7 +98,7 @@ check_hostile() {
 
 tests_whole-program() {
   local targets=()
-  is_full || export CRASH_MOMENTS=8
+  if is_full; then export GAVEL_TEST_OUTAGE=60; else export CRASH_MOMENTS=8; fi
   mapfile -t targets < <(test_files . | grep -vxE -e '--test=(tidy|cluster)')
   # What needs a daemon or images is in the stages that make them.
   leave_out="::microvm_ ::docker_" run_tests "${targets[@]}"
@@ -111,7 +111,7 @@ check_broker() { deploy/rabbitmq.d/check one_node without_streams definitions; }
 # replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
 # the power of, nor minutes. --failures has them all, and nothing else.
 ROWS=(row_02 row_14 row_21_a_stream row_24 row_25 row_28_a_judgehost the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: row_30_records_survive)
+  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: row_30_records_survive)
 tests_cluster() {
   local name=test-cluster broker leave_out='' targets=()
   # Tests run as root where the walls need it, and so must the broker that they end and start again.
@@ -225,7 +225,7 @@ check_benches() {
     trap 'deploy/rabbitmq wipe --name benches' EXIT
     broker=$(deploy/rabbitmq start --name benches)
   else
-    sed -i -E '/cluster|first|overload|sessions|siege|users|walls/d' "$logs/benches.list"
+    sed -i -E '/cluster|first|overload|runs|sessions|siege|trainers|users|walls/d' "$logs/benches.list"
   fi
   while read -r name; do
     as_root env GAVEL_BENCH_AMQP="$broker" "$gavel" bench "$name" --quick --json </dev/null

@@ -19,8 +19,8 @@ enum Spelled<'a> {
 /// Those of the serializer.
 pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     let spelled = match std::str::from_utf8(bytes) {
-        Ok(text) => Spelled::Text(text.into()),
-        Err(_) => Spelled::Encoded {
+        Ok(text) if !swells(bytes) => Spelled::Text(text.into()),
+        _ => Spelled::Encoded {
             base64: STANDARD.encode(bytes),
         },
     };
@@ -36,6 +36,16 @@ pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>
         Spelled::Text(text) => Ok(text.into_owned().into_bytes()),
         Spelled::Encoded { base64 } => STANDARD.decode(base64).map_err(serde::de::Error::custom),
     }
+}
+
+/// Whether the escapes of JSON would make a long text longer than base64 does: up to six times, which no message has room for.
+fn swells(text: &[u8]) -> bool {
+    let more = |byte: &u8| match byte {
+        b'\n' | b'\r' | b'\t' | b'"' | b'\\' => 1,
+        ..0x20 => 5,
+        _ => 0,
+    };
+    text.iter().map(more).sum::<usize>() > text.len() / 3 + 1024
 }
 
 /// Reads base64 as tools write it: in lines, and with or without the signs that fill up its end.

@@ -38,6 +38,8 @@ pub struct Contest {
     pub tenant: String,
     /// Whether those outside of its tenant may watch it.
     pub public: bool,
+    /// Whether teams see what their programs wrote for samples.
+    pub sample_outputs: bool,
     /// When it begins.
     pub start: Timestamp,
     /// How long it lasts.

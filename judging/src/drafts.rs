@@ -5,7 +5,7 @@ mod body;
 
 use std::collections::HashSet;
 
-pub use self::body::{Body, Fields, Names};
+pub use self::body::{Body, Fields, Names, SnippetBody};
 use crate::answers::is_packed;
 use crate::bytes::from_base64;
 use crate::contests;

@@ -29,9 +29,17 @@ pub const PASSWORD: &str = "password";
 pub const KEY: &str = "key";
 /// A session of a browser, under `NAME/TENANT/PLACE`.
 pub const SESSION: &str = "session";
+/// A tenant's webhook, under `TENANT/ID`; under the empty key, since when any webhook is in use.
+pub const WEBHOOK: &str = "webhook";
+/// How far webhooks are delivered, and their dead letters. They change often, and nobody is told of it.
+pub const DELIVERY: &str = "delivery";
+/// That a run is shown no more, under its id.
+pub const WITHDRAWN: &str = "withdrawn";
+
 /// The kinds that this version acts on. It keeps the others.
 pub const KINDS: &[&str] = &[
-    PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION,
+    PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION, WEBHOOK, DELIVERY,
+    WITHDRAWN,
 ];
 
 /// One write of a record.

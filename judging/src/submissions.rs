@@ -101,6 +101,51 @@ pub struct Submission {
     /// What the client chose to make a repeated request harmless; unique within `tenant`.
     #[serde(default)]
     pub idempotency_key: Option<String>,
+    /// What few submissions have.
+    #[serde(default, skip_serializing_if = "Extras::is_empty")]
+    pub extras: Extras,
+}
+
+/// What few submissions have; some kilobytes at most.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Extras {
+    /// Set for a run: its problem is empty then, and its one file is a packed [`crate::snippets::Snippet`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snippet: Option<crate::snippets::Head>,
+    /// Whom its request wants to be told.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webhook: Option<Box<crate::webhooks::Webhook>>,
+}
+
+impl Extras {
+    /// Whether there is nothing.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.snippet.is_none() && self.webhook.is_none()
+    }
+}
+
+impl Submission {
+    /// Whether it is a run, which has its own input instead of a problem.
+    #[must_use]
+    pub fn is_snippet(&self) -> bool {
+        self.extras.snippet.is_some()
+    }
+
+    /// Whether somebody waits for it in front of a screen.
+    #[must_use]
+    pub fn is_awaited(&self) -> bool {
+        self.extras.snippet.is_some_and(|head| head.awaited)
+    }
+
+    /// The memory that it asks for in particular, by itself or by its problem's package; this chooses its pool.
+    #[must_use]
+    pub fn memory_asked(&self, package: Option<&crate::packages::ProblemPackage>) -> Option<u64> {
+        match self.extras.snippet {
+            Some(head) => head.memory_bytes,
+            None => package?.memory_given(),
+        }
+    }
 }
 
 /// How names of users and tenants are spelled.

@@ -124,6 +124,7 @@ fn run(program: &Arc<File>, cpu: Duration) -> Run {
         },
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     }
 }
 

@@ -15,6 +15,9 @@ pub const BOX_DIR: &str = "/box";
 /// Where a program may write, and its working directory; wiped after every run.
 pub const WORK_DIR: &str = "/tmp";
 
+/// The directory that [`Sandbox::furnish`] makes, when it is writable.
+pub const FURNISHED_DIR: &str = "/tmp/here";
+
 /// A place to run programs on one CPU of this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Slot {
@@ -92,6 +95,17 @@ pub struct Run {
     pub keep_work: bool,
     /// Start in [`BOX_DIR`], where it can write nothing, and not in [`WORK_DIR`]. A directory of [`Sandbox::furnish`] comes first.
     pub starts_in_box: bool,
+    /// How it differs from a run that is judged.
+    pub manner: Manner,
+}
+
+/// How a run differs from one that is judged.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Manner {
+    /// It is not stopped for being idle, only at its wall time.
+    pub may_sleep: bool,
+    /// Its standard error is its standard output.
+    pub joins_errors: bool,
 }
 
 /// A file put into [`BOX_DIR`] before a run.

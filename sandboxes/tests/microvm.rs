@@ -93,6 +93,7 @@ int main(int count, char **args) {
             },
             keep_work: false,
             starts_in_box: false,
+            manner: Default::default(),
         }
     }
 

@@ -121,5 +121,6 @@ fn draft(order: SubmissionRequest) -> Draft {
         received_at: order.received_at,
         // The id already is the same for each copy.
         idempotency_key: None,
+        webhook: None,
     }
 }

@@ -16,7 +16,7 @@ use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
 use cluster::transfer::Transfer;
-use judging::packages::{MOST_HANDED_IN, ProblemPackage};
+use judging::packages::MOST_HANDED_IN;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 
@@ -242,7 +242,7 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
         let package = problems.get(&submission.problem);
-        let memory = package.as_deref().and_then(ProblemPackage::memory_given);
+        let memory = submission.memory_asked(package.as_deref());
         let language = submission.language.as_str();
         Destination {
             pool: routing.wanted(&submission.full_user(), language, memory),

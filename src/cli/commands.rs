@@ -7,7 +7,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
 use super::{
-    admin, bench, cancel, judge, lint, manual, serve, submit, validate_output, verify, watch,
+    admin, bench, cancel, judge, lint, manual, run, serve, submit, validate_output, verify, watch,
 };
 use crate::system::Role;
 
@@ -45,6 +45,8 @@ enum Command {
     Lint(lint::Args),
     /// Posts source files to a server
     Submit(submit::Args),
+    /// Has a server run a program on standard input, and prints what it wrote
+    Run(run::Args),
     /// Follows a submission to its verdict, or a contest's scoreboard
     Watch(watch::Args),
     /// Cancels a submission that waits or runs
@@ -72,6 +74,7 @@ pub(crate) fn run() -> ExitCode {
         Command::Bench(args) => bench::run(args),
         Command::Lint(args) => lint::run(&args),
         Command::Submit(args) => submit::run(&args),
+        Command::Run(args) => run::run(&args),
         Command::Watch(args) => watch::run(&args),
         Command::Cancel(args) => cancel::run(&args),
         Command::Doctor(args) => doctor::run(&args),

@@ -12,6 +12,7 @@ pub(crate) mod judge;
 pub(crate) mod lint;
 mod machines;
 pub(crate) mod manual;
+mod run;
 pub(crate) mod serve;
 pub(crate) mod submit;
 pub(crate) mod table;

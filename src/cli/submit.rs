@@ -131,7 +131,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn read(path: &Path) -> anyhow::Result<NewFile> {
+pub(super) fn read(path: &Path) -> anyhow::Result<NewFile> {
     let name = path
         .file_name()
         .and_then(|name| name.to_str())
@@ -150,7 +150,7 @@ fn takes_answers(api: &Api, problem: &str) -> anyhow::Result<bool> {
     Ok(found.is_some_and(|problem| problem.submit_answer))
 }
 
-fn by_extension(api: &Api, files: &[PathBuf]) -> anyhow::Result<String> {
+pub(super) fn by_extension(api: &Api, files: &[PathBuf]) -> anyhow::Result<String> {
     let Languages { languages } = api
         .get("/api/v1/languages")?
         .context("the server does not list its languages")?;

@@ -205,7 +205,7 @@ impl Api {
 }
 
 /// Trusts the authorities of this machine, or those of `SSL_CERT_FILE`, as the WebSocket does.
-fn tls() -> TlsConfig {
+pub(crate) fn tls() -> TlsConfig {
     // It fails where that was done before.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let found = rustls_native_certs::load_native_certs().certs;

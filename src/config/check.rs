@@ -13,6 +13,7 @@ pub(crate) fn problems(config: &Config, machine: &Machine) -> Vec<(String, Strin
     access(config, &mut found);
     websocket(config, &mut found);
     admission(config, &mut found);
+    super::runs::problems(config, &mut found);
     found.must(
         is_factor(config.judging.time_factor),
         "judging.time_factor",

@@ -188,7 +188,7 @@ fn without_secrets<S: Serializer>(urls: &[String], serializer: S) -> Result<S::O
     serializer.collect_seq(shown)
 }
 
-fn address<'de, D: serde::Deserializer<'de>>(
+pub(super) fn address<'de, D: serde::Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Option<SocketAddr>, D::Error> {
     let text = String::deserialize(deserializer)?;
@@ -200,7 +200,7 @@ fn address<'de, D: serde::Deserializer<'de>>(
         .map_err(serde::de::Error::custom)
 }
 
-fn address_or_nothing<S: Serializer>(
+pub(super) fn address_or_nothing<S: Serializer>(
     address: &Option<SocketAddr>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {

@@ -8,7 +8,8 @@ use super::layers::variable_of;
 use super::model::Config;
 
 /// Where the structs of the configuration are declared.
-const SOURCES: [&str; 11] = [
+const SOURCES: [&str; 12] = [
+    "src/config/runs.rs",
     "src/config/access.rs",
     "src/config/model.rs",
     "src/config/pools.rs",
@@ -160,7 +161,7 @@ fn tables(keys: &[Key], defaults: &toml::Value) -> BTreeMap<String, String> {
 }
 
 /// The page with these tables in place of those it has.
-fn renewed(page: &str, mut tables: BTreeMap<String, String>) -> String {
+fn renewed(page: &str, tables: &mut BTreeMap<String, String>) -> String {
     let mut fresh = String::new();
     // Of the old table, which ends with the first line that is something else.
     let mut skips = false;
@@ -181,8 +182,7 @@ fn renewed(page: &str, mut tables: BTreeMap<String, String>) -> String {
             skips = true;
         }
     }
-    let left: Vec<&String> = tables.keys().collect();
-    assert!(left.is_empty(), "the page needs a place for {left:?}");
+
     fresh
 }
 
@@ -197,14 +197,22 @@ fn the_manual_lists_every_key_as_it_is() {
     let silent = keys.iter().find(|(_, meaning)| meaning.is_empty());
     assert_eq!(silent, None, "a key needs a comment");
 
-    let path = "docs/configuration.md";
-    let fresh = renewed(&read(path), tables(&keys, &defaults));
-    if std::env::var_os("WRITE_MANUAL").is_some() {
-        std::fs::write(root().join(path), &fresh).unwrap();
+    let mut tables = tables(&keys, &defaults);
+    for page in ["configuration", "runs", "webhooks", "coming-from"] {
+        let path = &format!("docs/{page}.md");
+        let fresh = renewed(&read(path), &mut tables);
+        if std::env::var_os("WRITE_MANUAL").is_some() {
+            std::fs::write(root().join(path), &fresh).unwrap();
+        }
+        assert!(
+            read(path) == fresh,
+            "{path} is not what the program is; write its tables anew with \
+         `WRITE_MANUAL=1 cargo test --bin gavel the_manual_lists_every_key`"
+        );
     }
     assert!(
-        read(path) == fresh,
-        "{path} is not what the program is; write its tables anew with \
-         `WRITE_MANUAL=1 cargo test --bin gavel the_manual_lists_every_key`"
+        tables.is_empty(),
+        "no page has a place for {:?}",
+        tables.keys()
     );
 }

@@ -5,6 +5,7 @@ pub(crate) mod check;
 mod check_pools;
 pub(crate) mod cluster;
 pub(crate) mod exposed;
+pub(crate) mod judge0;
 pub(crate) mod layers;
 mod lines;
 pub(crate) mod machine;
@@ -14,6 +15,7 @@ pub(crate) mod model;
 mod places;
 pub(crate) mod pools;
 mod renamed;
+pub(crate) mod runs;
 #[cfg(test)]
 mod shipped;
 pub(crate) mod units;

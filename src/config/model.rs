@@ -13,6 +13,7 @@ use super::access::{Access, Tls};
 use super::cluster::{Amqp, Cluster};
 use super::places::Places;
 use super::pools::Pools;
+use super::runs::{Dify, Judge0, Piston, Runs, SandboxFusion, Webhooks};
 use super::units::{Size, Span, socket_address};
 
 /// The whole configuration.
@@ -31,6 +32,18 @@ pub(crate) struct Config {
     pub(crate) admission: AdmissionConfig,
     /// How problems are judged here.
     pub(crate) judging: Judging,
+    /// Runs without a problem.
+    pub(crate) runs: Runs,
+    /// Telling others.
+    pub(crate) webhooks: Webhooks,
+    /// The API of Judge0.
+    pub(crate) judge0: Judge0,
+    /// The API of Piston.
+    pub(crate) piston: Piston,
+    /// The API of SandboxFusion.
+    pub(crate) sandboxfusion: SandboxFusion,
+    /// The API of Dify's sandbox.
+    pub(crate) dify: Dify,
     /// The languages.
     pub(crate) languages: Languages,
     /// The pools: back ends, slots and budgets.

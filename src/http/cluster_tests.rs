@@ -131,6 +131,7 @@ fn submission(source: Vec<u8>) -> Submission {
         priority: Priority::Normal,
         received_at: Timestamp(1),
         idempotency_key: None,
+        extras: Default::default(),
     }
 }
 

@@ -2,19 +2,16 @@
 
 use std::time::Duration;
 
-use actix_web::dev::Decompress;
-use actix_web::error::PayloadError;
-use actix_web::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, LOCATION};
+use actix_web::http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
-use futures_util::StreamExt;
 
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::error::{ApiError, Code};
 use super::intake::{self, CreateBody};
-use super::{identity, rate_limits, unknown_fields};
-use crate::service::{Draft, Scope, Taken};
+use super::{bodies, identity, rate_limits, unknown_fields};
+use crate::service::{Caller, Scope, Taken};
 use crate::system::System;
 
 /// How far a replica must have read to know of it: pass it as `min_offset` to another gateway.
@@ -64,18 +61,9 @@ pub(crate) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let (caller, _) = identity::identify(&system, &request).await?;
-    // Before a byte of the body is read.
-    caller.needs(Scope::Submit)?;
-    check_content_type(request.headers())?;
-    if system.is_draining() {
-        return Err(ApiError::new(Code::Draining, "the server is stopping")
-            .retry_after(Duration::from_secs(5)));
-    }
-    let bytes = read(&system, &request, payload).await?;
-    let (body, unknown) = intake::parse(&bytes)?;
+    let (caller, json) = handed_in(&system, &request, payload, longest(&system, &request)).await?;
+    let (mut draft, unknown) = intake::draft(json)?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
-    let mut draft = Draft::new(body);
     draft.idempotency_key = idempotency_key(request.headers())?;
 
     let taken = system.service().submit(&caller, draft).await;
@@ -83,7 +71,30 @@ pub(crate) async fn create(
     Ok(answer(taken?, warnings))
 }
 
-fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
+/// Who hands something in, and its JSON of `most` bytes.
+pub(super) async fn handed_in(
+    system: &System,
+    request: &HttpRequest,
+    payload: web::Payload,
+    most: usize,
+) -> Result<(Caller, serde_json::Value), ApiError> {
+    let (caller, _) = identity::identify(system, request).await?;
+    // Before a byte of the body is read.
+    caller.needs(Scope::Submit)?;
+    if !bodies::is_of_type(request, "application/json") {
+        return Err(ApiError::wrong_media_type());
+    }
+    if system.is_draining() {
+        return Err(ApiError::new(Code::Draining, "the server is stopping")
+            .retry_after(Duration::from_secs(5)));
+    }
+    Ok((
+        caller,
+        bodies::json(&bodies::read(request, payload, most).await?)?,
+    ))
+}
+
+pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
     let Some(key) = headers.get(IDEMPOTENCY_KEY) else {
         return Ok(None);
     };
@@ -99,47 +110,13 @@ fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
         })
 }
 
-/// Only JSON that says so: see [`ApiError::wrong_media_type`].
-fn check_content_type(headers: &HeaderMap) -> Result<(), ApiError> {
-    let kind = headers
-        .get(CONTENT_TYPE)
-        .and_then(|kind| kind.to_str().ok())
-        .unwrap_or_default();
-    let kind = kind.split(';').next().unwrap_or_default().trim();
-    if kind.eq_ignore_ascii_case("application/json") {
-        Ok(())
-    } else {
-        Err(ApiError::wrong_media_type())
-    }
-}
-
-/// Reads the body. One that is larger than usual may be for a problem whose package asks for that.
-async fn read(
-    system: &System,
-    request: &HttpRequest,
-    payload: web::Payload,
-) -> Result<web::BytesMut, ApiError> {
-    let too_large = || ApiError::from(&PayloadError::Overflow);
-    let length = request.headers().get(CONTENT_LENGTH);
-    let length = length.and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
+/// The longest body. One that is larger than usual may be for a problem whose package asks for that.
+fn longest(system: &System, request: &HttpRequest) -> usize {
     let usual = system.http.max_body.bytes();
-    let most = match length {
+    match bodies::length(request) {
         Some(length) if length <= usual => usual,
         _ => usual.max(in_json(system.problems.most_handed_in())),
-    };
-    if length.is_some_and(|length| length > most) {
-        return Err(too_large());
     }
-    let mut stream = Decompress::from_headers(payload.into_inner(), request.headers());
-    let mut body = web::BytesMut::new();
-    while let Some(chunk) = stream.next().await {
-        let chunk = chunk.map_err(|error| ApiError::from(&error))?;
-        if body.len() + chunk.len() > most {
-            return Err(too_large());
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
 }
 
 /// How long JSON with so many bytes of files may be: base64 makes them a third longer.
@@ -152,8 +129,12 @@ fn answer(taken: Taken, warnings: Vec<String>) -> HttpResponse {
     let receipt = taken.receipt;
     let id = receipt.submission.to_string();
     HttpResponse::Accepted()
-        .insert_header((LOCATION, format!("/api/v1/submissions/{id}")))
+        .insert_header((LOCATION, ["/api/v1/submissions/", &id].concat()))
         .insert_header((OFFSET, receipt.seq))
+        .insert_header((
+            CONTENT_TYPE,
+            const { HeaderValue::from_static("application/json") },
+        ))
         .json(Accepted {
             id,
             status: "queued",

@@ -150,6 +150,12 @@ impl ApiError {
         &self.message
     }
 
+    /// After how many seconds it would pass, if waiting helps.
+    pub(super) fn seconds_to_wait(&self) -> Option<u64> {
+        self.retry_after
+            .map(|wait| super::rate_limits::seconds(wait).max(1))
+    }
+
     /// As JSON.
     pub(super) fn body(&self) -> Vec<u8> {
         let body = ErrorBody {
@@ -189,9 +195,8 @@ impl ResponseError for ApiError {
 
     fn error_response(&self) -> HttpResponse {
         let mut response = HttpResponse::build(self.status_code());
-        if let Some(wait) = self.retry_after {
-            let seconds = super::rate_limits::seconds(wait);
-            response.insert_header((RETRY_AFTER, seconds.max(1)));
+        if let Some(seconds) = self.seconds_to_wait() {
+            response.insert_header((RETRY_AFTER, seconds));
         }
         response
             .insert_header((CONTENT_TYPE, "application/json"))

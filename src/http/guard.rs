@@ -1,9 +1,10 @@
 //! What every request passes: a request id in and out, panics become an answer, failures get their one form, headers that
 //! keep browsers from doing harm, counters.
 
+use std::fmt::Write;
 use std::panic::AssertUnwindSafe;
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{LazyLock, OnceLock};
 use std::time::Instant;
 
 use actix_web::body::{BoxBody, EitherBody, MessageBody};
@@ -108,8 +109,10 @@ fn fresh_id() -> HeaderValue {
     });
     static COUNTER: AtomicU64 = AtomicU64::new(1);
     let count = COUNTER.fetch_add(1, Ordering::Relaxed);
-    HeaderValue::try_from(format!("{:08x}-{count:x}", *PROCESS))
-        .unwrap_or(HeaderValue::from_static("unnamed"))
+    let mut id = String::with_capacity(32);
+    // A string takes everything.
+    let _ = write!(id, "{:08x}-{count:x}", *PROCESS);
+    HeaderValue::from_str(&id).unwrap_or(HeaderValue::from_static("unnamed"))
 }
 
 fn panicked(panic: &(dyn std::any::Any + Send), id: &RequestId) -> ApiError {
@@ -137,7 +140,8 @@ fn in_one_form<B: MessageBody + 'static>(
     id: &RequestId,
 ) -> ServiceResponse<EitherBody<B, BoxBody>> {
     let status = response.status();
-    if status.as_u16() < 400 {
+    let is_foreign = |error: &Error| error.as_error::<super::foreign::Failure>().is_some();
+    if status.as_u16() < 400 || response.response().error().is_some_and(is_foreign) {
         return response.map_into_left_body();
     }
     let error = match response.response().error() {
@@ -171,34 +175,39 @@ fn in_one_form<B: MessageBody + 'static>(
     ServiceResponse::new(request, answer).map_into_right_body()
 }
 
+/// Finding a metric by its name costs more than counting, so each is found once.
 fn count(status: StatusCode, began: Instant) {
-    let class = match status.as_u16() {
-        100..=199 => "1xx",
-        200..=299 => "2xx",
-        300..=399 => "3xx",
-        400..=499 => "4xx",
-        _ => "5xx",
-    };
-    metrics::counter!("gavel_http_requests_total", "class" => class).increment(1);
-    metrics::histogram!("gavel_http_request_seconds").record(began.elapsed().as_secs_f64());
+    static CLASSES: [OnceLock<metrics::Counter>; 5] = [const { OnceLock::new() }; 5];
+    static SECONDS: LazyLock<metrics::Histogram> =
+        LazyLock::new(|| metrics::histogram!("gavel_http_request_seconds"));
+    let class = usize::from(status.as_u16() / 100).min(5);
+    let find = || metrics::counter!("gavel_http_requests_total", "class" => format!("{class}xx"));
+    CLASSES[class - 1].get_or_init(find).increment(1);
+    SECONDS.record(began.elapsed().as_secs_f64());
 }
 
 /// Answers are data: no page may frame them, guess their type, run anything in them or keep them.
 fn protect(headers: &mut HeaderMap) {
     headers.insert(
         header::X_CONTENT_TYPE_OPTIONS,
-        HeaderValue::from_static("nosniff"),
+        const { HeaderValue::from_static("nosniff") },
     );
     headers.insert(
         header::REFERRER_POLICY,
-        HeaderValue::from_static("no-referrer"),
+        const { HeaderValue::from_static("no-referrer") },
     );
-    headers.insert(header::X_FRAME_OPTIONS, HeaderValue::from_static("DENY"));
+    headers.insert(
+        header::X_FRAME_OPTIONS,
+        const { HeaderValue::from_static("DENY") },
+    );
     headers.insert(
         header::CONTENT_SECURITY_POLICY,
-        HeaderValue::from_static("default-src 'none'; frame-ancestors 'none'"),
+        const { HeaderValue::from_static("default-src 'none'; frame-ancestors 'none'") },
     );
     if !headers.contains_key(header::CACHE_CONTROL) {
-        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        headers.insert(
+            header::CACHE_CONTROL,
+            const { HeaderValue::from_static("no-store") },
+        );
     }
 }

@@ -46,23 +46,43 @@ pub(super) async fn identify(
     if !only_reads || headers.contains_key(UPGRADE) {
         origin::check(headers, system)?;
     }
-    let address = proxies::client(request, &system.proxies).address;
-    let identified = access.identify(proof(headers), address).await;
-    if matches!(
-        identified,
-        Ok((_, Grant::Public)) | Err(Refusal::Unauthorized(_))
-    ) && let Some((standing, refusal)) = access.count_stranger(address)
-    {
-        rate_limits::note(request, vec![standing]);
-        refusal.map_or(Ok(()), Err)?;
-    }
-    let (mut caller, grant) = identified?;
+    let (mut caller, grant) = counted(
+        system,
+        request,
+        access
+            .identify(proof(headers), address(system, request))
+            .await,
+    )?;
     if let Some(user) = headers.get(USER) {
         let spoken = access.speak_for(&mut caller, user.to_str().unwrap_or_default());
         // The name decides nothing about what is read.
         spoken.or_else(|refusal| if only_reads { Ok(()) } else { Err(refusal) })?;
     }
     Ok((caller, grant))
+}
+
+pub(super) fn address(system: &System, request: &HttpRequest) -> Option<std::net::IpAddr> {
+    proxies::client(request, &system.proxies).address
+}
+
+/// Counts a request that has proved nothing against its address.
+pub(super) fn counted(
+    system: &System,
+    request: &HttpRequest,
+    identified: Result<(Caller, Grant), Refusal>,
+) -> Result<(Caller, Grant), Refusal> {
+    if matches!(
+        identified,
+        Ok((_, Grant::Public)) | Err(Refusal::Unauthorized(_))
+    ) && let Some((standing, refusal)) = system
+        .service()
+        .access()
+        .count_stranger(address(system, request))
+    {
+        rate_limits::note(request, vec![standing]);
+        refusal.map_or(Ok(()), Err)?;
+    }
+    identified
 }
 
 fn proof(headers: &HeaderMap) -> Proof<'_> {

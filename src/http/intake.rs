@@ -1,16 +1,18 @@
 //! The body of a POST, and what it hands in. Whether that is sound is asked later; nothing here talks to anybody.
 
-use judging::drafts::{Body, Fields, Names};
+use judging::drafts::{Fields, Names};
 use judging::submissions::Priority;
-use judging::text::without_mark;
+use serde_json::Value;
 
 use utoipa::ToSchema;
 
-use super::error::{ApiError, Code};
+use super::error::ApiError;
+use crate::service::Draft;
+use crate::service::webhooks::Asked;
 
 /// The body of `POST /api/v1/submissions`.
 #[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes what `parse` reads")]
+#[expect(dead_code, reason = "it only describes what `draft` reads")]
 #[schema(rename_all = "camelCase")]
 #[schema(examples(json!({"problem": "hello", "language": "python3", "source": "print(f'Hello, {input()}!')"})))]
 pub(crate) struct CreateBody {
@@ -33,6 +35,8 @@ pub(crate) struct CreateBody {
     team: Option<String>,
     /// `high`, `normal` or `low`; contest submissions are `high` unless said otherwise.
     priority: Option<Priority>,
+    /// Whom to tell of it.
+    webhook: Option<Asked>,
 }
 
 /// A `.zip` or `.kpp`.
@@ -43,7 +47,7 @@ pub(super) struct Archive(Vec<u8>);
 
 /// One file: text as `content`, or bytes as `contentBase64`.
 #[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes what `parse` reads")]
+#[expect(dead_code, reason = "it only describes what `draft` reads")]
 #[schema(rename_all = "camelCase")]
 pub(crate) struct FileBody {
     /// A bare file name.
@@ -55,18 +59,22 @@ pub(crate) struct FileBody {
 }
 
 /// Reads the body; also names the fields that mean nothing here.
-///
-/// # Errors
-/// [`Code::MalformedJson`] for what is not JSON, [`Code::InvalidRequest`] for JSON of another form.
-pub(crate) fn parse(body: &[u8]) -> Result<(Body, Vec<String>), ApiError> {
-    let json = serde_json::from_slice(without_mark(body)).map_err(|error| {
-        ApiError::new(
-            Code::MalformedJson,
-            format!("the body is not JSON: {error}"),
-        )
-    })?;
+pub(super) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
     let mut fields = Fields::of(json, Names::AsGiven)?;
-    Ok((fields.body()?, fields.unread()))
+    Ok((
+        Draft {
+            webhook: webhook(&mut fields)?,
+            ..Draft::new(fields.body()?)
+        },
+        fields.unread(),
+    ))
+}
+
+pub(super) fn webhook(fields: &mut Fields) -> Result<Option<Box<Asked>>, ApiError> {
+    Ok(fields.value(
+        &["webhook"],
+        "an object with url, and perhaps events (accepted, finished), fields and secret",
+    )?)
 }
 
 #[cfg(test)]
@@ -74,6 +82,10 @@ mod tests {
     use judging::drafts::Bounds;
 
     use super::*;
+
+    fn parse(body: &[u8]) -> Result<(judging::drafts::Body, Vec<String>), ApiError> {
+        draft(crate::http::bodies::json(body)?).map(|(draft, unknown)| (draft.body, unknown))
+    }
 
     const BOUNDS: Bounds = Bounds {
         source_bytes: 32,

@@ -8,6 +8,7 @@ use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
 
 use super::address::BoundAddress;
+use super::foreign::Api;
 use super::server::{self, Running};
 use super::{admin_socket, cluster, host_health, metrics, tls};
 use crate::amqp;
@@ -20,6 +21,7 @@ pub(crate) struct Addresses {
     api: Option<BoundAddress>,
     packages: Option<BoundAddress>,
     health: Option<BoundAddress>,
+    foreign: Vec<(Api, BoundAddress)>,
     tls: Option<ServerConfig>,
 }
 
@@ -28,6 +30,7 @@ pub(crate) struct Listeners {
     pub(crate) api: Option<Running>,
     packages: Option<Running>,
     health: Option<Running>,
+    foreign: Vec<Running>,
 }
 
 impl Addresses {
@@ -41,7 +44,11 @@ impl Addresses {
                 .transpose()
         };
         let is_gateway = role.keeps() && config.amqp.is_on();
+        let foreign = Api::ports(config)
+            .filter(|_| role.keeps())
+            .map(|(api, address, key)| anyhow::Ok((api, BoundAddress::bind(address, key)?)));
         Ok(Self {
+            foreign: foreign.collect::<Result<_, _>>()?,
             tls: tls.map(tls::open).transpose().context("http.tls")?,
             api: bind(role.keeps(), Some(config.http.listen), "--listen")?,
             packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
@@ -61,12 +68,26 @@ impl Addresses {
         if self.api.is_some() {
             guard_the_door(config, system).await?;
         }
-        let api = self.api.map(BoundAddress::listen).transpose()?;
-        let api = api.map(|api| server::start(config, system, counters.clone(), api, self.tls));
+        let start = |bound: BoundAddress, only| {
+            anyhow::Ok(server::start(
+                config,
+                system,
+                counters.clone(),
+                bound.listen()?,
+                self.tls.clone(),
+                only,
+            )?)
+        };
+        let api = self.api.map(|bound| start(bound, None));
+        let foreign = self.foreign.into_iter().map(|(api, bound)| {
+            start(bound, Some(api))
+                .inspect(|it| tracing::info!(?api, address = %it.address, "listening"))
+        });
         let health = self.health.map(BoundAddress::listen).transpose()?;
         let health = health.map(|health| host_health::start(system, counters.clone(), health));
         Ok(Listeners {
             api: api.transpose()?,
+            foreign: foreign.collect::<Result<_, _>>()?,
             packages,
             health: health.transpose()?,
         })
@@ -76,7 +97,11 @@ impl Addresses {
 impl Listeners {
     /// Stops them around the system: clients are gone before the store, and a judgehost answers until it has drained.
     pub(crate) async fn stop(self, system: impl Future<Output = ()>) {
-        for running in [self.api, self.packages].into_iter().flatten() {
+        for running in [self.api, self.packages]
+            .into_iter()
+            .flatten()
+            .chain(self.foreign)
+        {
             running.stop().await;
         }
         system.await;
@@ -91,7 +116,12 @@ async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> 
     let (access, http) = (system.service().access(), &config.http);
     let served = admin_socket::serve(&config.paths.data, Arc::clone(access));
     served.context("failed to make the socket for gavel admin in the data directory")?;
-    let (listen, data) = (http.listen, config.paths.data.display());
+    let exposed = Api::ports(config)
+        .find(|(_, address, _)| http.listen.ip().is_loopback() && !address.ip().is_loopback());
+    let (listen, key) = exposed.map_or((http.listen, "http.listen"), |(_, address, key)| {
+        (address, key)
+    });
+    let data = config.paths.data.display();
     let command = format!("gavel admin init --data {data}");
     let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
     if !access.is_open()? {
@@ -108,7 +138,7 @@ async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> 
         let way = if listen.ip().is_loopback() {
             "http.trusted_proxies: a proxy leads here".to_owned()
         } else {
-            format!("http.listen: {listen} is no loopback address")
+            format!("{key}: {listen} is no loopback address")
         };
         let reason = format!(
             "{way}, and without an account anyone who connects could run programs here. Make the first one: {command}"

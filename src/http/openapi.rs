@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use utoipa::OpenApi;
 
 use super::{
-    admin, contests, create, health, languages, metrics, problems, signing_in, submissions, system,
-    uploads, verification,
+    admin, batches, contests, create, health, languages, metrics, problems, runs, signing_in,
+    submissions, system, uploads, verification, webhooks,
 };
 
 /// The document.
@@ -25,6 +25,18 @@ use super::{
         submissions::read,
         submissions::source,
         submissions::cancel,
+        batches::create_submissions,
+        batches::read_submissions,
+        runs::create,
+        batches::create_runs,
+        batches::read_runs,
+        runs::read,
+        webhooks::list,
+        webhooks::add,
+        webhooks::secret,
+        webhooks::dead_letters,
+        webhooks::resend,
+        webhooks::remove,
         problems::list,
         problems::read,
         uploads::upload,
@@ -98,14 +110,16 @@ const HEADERS: [(&str, &str, &str); 5] = [
     ("RateLimit-Policy", "202 429", "the limits"),
 ];
 
-const TAGS: [(&str, &str); 7] = [
+const TAGS: [(&str, &str); 9] = [
     ("access", "Signing in and out."),
     ("admin", "Tenants, accounts and keys."),
     ("contests", "Contests and their scoreboards."),
     ("languages", "What programs may be written in."),
     ("problems", "Problems and their packages."),
+    ("runs", "Programs with their own input."),
     ("submissions", "Programs and their verdicts."),
     ("system", "The state of the server."),
+    ("webhooks", "Being told of submissions and runs."),
 ];
 
 fn whole() -> Value {

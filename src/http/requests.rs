@@ -40,6 +40,8 @@ pub(super) struct Payload {
     contest_id: Option<String>,
     /// A job is a submission that came another way; its id is the submission's.
     job_id: Option<String>,
+    /// A run is followed as a submission is.
+    run_id: Option<String>,
     since: Option<u64>,
     /// Which board of a contest: the public one unless it says `jury`.
     view: Option<View>,
@@ -70,7 +72,10 @@ pub(crate) fn parse(text: &str) -> Result<Request, ApiError> {
 }
 
 fn topic(payload: Payload) -> Result<Topic, ApiError> {
-    match (payload.submission_id.or(payload.job_id), payload.contest_id) {
+    match (
+        payload.submission_id.or(payload.job_id).or(payload.run_id),
+        payload.contest_id,
+    ) {
         (Some(id), None) => Ok(Topic::Submission(submission_id(&id)?)),
         (None, Some(id)) => Ok(Topic::Board(
             ContestId(id),

@@ -5,13 +5,20 @@ use actix_web::{FromRequest, Handler, Responder, Route, web};
 
 use super::error::{ApiError, Code};
 use super::{
-    admin, asyncapi, contests, create, health, languages, metrics, openapi, problems, signing_in,
-    submissions, system, uploads, verification, websocket,
+    admin, asyncapi, batches, contests, create, health, languages, metrics, openapi, problems,
+    runs, signing_in, submissions, system, uploads, verification, webhooks, websocket,
 };
 
 /// Adds them to an application. A path answers other methods with those that it has.
 pub(super) fn configure(app: &mut web::ServiceConfig) {
     let mut all = Routes::default();
+    of_judging(&mut all);
+    of_access(&mut all);
+    all.mount(app);
+    app.default_service(web::to(nothing_here));
+}
+
+fn of_judging(all: &mut Routes) {
     all.add("GET /healthz", health::healthz);
     all.add("GET /readyz", health::readyz);
     all.add("GET /metrics", metrics::metrics);
@@ -20,9 +27,27 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
     all.add("GET /ws", websocket::open);
     all.add("GET /api/v1/submissions", submissions::list);
     all.add("POST /api/v1/submissions", create::create);
+    all.add(
+        "POST /api/v1/submissions/batch",
+        batches::create_submissions,
+    );
+    all.add("GET /api/v1/submissions/batch", batches::read_submissions);
     all.add("GET /api/v1/submissions/{id}", submissions::read);
     all.add("GET /api/v1/submissions/{id}/source", submissions::source);
     all.add("POST /api/v1/submissions/{id}/cancel", submissions::cancel);
+    all.add("POST /api/v1/runs", runs::create);
+    all.add("POST /api/v1/runs/batch", batches::create_runs);
+    all.add("GET /api/v1/runs/batch", batches::read_runs);
+    all.add("GET /api/v1/runs/{id}", runs::read);
+    all.add("GET /api/v1/webhooks", webhooks::list);
+    all.add("POST /api/v1/webhooks", webhooks::add);
+    all.add("GET /api/v1/webhooks/secret", webhooks::secret);
+    all.add("GET /api/v1/webhooks/dead-letters", webhooks::dead_letters);
+    all.add(
+        "POST /api/v1/webhooks/dead-letters/{id}/resend",
+        webhooks::resend,
+    );
+    all.add("DELETE /api/v1/webhooks/{id}", webhooks::remove);
     all.add("GET /api/v1/problems", problems::list);
     all.add("POST /api/v1/problems", uploads::upload);
     all.add("GET /api/v1/problems/{id}", problems::read);
@@ -39,6 +64,9 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
     all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
     all.add("GET /api/v1/system", system::read);
     all.add("POST /api/v1/system/faults", system::plant);
+}
+
+fn of_access(all: &mut Routes) {
     all.add("POST /api/v1/session", signing_in::sign_in);
     all.add("DELETE /api/v1/session", signing_in::sign_out);
     all.add("GET /api/v1/whoami", signing_in::whoami);
@@ -61,23 +89,25 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
     all.add("GET /api/v1/admin/keys", admin::list_keys);
     all.add("POST /api/v1/admin/keys", admin::add_key);
     all.add("DELETE /api/v1/admin/keys/{id}", admin::revoke_key);
-    for (path, routes) in all.0 {
-        app.service(
-            routes
-                .into_iter()
-                .fold(web::resource(path), |at, one| at.route(one)),
-        );
-    }
-    app.default_service(web::to(nothing_here));
 }
 
 /// By path, in the order in which they are tried.
 #[derive(Default)]
-struct Routes(Vec<(&'static str, Vec<Route>)>);
+pub(super) struct Routes(Vec<(&'static str, Vec<Route>)>);
 
 impl Routes {
     /// What can be read answers `HEAD` too.
-    fn add<F, Args>(&mut self, line: &'static str, handler: F)
+    pub(super) fn mount(self, app: &mut web::ServiceConfig) {
+        for (path, routes) in self.0 {
+            app.service(
+                routes
+                    .into_iter()
+                    .fold(web::resource(path), |at, one| at.route(one)),
+            );
+        }
+    }
+
+    pub(super) fn add<F, Args>(&mut self, line: &'static str, handler: F)
     where
         F: Handler<Args>,
         Args: FromRequest + 'static,

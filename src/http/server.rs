@@ -3,19 +3,20 @@
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use actix_cors::Cors;
 use actix_web::dev::{Server, ServerHandle};
 use actix_web::error::QueryPayloadError;
-use actix_web::http::header::{LOCATION, RETRY_AFTER};
+
 use actix_web::middleware::from_fn;
 use actix_web::{App, HttpServer, web};
 use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
 
 use super::connections::{self, Patience};
+use super::cors::ForPages;
 use super::crowding::Crowd;
 use super::error::{ApiError, Code};
-use super::{create, guard, origin, rate_limits, routes};
+use super::foreign::{Api, Foreign};
+use super::{guard, routes};
 use crate::config::model::Config;
 use crate::system::System;
 
@@ -57,6 +58,7 @@ pub(crate) fn start(
     counters: PrometheusHandle,
     listener: TcpListener,
     tls: Option<ServerConfig>,
+    only: Option<Api>,
 ) -> std::io::Result<Running> {
     let address = listener.local_addr()?;
 
@@ -67,6 +69,8 @@ pub(crate) fn start(
         0 => std::thread::available_parallelism()?.get(),
         workers => workers,
     };
+    let foreign =
+        web::Data::new(Foreign::new(config, system.clone()).map_err(std::io::Error::other)?);
     let max_body = http.max_body.bytes();
     let patience = Patience {
         request: http.request_timeout.0,
@@ -76,7 +80,7 @@ pub(crate) fn start(
     let (crowd, host) = (Crowd::default(), system.clone());
     let server = HttpServer::new(move || {
         App::new()
-            .wrap(cors(system.clone()))
+            .wrap(ForPages::new(system.clone(), only))
             .wrap(from_fn(guard::guard))
             .app_data(web::PayloadConfig::new(max_body))
             .app_data(system.clone())
@@ -91,7 +95,8 @@ pub(crate) fn start(
             .app_data(
                 web::QueryConfig::default().error_handler(|error, _| bad_query(&error).into()),
             )
-            .configure(routes::configure)
+            .app_data(foreign.clone())
+            .configure(|app| serve(app, only))
     })
     .workers(workers)
     .max_connections(http.max_connections.div_ceil(workers))
@@ -116,25 +121,15 @@ pub(crate) fn start(
     Ok(Running::spawn(address, server.run(), "api"))
 }
 
-/// Lets the pages that may call this server do so: browsers ask first, and need to be told what they may read.
-fn cors(system: web::Data<System>) -> Cors {
-    // The cookie of something in front is not ours to hand to other pages.
-    let cors = match system.http.behind_access_control {
-        true => Cors::default(),
-        false => Cors::default().supports_credentials(),
-    };
-    cors.allowed_origin_fn(move |_, head| origin::check(head.headers(), &system).is_ok())
-        .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
-        .allow_any_header()
-        .expose_headers([
-            LOCATION,
-            RETRY_AFTER,
-            create::OFFSET,
-            guard::REQUEST_ID,
-            rate_limits::LEFT,
-            rate_limits::POLICY,
-        ])
-        .max_age(3600)
+/// All routes, or `only` those of another judge's API.
+fn serve(app: &mut web::ServiceConfig, only: Option<Api>) {
+    if let Some(api) = only {
+        return api.mount(app, "");
+    }
+    routes::configure(app);
+    Api::ALL
+        .into_iter()
+        .for_each(|api| api.mount(app, api.prefix()));
 }
 
 fn bad_query(error: &QueryPayloadError) -> ApiError {

@@ -79,6 +79,7 @@ pub(crate) async fn list(
         _unique: _,
     } = query.into_inner();
     let filter = Filter {
+        snippets: Some(false),
         tenant: tenant.as_deref().map(TenantId::named),
         user: user.map(UserId),
         problem: problem.map(ProblemId),
@@ -102,7 +103,7 @@ pub(crate) async fn list(
 #[into_params(parameter_in = Query)]
 pub(crate) struct ReadQuery {
     /// The `x-gavel-offset` of an answer of any gateway: what was known there is known here, or this is refused.
-    min_offset: Option<u64>,
+    pub(super) min_offset: Option<u64>,
 }
 
 /// Reads one submission: its verdict with the evidence, or how far it has come.

@@ -30,7 +30,7 @@ use tokio::sync::watch;
 
 use self::logins::Logins;
 pub(crate) use self::proofs::{Grant, Proof};
-pub(crate) use self::secrets::Secret;
+pub(crate) use self::secrets::{Secret, random_bytes};
 pub(crate) use self::tokens::Issuers;
 use super::{Caller, Refusal};
 use crate::config::model::Config;

@@ -153,4 +153,11 @@ impl Caller {
     pub(crate) fn command(name: &str) -> Self {
         Self::new(name.into(), name.into(), Role::Operator.into())
     }
+
+    /// Frees it of the bucket that people have, as services are. A limit of its key stays.
+    pub(crate) fn count_as_service(&mut self) {
+        if self.limits.bucket == Rule::Default {
+            self.limits.bucket = Rule::Off;
+        }
+    }
 }

@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::languages::Spoken;
 use super::views::times;
+use super::webhooks::Asked;
 use super::{Caller, Refusal, Scope, Service};
 
 /// What is handed in, in no edge's words.
@@ -24,6 +25,8 @@ pub(crate) struct Draft {
     pub(crate) received_at: Timestamp,
     /// Makes a repeated request harmless.
     pub(crate) idempotency_key: Option<String>,
+    /// Whom to tell of it.
+    pub(crate) webhook: Option<Box<Asked>>,
 }
 
 impl Service {
@@ -31,10 +34,16 @@ impl Service {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::UnknownLanguage`], [`Code::InvalidFileName`], [`Code::InvalidSource`] or [`Code::SourceTooLarge`].
-    pub(super) fn submission(&self, caller: &Caller, draft: Draft) -> Result<Submission, Refusal> {
+    pub(super) fn submission(
+        &self,
+        caller: &Caller,
+        mut draft: Draft,
+    ) -> Result<Submission, Refusal> {
         caller.needs(Scope::Submit)?;
         let language = self.spoken(caller, &draft)?;
+        let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
         let mut submission = draft.into_submission(caller, language);
+        submission.extras.webhook = webhook;
         self.place(caller, &mut submission);
         let package = self.package(caller, &submission.problem);
         submission.files = sound(submission.files, package.as_deref(), self.parts.usual)?;
@@ -52,7 +61,7 @@ impl Service {
     }
 
     /// Puts a submission into its tenant, if it has one.
-    fn place(&self, caller: &Caller, submission: &mut Submission) {
+    pub(super) fn place(&self, caller: &Caller, submission: &mut Submission) {
         let Some(tenant) = caller.tenant.name() else {
             return;
         };
@@ -78,6 +87,7 @@ impl Draft {
             body,
             received_at: times::now(),
             idempotency_key: None,
+            webhook: None,
         }
     }
 
@@ -98,6 +108,7 @@ impl Draft {
             priority,
             received_at: self.received_at,
             idempotency_key: self.idempotency_key,
+            extras: Default::default(),
         }
     }
 }

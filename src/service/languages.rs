@@ -24,6 +24,26 @@ pub(super) struct Spoken {
     pub(super) file_name: String,
 }
 
+/// A language that works.
+pub(crate) struct Offered {
+    pub(crate) language: Arc<sandboxes::languages::Language>,
+    /// Such as `3.11.2`; not known to a gateway, nor before it was tried out.
+    pub(crate) version: Option<String>,
+}
+
+/// The first number with a dot in the line by which a toolchain names itself, in three parts.
+fn number_in(line: &str) -> Option<String> {
+    let mut words = line
+        .split(|it: char| !it.is_ascii_digit() && it != '.')
+        .map(|it| it.trim_matches('.'));
+    let parts = words
+        .find(|it| it.contains('.'))?
+        .split('.')
+        .chain(["0"])
+        .take(3);
+    Some(Vec::from_iter(parts.map(|it| it.parse().unwrap_or(0_u64).to_string())).join("."))
+}
+
 impl Service {
     /// When a pool may work again, if the breakers of all that could judge a submission are open.
     pub(super) fn pools_back_in(&self, submission: &Submission) -> Option<Duration> {
@@ -35,10 +55,14 @@ impl Service {
         if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
             return None;
         }
-        let package = self.parts.problems.get(&submission.problem)?;
+        let package = self.parts.problems.get(&submission.problem);
         let language = submission.language.as_str();
-        let kind = routing.wanted(&submission.full_user(), language, package.memory_given());
-        let language = Some(language).filter(|_| !package.kind.submit_answer);
+        let kind = routing.wanted(
+            &submission.full_user(),
+            language,
+            submission.memory_asked(package.as_deref()),
+        );
+        let language = Some(language).filter(|_| package.is_none_or(|it| !it.kind.submit_answer));
         match members {
             Some(members) => members.back_in(kind, language),
             None => pools.as_ref()?.back_in(kind, language),
@@ -66,8 +90,60 @@ impl Service {
             let sentence = "language is missing; see /api/v1/languages";
             return Err(Refusal::new(Code::InvalidRequest, sentence).at("/language"));
         };
+        self.named(name, false)
+    }
+
+    /// A language that somebody can judge, or still tries out.
+    pub(crate) fn offered(&self, name: &str) -> Option<Offered> {
+        let language = Arc::clone(self.parts.catalogue.get(name)?);
+        self.can_speak(&language.id.as_str().into()).ok()?;
+        let state = self
+            .parts
+            .speakers
+            .pools
+            .as_ref()
+            .and_then(|pools| pools.language(name));
+        let version = match state {
+            Some(ToolchainState::On { toolchain, .. }) => number_in(toolchain.version()),
+            _ => None,
+        };
+        Some(Offered { language, version })
+    }
+
+    /// All of them that people write in.
+    pub(crate) fn all_offered(&self) -> impl Iterator<Item = Offered> {
+        self.parts
+            .catalogue
+            .languages()
+            .filter_map(|it| self.offered(&it.id))
+    }
+
+    pub(super) fn can_speak(&self, language: &LanguageId) -> Result<(), Refusal> {
+        let Speakers { pools, members, .. } = &self.parts.speakers;
+        // Judgehosts do not announce internal ones.
+        let Some(known) = self
+            .parts
+            .catalogue
+            .get(language.as_str())
+            .filter(|it| !it.internal)
+        else {
+            return Ok(());
+        };
+        if let (Some(pools), None) = (pools, members)
+            && matches!(pools.language(&known.id), Some(ToolchainState::Testing))
+            && !pools
+                .all()
+                .iter()
+                .any(|it| it.toolchains().has_programs_of(known))
+        {
+            return Err(unavailable(&known.id, "it is not installed"));
+        }
+        self.parts.speakers.check(language)
+    }
+
+    pub(super) fn named(&self, name: &str, also_internal: bool) -> Result<Spoken, Refusal> {
         let language = self.parts.catalogue.get(name);
-        let language = language.filter(|language| !language.internal);
+        let language = language.filter(|language| also_internal || !language.internal);
         let language = language.ok_or_else(|| {
             let shown: String = name.chars().take(64).collect();
             let sentence = format!("nobody here speaks {shown:?}");

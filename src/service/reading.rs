@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use actors::store::{Filter, State, Store, StoreError, SubmissionView as Stored};
+use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::{LanguageId, SubmissionId};
+use judging::snippets::Snippet;
 
 use super::rights::Sight;
 use super::views::lists::{Sources, SubmissionPage, line, source_view};
@@ -43,11 +45,45 @@ impl Service {
         id: SubmissionId,
     ) -> Result<Seen<SubmissionView>, Refusal> {
         let (found, sight) = self.find(caller, id)?;
-        let mut view = self.blocking(move |store| whole(store, found)).await?;
+        let mut view = self.shown(found, sight.audience).await?;
         if view.status == Status::Queued {
             view.queue = self.parts.reception.gate().place(id).map(Into::into);
         }
         Ok(Seen::by(sight.audience, view))
+    }
+
+    /// All of a submission, but for outputs that an audience may not see.
+    pub(super) async fn shown(
+        &self,
+        found: Stored,
+        audience: Audience,
+    ) -> Result<SubmissionView, Refusal> {
+        let head = &found.submission;
+        let has_outputs = audience == Audience::Staff
+            || head.is_snippet()
+            || match &head.contest {
+                Some(contest) => self
+                    .parts
+                    .contests
+                    .by_id
+                    .get(contest)
+                    .is_some_and(|it| it.sample_outputs),
+                // A program could print the code that a package adds to it.
+                None => self
+                    .parts
+                    .problems
+                    .get(&head.problem)
+                    .is_some_and(|it| it.includes.is_empty()),
+            };
+        let mut view = self.blocking(move |store| whole(store, found)).await?;
+        if !has_outputs {
+            view.runs = view
+                .runs
+                .into_iter()
+                .map(RunView::without_outputs)
+                .collect();
+        }
+        Ok(view)
     }
 
     /// The files of a submission.
@@ -62,10 +98,23 @@ impl Service {
             return Err(caller.may_not("read the sources of others"));
         }
         let found = self.blocking(move |store| store.submission(id)).await?;
-        let files = found.ok_or(Refusal::NoSubmission)?.files.into_iter();
-        let files = files
-            .map(|file| source_view(file.name, file.content))
-            .collect();
+        let found = found.ok_or(Refusal::NoSubmission)?;
+        let files = match found
+            .extras
+            .snippet
+            .and_then(|_| Snippet::unpack(&found.files))
+        {
+            Some(snippet) => snippet
+                .files
+                .into_iter()
+                .map(|file| source_view(file.path, file.content))
+                .collect(),
+            None => found
+                .files
+                .into_iter()
+                .map(|file| source_view(file.name, file.content))
+                .collect(),
+        };
         Ok(Seen::by(sight.audience, Sources { files }))
     }
 
@@ -137,10 +186,13 @@ impl Service {
         seen.ok_or(Refusal::NoSubmission)
     }
 
-    fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Sight)> {
+    pub(super) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Sight)> {
         let contest = found.submission.contest.as_ref();
         let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
         let sight = caller.sight(&found.submission, contest.map(AsRef::as_ref), times::now())?;
+        if found.submission.is_snippet() && self.is_withdrawn(found.submission.id) {
+            return None;
+        }
         if sight.frozen {
             found.state = State::Queued;
         }

@@ -12,7 +12,7 @@ use super::{Caller, Refusal, Scope, Service};
 #[serde(rename_all = "camelCase")]
 pub(crate) struct StoreView {
     last_seq: u64,
-    bytes_on_disk: u64,
+    pub(crate) bytes_on_disk: u64,
     waiting_appends: usize,
     /// A digest: the same for gateways with the same records.
     records: String,
@@ -30,6 +30,16 @@ impl Service {
             records: store.records_digest().unwrap_or_default(),
         };
         Ok((view, self.parts.reception.gate().status()))
+    }
+
+    /// How many programs can run at once, and how many submissions of all tenants have no verdict.
+    pub(crate) fn capacity(&self) -> (usize, usize) {
+        let (speakers, mut slots) = (&self.parts.speakers, 0);
+        match (&speakers.members, &speakers.pools) {
+            (Some(members), _) => members.each(|member| slots += member.state.slots),
+            (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
+        }
+        (slots, self.parts.reception.gate().status().outstanding)
     }
 
     /// A contest that has a problem, and how many submissions to it have no verdict. Blocks.

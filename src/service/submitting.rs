@@ -77,6 +77,25 @@ impl Service {
             .await
     }
 
+    /// Takes many in at once, in as few commits as can be; their answers in order.
+    pub(crate) async fn together<F: Future>(
+        &self,
+        each: impl IntoIterator<Item = F>,
+    ) -> Vec<F::Output> {
+        // The first poll takes each as far as the writer's queue.
+        let mut all = std::pin::pin!(tokio::task::unconstrained(futures_util::future::join_all(
+            each
+        )));
+        match self
+            .parts
+            .store
+            .together(|| futures_util::FutureExt::now_or_never(&mut all))
+        {
+            Some(refused) => refused,
+            None => all.await,
+        }
+    }
+
     /// What is left of each limit on a caller's submissions.
     pub(crate) fn allowances(&self, caller: &Caller) -> Vec<Standing> {
         let gate = self.parts.reception.gate();
@@ -114,12 +133,34 @@ impl Service {
         }))
     }
 
-    async fn take(&self, caller: &Caller, submission: Submission) -> Result<Receipt, Refusal> {
+    pub(super) async fn take(
+        &self,
+        caller: &Caller,
+        submission: Submission,
+    ) -> Result<Receipt, Refusal> {
+        if !submission.extras.is_empty() {
+            Box::pin(self.get_ready_for(&submission)).await?;
+        }
         let client = Client {
             pools_back_in: self.pools_back_in(&submission),
+            is_run: submission.is_awaited(),
             ..caller.limits.clone()
         };
         Ok(self.parts.reception.accept(submission, &client).await?)
+    }
+
+    /// An older gateway would lose the extras of a submission, and hand a run to judgehosts that know none.
+    async fn get_ready_for(&self, submission: &Submission) -> Result<(), Refusal> {
+        let members = self.parts.speakers.members.as_ref();
+        if let Some(name) = members.and_then(|all| all.passing_over(judging::records::WEBHOOK)) {
+            return Err(Refusal::UpgradeUnfinished(format!(
+                "gateway {name} knows neither runs nor webhooks: upgrade it or stop it"
+            )));
+        }
+        if submission.extras.webhook.is_some() {
+            self.begin_delivering().await?;
+        }
+        Ok(())
     }
 
     /// Whether a submission may be taken now: its problem exists, somebody has its language, and its team may take part. What was taken before

@@ -4,6 +4,7 @@ pub(crate) mod feed;
 mod fields;
 pub(crate) mod lists;
 pub(crate) mod shapes;
+pub(crate) mod snippets;
 pub(crate) mod standings;
 #[cfg(test)]
 mod tests;

@@ -73,7 +73,19 @@ impl Service {
 
     fn encode(&self, frame: &Frame, audience: Audience) -> Option<String> {
         let message = match &frame.content {
-            Content::Event(event) => return feed::event(event, audience, self.is_replica()),
+            Content::Event(one) => {
+                let head = || {
+                    self.parts
+                        .store
+                        .view(one.event.submission())
+                        .ok()??
+                        .submission
+                        .extras
+                        .snippet
+                };
+                let snippet = matches!(one.event, Event::Judged(_)).then(head).flatten();
+                return feed::event(one, audience, self.is_replica(), snippet);
+            }
             Content::BoardSnapshot(snapshot) => ScoreboardMessage::Snapshot {
                 standings: self.standings(snapshot)?,
             },

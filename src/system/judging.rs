@@ -231,7 +231,7 @@ fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
     let (problems, pools) = (problems.clone(), pools.clone());
     Arc::new(move |submission| {
         let package = problems.get(&submission.problem);
-        let memory = package.and_then(|package| package.memory_given());
+        let memory = submission.memory_asked(package.as_deref());
         pools.wanted(
             &submission.full_user(),
             submission.language.as_str(),

@@ -14,6 +14,7 @@ use actors::store::{Store, StoreConfig, StoreError};
 use anyhow::Context;
 use cluster::broker::BrokerState;
 use cluster::gateway::StreamRecords;
+use cluster::threads;
 use sandboxes::languages::Catalogue;
 
 use super::judging::{self, Half, Judging};
@@ -34,6 +35,8 @@ pub(super) struct Keeping {
     pub(super) hub: Arc<Hub>,
     pub(super) cluster: Option<Gateway>,
     pub(super) gate: Arc<AdmissionGate>,
+    /// Ends the delivery of webhooks.
+    pub(super) closing: threads::Closing,
     boards: Arc<Boards>,
     contests: Arc<Contests>,
     _followers: Followers,
@@ -111,6 +114,7 @@ impl Half<'_> {
             boards,
             hub,
             cluster,
+            closing: threads::Closing::default(),
         })
     }
 
@@ -156,7 +160,14 @@ impl Half<'_> {
                 |it| live::stop_anywhere(&it.wire),
             ),
             usual: settings::bounds(http),
+            ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
+            records: records.clone(),
+            webhooks: settings::webhooks(self.config)?,
         });
+        if self.launch.in_background {
+            self.deliver(keeping, Arc::clone(&service))
+                .context("failed to start the webhooks")?;
+        }
         if let Some(gateway) = gateway {
             gateway.start(GatewayParts {
                 config: self.config,
@@ -168,6 +179,19 @@ impl Half<'_> {
             })?;
         }
         Ok(service)
+    }
+
+    /// Starts the thread that delivers webhooks.
+    fn deliver(&self, keeping: &Keeping, service: Arc<Service>) -> std::io::Result<()> {
+        let leads = keeping
+            .cluster
+            .as_ref()
+            .map(|gateway| Arc::new(gateway.leads_now()));
+        let work = move || {
+            let leads = leads.clone();
+            Arc::clone(&service).deliver(move || leads.as_ref().is_none_or(|leads| leads()))
+        };
+        threads::start(self.supervision, "webhooks", &keeping.closing, work).map(drop)
     }
 }
 

@@ -9,12 +9,14 @@ use actors::supervision::{Deadly, Escalation, Faults, Supervision};
 use anyhow::Context;
 use judging::drafts::Bounds;
 use judging::packages::{Leniency, MOST_HANDED_IN};
+use judging::snippets::Ceilings;
 use sandboxes::languages::Catalogue;
 use tokio::sync::Notify;
 
 use super::Launch;
 use crate::config::model::{Config, Http};
 use crate::config::units::Size;
+use crate::service::webhooks::{KeySource, Webhooks};
 
 /// Makes the directory of everything that lasts, where it is not there.
 pub(super) fn data(config: &Config) -> anyhow::Result<()> {
@@ -136,4 +138,29 @@ fn hostname() -> String {
 pub(super) fn testlib(config: &Config) -> Option<PathBuf> {
     let path = &config.judging.testlib;
     (!path.as_os_str().is_empty()).then(|| path.clone())
+}
+
+/// The largest limits of runs: those of the configuration, and of the pools where nobody else judges.
+pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> Ceilings {
+    let pools = alone.iter().flat_map(|half| half.pools.all());
+    let of_pools = pools.map(|pool| pool.bounds().max_memory_bytes).max();
+    Ceilings {
+        time: config.runs.max_time.0,
+        memory_bytes: config.runs.max_memory.0.min(of_pools.unwrap_or(u64::MAX)),
+    }
+}
+
+/// What sends webhooks. Their secrets are encrypted under a key that all gateways have.
+pub(super) fn webhooks(config: &Config) -> anyhow::Result<Webhooks> {
+    let key = match config.amqp.is_on() {
+        true => crate::amqp::secret(config)?.map_or(KeySource::Nowhere, |it| {
+            KeySource::Known(it.key_for("gavel webhooks 1"))
+        }),
+        false => KeySource::Directory(config.paths.data.clone()),
+    };
+    Ok(Webhooks::new(
+        config,
+        key,
+        crate::http::foreign::judge0::callback,
+    ))
 }

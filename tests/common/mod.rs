@@ -6,5 +6,6 @@ pub(crate) mod languages;
 pub(crate) mod left;
 pub(crate) mod packages;
 pub(crate) mod people;
+pub(crate) mod receiver;
 pub(crate) mod server;
 pub(crate) mod walls;

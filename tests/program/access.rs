@@ -5,6 +5,7 @@ mod managing;
 mod opening;
 mod proofs;
 mod routes;
+mod runs;
 mod tenants;
 mod tokens;
 
@@ -35,7 +36,7 @@ impl Site {
         Package::new(&problems, "exam", 64).testcase("secret/1", "1", "1");
         std::fs::create_dir(&contests).unwrap();
         for (id, start, problem, more) in [
-            ("open", "-1", "sum", ""),
+            ("open", "-1", "sum", "sample_outputs: true"),
             ("frozen", "-1", "sum", "scoreboard_freeze_duration: 4:30:00"),
             ("private", "-1", "sum", "public: false"),
             ("later", "+1", "unseen", ""),
@@ -103,7 +104,7 @@ fn make_tenants(data: &std::path::Path) {
     }
 }
 
-fn until(what: &str, holds: impl Fn() -> bool) {
+pub(crate) fn until(what: &str, holds: impl Fn() -> bool) {
     let began = std::time::Instant::now();
     while !holds() {
         assert!(began.elapsed().as_secs() < 20, "not in time: {what}");

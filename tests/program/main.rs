@@ -40,6 +40,8 @@ mod pools;
 #[cfg(test)]
 mod released;
 #[cfg(test)]
+mod runs;
+#[cfg(test)]
 mod serving;
 #[cfg(test)]
 mod sessions;

@@ -74,7 +74,12 @@ impl Checks {
         note(self.check_log(at.now));
         note(client.pools_back_in.map(without_pools));
         note(self.check_load(config, submission.priority, waiting));
-        note(client.is_run.then(|| self.check_wait(config)).flatten());
+        note(
+            client
+                .is_run
+                .then(|| self.check_wait(config, limits.tenant))
+                .flatten(),
+        );
         note(self.clients.check_room(limits, config.remembered_clients));
         if let Some(refusal) = first {
             return Err(refusal);
@@ -93,7 +98,11 @@ impl Checks {
         }
         self.load
             .add(*id, limits.tenant, submission.priority, at.now);
-        let deferred = !goes_direct(&config.fairness, waiting.of_tenant, waiting.total);
+        if client.is_run {
+            self.load.awaits(*id, limits.tenant);
+        }
+        let deferred =
+            !client.is_run && !goes_direct(&config.fairness, waiting.of_tenant, waiting.total);
         Ok(Admitted { deferred })
     }
 
@@ -144,9 +153,9 @@ impl Checks {
         })
     }
 
-    fn check_wait(&self, config: &AdmissionConfig) -> Option<Refusal> {
+    fn check_wait(&self, config: &AdmissionConfig, tenant: Mark) -> Option<Refusal> {
         let bound = Duration::from_secs_f64(config.run_wait_seconds.clamp(0.0, 86_400.0));
-        let expected = self.load.drain().time_for(self.load.total())?;
+        let expected = self.load.drain().time_for(self.load.ahead_of_run(tenant))?;
         let excess = expected.checked_sub(bound).filter(|it| !it.is_zero())?;
         let seconds = expected.as_secs();
         let message = format!("The expected wait is {seconds} s, longer than a run is worth.");

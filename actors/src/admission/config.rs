@@ -26,7 +26,7 @@ pub struct AdmissionConfig {
     pub breaker: BreakerConfig,
     /// Shares of tenants, in a cluster.
     pub fairness: FairnessConfig,
-    /// Longest expected wait of a run without a problem, in seconds; without effect, because no interface takes such runs.
+    /// Longest expected wait of a run with `wait`, in seconds.
     pub run_wait_seconds: f64,
     /// Users and keys that are remembered at most; a stranger is refused while all of them are active.
     pub remembered_clients: usize,

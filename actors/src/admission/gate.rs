@@ -195,6 +195,11 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         })
     }
 
+    /// How many submissions of a tenant have no verdict yet.
+    pub fn outstanding_of(&self, tenant: &TenantId) -> usize {
+        self.checks.lock().load.waiting(Mark::of(tenant)).of_tenant
+    }
+
     /// Gives back what [`AdmissionGate::check`] took, for a submission that certainly was not stored.
     pub fn cancel(&self, ticket: &Ticket, client: &Client) {
         let limits = Limits::of(&self.config, &ticket.tenant, &ticket.user, client);

@@ -26,6 +26,8 @@ pub(super) struct Member {
 /// The outstanding submissions.
 #[derive(Default)]
 pub(super) struct Load {
+    /// The tenants of runs that somebody waits for and that have not begun: a few seconds of work.
+    awaited: ByMark<Mark>,
     members: ByMark<Member>,
     tenants: ByMark<usize>,
     low: usize,
@@ -75,6 +77,17 @@ impl Load {
             of_tenant: of_tenant.unwrap_or(0),
             tenants: self.tenants.len() + usize::from(of_tenant.is_none()),
         }
+    }
+
+    /// Takes note that somebody waits for a run that was just added.
+    pub(super) fn awaits(&mut self, id: Mark, tenant: Mark) {
+        self.awaited.insert(id, tenant);
+    }
+
+    /// How many would begin before such a run: those of its tenant, and a turn of every other tenant for each.
+    pub(super) fn ahead_of_run(&self, tenant: Mark) -> usize {
+        let own = self.awaited.values().filter(|of| **of == tenant).count();
+        ((own + 1) * self.waiting(tenant).tenants - 1).min(self.total() - self.begun)
     }
 
     /// Whether a submission is outstanding and has not begun.
@@ -136,6 +149,7 @@ impl Load {
     pub(super) fn begin(&mut self, id: Mark, now: Duration) {
         if let Some(member) = self.members.get_mut(&id).filter(|it| !it.has_begun) {
             member.has_begun = true;
+            self.awaited.remove(&id);
             self.begun += 1;
             self.changed(now);
         }
@@ -165,6 +179,7 @@ impl Load {
         }
         *self.slot(member.priority) -= 1;
         self.begun -= usize::from(member.has_begun);
+        self.awaited.remove(&id);
         self.changed(now);
         true
     }

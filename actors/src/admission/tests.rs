@@ -321,13 +321,13 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
 #[tokio::test]
 async fn a_run_is_refused_when_its_wait_is_longer_than_it_is_worth() {
     let house = house(AdmissionConfig::default());
-    for n in 0..20 {
-        house.accept(n, "user", &free()).await.expect("it passes");
-    }
     let run = Client {
         is_run: true,
         ..free()
     };
+    for n in 0..20 {
+        house.accept(n, "user", &run).await.expect("it passes");
+    }
     house
         .accept(20, "user", &run)
         .await

@@ -116,7 +116,10 @@ impl EmbeddedJobSource {
                             generation: 1,
                         };
                         let pool = (self.classify)(submission);
-                        let join = Join::InTurn(&submission.tenant);
+                        let join = match submission.is_awaited() {
+                            true => Join::Ahead(&submission.tenant),
+                            false => Join::InTurn(&submission.tenant),
+                        };
                         queue.push(pool, judgement, join, submission.priority, 1);
                     }
                     Event::Judged(report) => queue.forget(report.judgement),

@@ -6,6 +6,7 @@ use judging::ids::{JudgementId, TenantId};
 use judging::submissions::Priority;
 
 use super::QueueDepth;
+use super::overtaking::{Overtaking, Ticket};
 use super::shares::{Shares, Turn};
 use super::weighted::{CLASSES, Choice, Weights};
 use crate::pool::PoolKind;
@@ -38,6 +39,8 @@ struct Waiting {
 pub(super) enum Join<'a> {
     /// When it is the turn of its tenant.
     InTurn(&'a TenantId),
+    /// With the next turn of its tenant.
+    Ahead(&'a TenantId),
     /// Behind all of its class.
     Last,
 }
@@ -49,7 +52,9 @@ pub(super) struct Queue {
     choice: Choice,
     /// By pool, then by class, then by turn. Turns are counted over all pools, so pools that are asked together are served as if they had
     /// one queue.
-    waiting: [[BTreeMap<Turn, Waiting>; 3]; 3],
+    waiting: [[BTreeMap<Turn, Ticket<Waiting>>; 3]; 3],
+    /// By pool, then by class.
+    overtaking: [[Overtaking<Waiting>; 3]; 3],
     depths: [QueueDepth; 3],
     /// By class.
     shares: [Shares; 3],
@@ -64,6 +69,7 @@ impl Queue {
             cursor,
             choice: Choice::new(weights),
             waiting: Default::default(),
+            overtaking: Default::default(),
             depths: [QueueDepth::default(); 3],
             shares: Default::default(),
             known: HashMap::new(),
@@ -109,11 +115,18 @@ impl Queue {
         self.known.insert(judgement, place);
         let waiting = self.depth().of(CLASSES[class]);
         let turn = match join {
-            Join::InTurn(tenant) => self.shares[class].arrive(tenant, waiting),
+            Join::InTurn(tenant) | Join::Ahead(tenant) => {
+                self.shares[class].arrive(tenant, waiting)
+            }
             Join::Last => self.shares[class].behind_all(),
         };
         let one = Waiting { judgement, attempt };
-        self.waiting[place.pool][class].insert(turn, one);
+        let ticket = match join {
+            Join::InTurn(tenant) => Ticket::new(Some(tenant), one),
+            Join::Ahead(tenant) => self.overtaking[place.pool][class].ahead(tenant, one),
+            Join::Last => Ticket::new(None, one),
+        };
+        self.waiting[place.pool][class].insert(turn, ticket);
         self.count(place, 1);
     }
 
@@ -130,7 +143,7 @@ impl Queue {
         let place = *place;
         let turn = self.shares[place.class].before_all();
         let one = Waiting { judgement, attempt };
-        self.waiting[place.pool][place.class].insert(turn, one);
+        self.waiting[place.pool][place.class].insert(turn, Ticket::new(None, one));
         self.count(place, 1);
     }
 
@@ -149,7 +162,8 @@ impl Queue {
                 Some((*turn, *pool))
             });
             let (_, pool) = fronts.min()?;
-            let Some((turn, next)) = self.waiting[pool][class].pop_first() else {
+            let (turn, ticket) = self.waiting[pool][class].pop_first()?;
+            let Some(next) = self.overtaking[pool][class].serve(ticket) else {
                 continue;
             };
             // A judgement that was settled while it waited is still here, and is passed over.

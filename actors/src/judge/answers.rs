@@ -5,9 +5,7 @@
 //! last part (`03.out`) where no other testcase ends so. A lone file, whatever it is called, answers the only testcase, or the
 //! only secret one. What has no answer is wrong.
 
-use std::fs::File;
-use std::io::{self, Write};
-use std::sync::Arc;
+use std::io;
 
 use judging::answers;
 use judging::packages::{MOST_HANDED_IN, ProblemPackage};
@@ -55,13 +53,9 @@ impl Answers {
             return Ok(None);
         };
         let content = &self.files[index].content;
-        let mut file = File::from(rustix::fs::memfd_create(
-            "gavel-answer",
-            rustix::fs::MemfdFlags::CLOEXEC,
-        )?);
-        file.write_all(content)?;
+
         Ok(Some(Captured {
-            file: Arc::new(file),
+            file: super::output::memory_file(content)?,
             len: content.len() as u64,
         }))
     }

@@ -81,7 +81,7 @@ async fn build_in(
 }
 
 /// Builds on `lease`, in a fresh sandbox after each that fails, up to [`TRIES`].
-async fn build_on(
+pub(super) async fn build_on(
     env: &Environment,
     toolchain: &Toolchain,
     sources: &Sources,

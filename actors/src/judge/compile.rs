@@ -82,6 +82,7 @@ pub(super) fn sources_of(submission: &Submission) -> Sources {
     Sources {
         files: own.collect(),
         entry_point: submission.entry_point.clone(),
+        ..Default::default()
     }
 }
 

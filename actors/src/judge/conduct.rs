@@ -45,6 +45,12 @@ async fn place_and_judge(
     reporter: &mut Reporter<'_>,
 ) -> Result<Ending, Trouble> {
     let submission = &job.submission;
+    if submission.is_snippet() {
+        return Box::pin(super::snippet::judge(
+            env, job, lease, seat, progress, reporter,
+        ))
+        .await;
+    }
     let package = job.package_in(&env.library);
     let gone = || Trouble::Hopeless(format!("problem {} is gone", submission.problem));
     let package = package.ok_or_else(gone)?;
@@ -58,7 +64,7 @@ async fn place_and_judge(
         attempt: job.attempt,
         testcase_count: u32::try_from(package.testcases.len()).unwrap_or(u32::MAX),
     });
-    let placed = placing::place(env, job, &package, lease, seat).await?;
+    let placed = placing::place(env, job, Some(&package), lease, seat).await?;
     reporter.fallback(placed.fallback);
     let attempt = Attempt {
         env,

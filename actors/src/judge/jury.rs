@@ -201,7 +201,7 @@ pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Resu
     }
     Ok(Sources {
         files,
-        entry_point: None,
+        ..Default::default()
     })
 }
 

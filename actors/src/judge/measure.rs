@@ -248,6 +248,7 @@ fn job(env: &Environment, package: &ProblemPackage, language: String, sources: S
             priority: Priority::Low,
             received_at: env.clock.now(),
             idempotency_key: None,
+            extras: Default::default(),
         }),
         package: None,
         attempt: 1,

@@ -1,3 +1,5 @@
+//! Reads and keeps what a run wrote.
+//!
 //! Applies the default output validator to the output of a run. Small outputs are compared at once, large ones piece by piece on a thread
 //! that may block.
 
@@ -6,8 +8,11 @@ use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
+use judging::judgements::Attachment;
+use judging::outputs::{STDERR, STDOUT, attach};
 use judging::validation::{Comparison, Flags, compare, compare_readers};
-use sandboxes::outcome::Captured;
+use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
+use sandboxes::outcome::{Captured, Outcome, Stop};
 
 use crate::problems::{Answer, OpenTestcase};
 
@@ -35,6 +40,34 @@ pub(super) async fn compare_output(
 /// The first `most` bytes of an output.
 pub(super) fn read_start(output: &Captured, most: u64) -> io::Result<Vec<u8>> {
     read_all(&output.file, output.len.min(most))
+}
+
+/// Standard output and error of a run as attachments, of `most` bytes together.
+pub(super) fn kept(outcome: &Outcome, most: u64) -> io::Result<Vec<Attachment>> {
+    // Each gets half at least.
+    let for_errors = (outcome.stderr.len() as u64).min(most - outcome.stdout.len.min(most / 2));
+    let stdout = read_start(&outcome.stdout, most - for_errors)?;
+    let is_cut =
+        (stdout.len() as u64) < outcome.stdout.len || outcome.stop == Some(Stop::OutputLimit);
+    let stderr = outcome.stderr[..for_errors as usize].to_vec();
+    Ok(vec![
+        attach(STDOUT, stdout, is_cut),
+        attach(STDERR, stderr, for_errors < outcome.stderr_len),
+    ])
+}
+
+/// A file in memory with this content, which nobody can change.
+pub(super) fn memory_file(content: &[u8]) -> io::Result<Arc<File>> {
+    let file = File::from(memfd_create(
+        "gavel-content",
+        MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING,
+    )?);
+    file.write_all_at(content, 0)?;
+    fcntl_add_seals(
+        &file,
+        SealFlags::WRITE | SealFlags::GROW | SealFlags::SHRINK,
+    )?;
+    Ok(Arc::new(file))
 }
 
 fn compare_large(
@@ -77,7 +110,7 @@ impl Read for Part<'_> {
 }
 
 /// Reads the beginning of a file.
-fn read_all(file: &File, len: u64) -> io::Result<Vec<u8>> {
+pub(super) fn read_all(file: &File, len: u64) -> io::Result<Vec<u8>> {
     let len = usize::try_from(len).map_err(io::Error::other)?;
     let mut bytes = vec![0; len];
     file.read_exact_at(&mut bytes, 0)?;

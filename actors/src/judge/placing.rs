@@ -37,17 +37,18 @@ impl Seat {
 pub(super) async fn place(
     env: &Environment,
     job: &Job,
-    package: &ProblemPackage,
+    package: Option<&ProblemPackage>,
     mut lease: Option<SlotLease>,
     seat: &Seat,
 ) -> Result<Placed, Trouble> {
     let submission = &job.submission;
-    let limits = &package.limits;
-    let asked = limits.memory_given.then_some(limits.memory_bytes);
+    let asked = submission.memory_asked(package);
     let wanted = env
         .pools
         .wanted(&submission.full_user(), submission.language.as_str(), asked);
     let path = env.pools.path(wanted);
+    // A run without a problem takes what its pool has.
+    let asked = asked.filter(|_| package.is_some());
     let (mut reasons, mut failing) = (Vec::new(), Vec::new());
     for (index, kind) in path.iter().enumerate() {
         let pool = match able(env, *kind, asked) {
@@ -93,7 +94,7 @@ fn placed(lease: SlotLease, reasons: &[String]) -> Placed {
 async fn slot_in(
     pool: &PoolHandle,
     job: &Job,
-    package: &ProblemPackage,
+    package: Option<&ProblemPackage>,
     in_hand: &mut Option<SlotLease>,
 ) -> Result<Result<SlotLease, String>, Trouble> {
     let held = in_hand
@@ -106,7 +107,7 @@ async fn slot_in(
             lease.map_err(|_| AttemptError::Closed)?
         }
     };
-    if package.kind.submit_answer {
+    if package.is_some_and(|package| package.kind.submit_answer) {
         return Ok(Ok(lease));
     }
     let language = job.submission.language.as_str();

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use judging::evidence::Evidence;
 use judging::packages::{ProblemPackage, Testcase};
-use judging::rules::{Cause, RunLimits, RunVerdict, run_verdict};
-use judging::verdicts::Verdict;
+use judging::rules::{RunLimits, RunVerdict, run_verdict};
+
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{Content, Limits, PlacedFile, Run, Sandbox};
 
@@ -126,19 +126,12 @@ impl Prepared<'_> {
         Ok(sandbox.furnish(files, writable).await?)
     }
 
-    /// The verdict of a run that ended badly. Some run-time systems, such as Java's, find the memory limit by themselves; that shows in
-    /// what they write and not in the evidence.
+    /// The verdict of a run that ended badly.
     pub(super) fn run_verdict(&self, evidence: &Evidence, outcome: &Outcome) -> Option<RunVerdict> {
-        let mut verdict = run_verdict(evidence, &self.limits)?;
-        if let Submitted::Program(program) = &self.submitted
-            && verdict.verdict == Verdict::Rte
-            && program.ran_out_of_memory(outcome)
-        {
-            verdict.verdict = Verdict::Mle;
-            verdict.cause = Cause::Memory;
-            "its run-time system ran out of memory".clone_into(&mut verdict.message);
+        match &self.submitted {
+            Submitted::Program(program) => program.verdict(evidence, &self.limits, outcome),
+            Submitted::Answers(_) => run_verdict(evidence, &self.limits),
         }
-        Some(verdict)
     }
 }
 

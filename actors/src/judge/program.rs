@@ -3,6 +3,9 @@
 use std::fs::File;
 use std::sync::Arc;
 
+use judging::evidence::Evidence;
+use judging::rules::{Cause, RunLimits, RunVerdict, run_verdict};
+use judging::verdicts::Verdict;
 use sandboxes::languages::{Artifact, ArtifactRule, RunPlan, Toolchain};
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{Limits, PlacedFile, Run};
@@ -18,8 +21,13 @@ pub(super) struct Program {
 
 impl Program {
     pub(super) fn new(toolchain: &Toolchain, artifact: &Artifact, memory_bytes: u64) -> Self {
+        Self::of(toolchain, toolchain.run_plan(artifact, memory_bytes))
+    }
+
+    /// The program that is started as planned.
+    pub(super) fn of(toolchain: &Toolchain, plan: RunPlan) -> Self {
         Self {
-            plan: toolchain.run_plan(artifact, memory_bytes),
+            plan,
             toolchain: toolchain.clone(),
             data: Vec::new(),
         }
@@ -30,9 +38,22 @@ impl Program {
         Self { data, ..self }
     }
 
-    /// Whether its run-time system found the memory limit before the kernel did: a full Java heap, for one.
-    pub(super) fn ran_out_of_memory(&self, outcome: &Outcome) -> bool {
-        self.toolchain.ran_out_of_memory(outcome)
+    /// The verdict of a run that ended badly. Some run-time systems, such as Java's, find the memory limit before the kernel does.
+    pub(super) fn verdict(
+        &self,
+        evidence: &Evidence,
+        limits: &RunLimits,
+        outcome: &Outcome,
+    ) -> Option<RunVerdict> {
+        let verdict = run_verdict(evidence, limits)?;
+        if verdict.verdict != Verdict::Rte || !self.toolchain.ran_out_of_memory(outcome) {
+            return Some(verdict);
+        }
+        Some(RunVerdict {
+            verdict: Verdict::Mle,
+            cause: Cause::Memory,
+            message: "its run-time system ran out of memory".to_owned(),
+        })
     }
 
     /// What it needs in its sandbox before the first run.
@@ -77,6 +98,7 @@ impl Program {
             limits,
             keep_work,
             starts_in_box: false,
+            manner: Default::default(),
         }
     }
 }

@@ -35,6 +35,8 @@ pub(super) enum Ending {
         /// For staff.
         reason: String,
     },
+    /// A snippet has run on all its inputs; the first that failed decides.
+    Ran(Vec<RunReport>),
     /// JE before anything ran; the reason is for staff.
     JudgeError(String),
 }
@@ -80,6 +82,12 @@ impl<'a> Reporter<'a> {
         self.testcase_count = u32::try_from(package.testcases.len()).unwrap_or(u32::MAX);
     }
 
+    /// Takes note that it is a snippet with so many inputs. Zeros stand for the package that it has not.
+    pub(super) fn snippet(&mut self, inputs: u32) {
+        self.package = Some((ContentHash([0; 32]), None));
+        self.testcase_count = inputs;
+    }
+
     pub(super) fn pool(&mut self, pool: &PoolHandle) {
         self.pool = pool.kind().name();
         self.wall = pool.wall();
@@ -116,6 +124,16 @@ impl<'a> Reporter<'a> {
             Ending::Graded { runs, grade } => {
                 let message = sentence(&runs, &grade);
                 (grade.verdict, grade.score, runs, message, grade.note)
+            }
+            Ending::Ran(runs) => {
+                let deciding = runs
+                    .iter()
+                    .find(|run| run.verdict != Verdict::Ac)
+                    .or(runs.first());
+                let (verdict, message) = deciding.map_or((Verdict::Je, String::new()), |run| {
+                    (run.verdict, run.message.clone())
+                });
+                (verdict, None, runs, message, None)
             }
             Ending::Fault { runs, reason } => (
                 Verdict::Je,

@@ -15,7 +15,7 @@ use judging::verdicts::Verdict;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{Sandbox, WallError};
 
-pub(super) use self::judged::unexecutable;
+pub(super) use self::judged::{never_executed, unexecutable};
 use super::errors::{AttemptError, RunError};
 use super::judgement_runs::JudgementRuns;
 use super::pass::Turn;

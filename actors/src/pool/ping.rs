@@ -78,6 +78,7 @@ pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), WallError> {
         },
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     };
     let lost = |why: String| WallError::Lost(format!("a health check {why}"));
     let outcome = timeout(ANSWER_WITHIN, sandbox.run(run)).await;

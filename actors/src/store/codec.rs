@@ -32,6 +32,9 @@ pub enum CodecError {
     /// It cannot be decoded.
     #[error("failed to decode record: {0}")]
     Decode(bincode::error::DecodeError),
+    /// The extras of a submission are not what they should be.
+    #[error("failed to decode extras: {0}")]
+    Extras(serde_json::Error),
     /// A field holds a value that this program does not know.
     #[error("unknown {field} {value}")]
     Field {
@@ -63,12 +66,9 @@ fn checksum(version: u8, payload: &[u8]) -> [u8; 4] {
 /// Encodes a record with its header.
 pub(crate) fn encode<R: Record>(record: &R) -> Result<Vec<u8>, CodecError> {
     let config = bincode::config::standard().with_limit::<MAX_RECORD_BYTES>();
-    let mut bytes = vec![0; HEADER_BYTES];
+
     let payload = bincode::encode_to_vec(record, config).map_err(CodecError::Encode)?;
-    bytes[0] = R::VERSION;
-    bytes[1..HEADER_BYTES].copy_from_slice(&checksum(R::VERSION, &payload));
-    bytes.extend_from_slice(&payload);
-    Ok(bytes)
+    Ok([&[R::VERSION][..], &checksum(R::VERSION, &payload), &payload].concat())
 }
 
 /// Decodes a record of any version this program knows.

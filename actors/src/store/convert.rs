@@ -7,7 +7,7 @@ use judging::ids::{ContentHash, JudgementId, Timestamp};
 use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
-use judging::submissions::{Priority, SourceFile, Submission};
+use judging::submissions::{Extras, Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 
 use super::StoreError;
@@ -114,6 +114,9 @@ pub(crate) fn content_of(submission: &Submission) -> ContentHash {
         field(file.name.as_bytes());
         field(&file.content);
     }
+    if let Some(webhook) = &submission.extras.webhook {
+        field(webhook.url.as_bytes());
+    }
     ContentHash(*hasher.finalize().as_bytes())
 }
 
@@ -131,7 +134,7 @@ pub(super) fn submission_to(
         problem: submission.problem.0.clone(),
         language: submission.language.0.clone(),
         entry_point: submission.entry_point.clone(),
-        files: files.collect(),
+        files: files.chain(extras_to(&submission.extras)).collect(),
         tenant: submission.tenant.0.clone(),
         user: submission.user.0.clone(),
         contest: submission.contest.as_ref().map(|contest| contest.0.clone()),
@@ -147,12 +150,26 @@ pub(super) fn submission_to(
     }
 }
 
+/// Extras are JSON in a last file without a name. So the row keeps its layout, and a gateway that knows none can take a snapshot.
+fn extras_to(extras: &Extras) -> Option<(String, Body)> {
+    let json = || serde_json::to_vec(extras).expect("they have no map");
+    (!extras.is_empty()).then(|| (String::new(), Body::Inline(json())))
+}
+
+fn extras_from(record: &mut SubmissionRecord) -> Result<Extras, CodecError> {
+    let Some((_, Body::Inline(json))) = record.files.pop_if(|(name, _)| name.is_empty()) else {
+        return Ok(Extras::default());
+    };
+    serde_json::from_slice(&json).map_err(CodecError::Extras)
+}
+
 /// The submission of a record; without the files' content unless `bodies` is given.
 pub(super) fn submission_from(
     id: judging::ids::SubmissionId,
-    record: SubmissionRecord,
+    mut record: SubmissionRecord,
     bodies: Option<&impl GetBody>,
 ) -> Result<Submission, StoreError> {
+    let extras = extras_from(&mut record)?;
     let file = |(name, body): (String, Body)| -> Result<SourceFile, StoreError> {
         let content = bodies.map_or(Ok(Vec::new()), |bodies| bodies.get(&body))?;
         Ok(SourceFile { name, content })
@@ -174,6 +191,7 @@ pub(super) fn submission_from(
         priority: priority_from(record.priority)?,
         received_at: Timestamp(record.received_at),
         idempotency_key: record.idempotency_key,
+        extras,
     })
 }
 

@@ -17,6 +17,8 @@ use crate::event_log::LogError;
 const MAX_WAITING: usize = 4096;
 /// Their bytes.
 const MAX_WAITING_BYTES: usize = 16 << 20;
+/// How long a group waits at most for the rest of a batch.
+const GATHERING: Duration = Duration::from_millis(20);
 
 /// One thing for the store thread to do.
 pub(super) enum Request {
@@ -40,6 +42,11 @@ pub(super) enum Request {
         request: Retire,
         reply: oneshot::Sender<Result<Retired, LogError>>,
     },
+    /// Drop some large outputs of what was received before then; answers whether there may be more.
+    Expire {
+        before: judging::ids::Timestamp,
+        reply: oneshot::Sender<Result<bool, LogError>>,
+    },
     /// Remove those of these artifacts that nothing names; answers how many.
     Sweep {
         names: Vec<Found>,
@@ -56,7 +63,7 @@ impl Request {
             Self::Retire { request, .. } => request.limit,
             // Alone in its group: it is no part of a transaction.
             Self::Snapshot { .. } => usize::MAX / 2,
-            Self::Sweep { .. } => 1,
+            Self::Expire { .. } | Self::Sweep { .. } => 1,
         }
     }
 }
@@ -66,6 +73,8 @@ struct Waiting {
     requests: VecDeque<(Request, usize)>,
     bytes: usize,
     closed: bool,
+    /// Writers that are handing in many requests.
+    gathering: usize,
 }
 
 /// The queue.
@@ -115,6 +124,11 @@ impl Intake {
         if waiting.requests.is_empty() && !waiting.closed {
             self.arrived.wait_for(&mut waiting, patience);
         }
+        let is_coming = |it: &mut Waiting| {
+            it.gathering > 0 && it.requests.len() < max_records && it.bytes < max_bytes
+        };
+        self.arrived
+            .wait_while_for(&mut waiting, is_coming, GATHERING);
         let (mut taken, mut records, mut bytes) = (Vec::new(), 0, 0);
         while let Some((request, size)) = waiting.requests.front() {
             let (next_records, next_bytes) = (records + request.records(), bytes + size);
@@ -133,6 +147,15 @@ impl Intake {
             (true, false) => Taken::Nothing,
             (true, true) => Taken::Closed,
         }
+    }
+
+    /// Lets the reader wait for full groups while `hand_in` runs.
+    pub(super) fn gather<T>(&self, hand_in: impl FnOnce() -> T) -> T {
+        self.waiting.lock().gathering += 1;
+        let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(hand_in));
+        self.waiting.lock().gathering -= 1;
+        self.arrived.notify_one();
+        ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
     /// Refuses everything from now on; what waits is still handed out.

@@ -331,6 +331,12 @@ impl Store {
         self.ask(Request::Retire { request, reply }, answer).await
     }
 
+    /// Drops some large outputs of what was received `before`; whether there may be more.
+    pub(crate) async fn expire(&self, before: Timestamp) -> Result<bool, LogError> {
+        let (reply, answer) = oneshot::channel();
+        self.ask(Request::Expire { before, reply }, answer).await
+    }
+
     /// Removes those of these artifacts that nothing names.
     pub(crate) async fn sweep(&self, names: Vec<Found>) -> Result<usize, LogError> {
         let kept =

@@ -74,7 +74,7 @@ pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreE
         revision: set.revision,
     };
     batch.put(Table::Records, key, &row)?;
-    batch.changes_records = true;
+    batch.changes_records |= row.kind != judging::records::DELIVERY;
     Ok(true)
 }
 

@@ -173,7 +173,7 @@ impl Batch<'_> {
 }
 
 /// The rows whose keys begin so, by their whole keys, as this batch will leave them.
-fn rows(
+pub(super) fn rows(
     batch: &Batch<'_>,
     table: Table,
     prefix: &[u8],

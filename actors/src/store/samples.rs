@@ -41,6 +41,7 @@ pub(crate) fn submission(n: u64, user: &str) -> Submission {
         priority: Priority::Normal,
         received_at: Timestamp(1_000_000 + i64::try_from(n).expect("a small number")),
         idempotency_key: None,
+        extras: Default::default(),
     }
 }
 

@@ -106,6 +106,8 @@ pub struct Filter {
     pub verdict: Option<Verdict>,
     /// That have come so far.
     pub phase: Option<Phase>,
+    /// Whether they are runs without a problem.
+    pub snippets: Option<bool>,
 }
 
 /// One page of a list, newest first.
@@ -165,10 +167,13 @@ impl Filter {
         fn fits(wanted: Option<&str>, found: Option<&str>) -> bool {
             wanted.is_none_or(|wanted| found == Some(wanted))
         }
-        fits(
-            self.tenant.as_ref().map(TenantId::as_str),
-            Some(&record.tenant),
-        ) && fits(self.user.as_ref().map(UserId::as_str), Some(&record.user))
+        self.snippets
+            .is_none_or(|wanted| wanted == record.problem.is_empty())
+            && fits(
+                self.tenant.as_ref().map(TenantId::as_str),
+                Some(&record.tenant),
+            )
+            && fits(self.user.as_ref().map(UserId::as_str), Some(&record.user))
             && fits(
                 self.problem.as_ref().map(ProblemId::as_str),
                 Some(&record.problem),

@@ -19,6 +19,7 @@ use super::codec::decode;
 use super::database::{Database, Table};
 use super::fold::Batch;
 use super::intake::{Request, Taken};
+use super::news::{News, RUSH};
 use super::records::AppliedRecord;
 use super::{Shared, StoreError, arrivals, keys, replica, retention, snapshot};
 use crate::event_log::LogError;
@@ -72,20 +73,34 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
     if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
         return;
     }
+    let mut news = News::default();
+
     loop {
         beat.tick();
         let has_room = room(shared) == Room::Plenty;
         shared.has_room.store(has_room, Ordering::Relaxed);
-        match shared.intake.take(MAX_RECORDS, MAX_BYTES, PATIENCE) {
+        if news.patience().is_some() && shared.intake.len() < RUSH {
+            // In a rush, whoever is about to bring more goes first: a commit costs as much as several requests. An idle CPU returns at once.
+            std::thread::yield_now();
+        }
+        match shared
+            .intake
+            .take(MAX_RECORDS, MAX_BYTES, news.patience().unwrap_or(PATIENCE))
+        {
             Taken::Requests(mut requests) => {
                 if let Some(Request::Snapshot { snapshot, reply }) =
                     requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
                 {
                     snapshot::answer(shared, snapshot, reply, beat);
                 }
-                or_fail(shared, "group commit", commit(shared, requests));
+                let group = requests.len();
+                let has_events = or_fail(shared, "group commit", commit(shared, requests));
+                if news.is_due(has_events, group) {
+                    wake(shared);
+                }
                 or_fail(shared, "settling", settle(shared, false));
             }
+            Taken::Nothing if news.is_due(false, 0) => wake(shared),
             // An idle store holds no memory for it, and opens at once.
             Taken::Nothing => or_fail(shared, "settling", settle(shared, true)),
             Taken::Closed => {
@@ -101,12 +116,12 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
 
 /// # Panics
 /// When the database failed.
-fn or_fail(shared: &Shared, what: &str, done: Result<(), StoreError>) {
-    if let Err(error) = done {
+fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
+    done.unwrap_or_else(|error| {
         let is_full = error.is_disk_full();
         shared.ran_full.store(is_full, Ordering::Relaxed);
         panic!("{what} failed: {}", in_full(&error));
-    }
+    })
 }
 
 /// Gives sled what only the redo files have: all of it, or what is due, and nobody waits for that.
@@ -129,6 +144,7 @@ enum Answer {
     Append(oneshot::Sender<Result<u64, LogError>>, u64),
     Replicate(replica::Reply, Vec<replica::Folded>),
     Sweep(oneshot::Sender<Result<usize, LogError>>, usize),
+    Expire(oneshot::Sender<Result<bool, LogError>>, bool),
     Retire(
         oneshot::Sender<Result<retention::Retired, LogError>>,
         retention::Retired,
@@ -142,12 +158,13 @@ impl Answer {
             Self::Append(reply, seq) => drop(reply.send(Ok(seq))),
             Self::Replicate(reply, folded) => reply(folded),
             Self::Sweep(reply, removed) => drop(reply.send(Ok(removed))),
+            Self::Expire(reply, more) => drop(reply.send(Ok(more))),
             Self::Retire(reply, retired) => drop(reply.send(Ok(retired))),
         }
     }
 }
 
-fn commit(shared: &Shared, requests: Vec<Request>) -> Result<(), StoreError> {
+fn commit(shared: &Shared, requests: Vec<Request>) -> Result<bool, StoreError> {
     let began = Instant::now();
     let guard = shared.database.read();
     let database = guard.as_ref().ok_or(StoreError::NotOpen)?;
@@ -177,6 +194,10 @@ fn commit(shared: &Shared, requests: Vec<Request>) -> Result<(), StoreError> {
                 let retired = retention::retire(&mut batch, request)?;
                 answers.push(Answer::Retire(reply, retired));
             }
+            Request::Expire { before, reply } => answers.push(Answer::Expire(
+                reply,
+                super::expiry::expire(&mut batch, before)?,
+            )),
             Request::Sweep { names, reply } => {
                 let removed = retention::sweep(&batch, &shared.artifacts, names)?;
                 answers.push(Answer::Sweep(reply, removed));
@@ -207,10 +228,7 @@ fn commit(shared: &Shared, requests: Vec<Request>) -> Result<(), StoreError> {
     show(shared, &events);
     // Before those who follow the log: clients wait for an answer, and there may be few processors.
     answers.into_iter().for_each(Answer::give);
-    if !events.is_empty() {
-        wake(shared);
-    }
-    Ok(())
+    Ok(!events.is_empty())
 }
 
 /// Tells those who keep something that they have read from records.

@@ -381,6 +381,7 @@ impl World {
             priority: Priority::Normal,
             received_at: Timestamp(0),
             idempotency_key: None,
+            extras: Default::default(),
         };
         self.jobs.push(Job {
             judgement: JudgementId {

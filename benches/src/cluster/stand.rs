@@ -166,6 +166,7 @@ pub(super) fn submission(id: SubmissionId) -> Submission {
         priority: Priority::Normal,
         received_at: now(),
         idempotency_key: None,
+        extras: Default::default(),
     }
 }
 

@@ -224,7 +224,10 @@ async fn hand_over(
             envelope.head().priority
         }
     };
-    let queue = JobQueue { pool, priority };
+    let queue = JobQueue {
+        priority,
+        ..JobQueue::of(pool, envelope.head())
+    };
     let key = match passed.next_queue() {
         Origin::Job => queue.name(&shared.topology),
         Origin::Quarantine => shared.topology.quarantine(pool.name()),

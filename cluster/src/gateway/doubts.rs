@@ -44,9 +44,6 @@ async fn settle(shared: &Arc<Shared>, id: SubmissionId) -> bool {
     let Ok(Some(submission)) = shared.store.submission(id) else {
         return false;
     };
-    let queue = JobQueue {
-        pool: (shared.route)(&submission).pool,
-        priority: submission.priority,
-    };
+    let queue = JobQueue::of((shared.route)(&submission).pool, &submission);
     hand_out(shared, judgement, queue).await
 }

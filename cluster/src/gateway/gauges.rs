@@ -93,11 +93,10 @@ impl Gauges {
         for kind in KINDS {
             let mut ready = 0;
             for priority in PRIORITIES {
-                let queue = JobQueue {
-                    pool: kind,
-                    priority,
-                };
-                let waiting = depth(channel, &queue.name(topology)).await?;
+                let mut waiting = 0;
+                for queue in JobQueue::both(kind, priority) {
+                    waiting += depth(channel, &queue.name(topology)).await?;
+                }
                 metrics::gauge!("gavel_pool_ready", "pool" => kind.name(), "priority" => priority.name(), "scope" => "cluster")
                     .set(f64::from(waiting));
                 ready += waiting as usize;

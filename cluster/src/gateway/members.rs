@@ -190,7 +190,7 @@ impl Members {
     }
 
     /// A gateway that would not act on records of a kind.
-    pub(super) fn passing_over(&self, kind: &str) -> Option<String> {
+    pub fn passing_over(&self, kind: &str) -> Option<String> {
         let presence = self.presence.lock();
         let mut members = presence.members(self.now());
         let found = members.find(|member| member.state.passes_over(kind));

@@ -76,7 +76,7 @@ impl<'a> Sweeping<'a> {
         };
         for one in shared.store.pending().unwrap_or_default() {
             if let Ok(Some(submission)) = shared.store.submission(one.judgement.submission) {
-                let JobQueue { pool, priority } = sweeping.place(one.judgement, &submission);
+                let JobQueue { pool, priority, .. } = sweeping.place(one.judgement, &submission);
                 let now = shared.now();
                 sweeping
                     .sweeper
@@ -88,16 +88,13 @@ impl<'a> Sweeping<'a> {
 
     /// Notes which queue its job goes to.
     fn place(&mut self, judgement: JudgementId, submission: &Submission) -> JobQueue {
-        let queue = JobQueue {
-            pool: (self.shared.route)(submission).pool,
-            priority: submission.priority,
-        };
+        let queue = JobQueue::of((self.shared.route)(submission).pool, submission);
         self.owed.insert(judgement, queue);
         queue
     }
 
     fn owe(&mut self, judgement: JudgementId, submission: &Submission) {
-        let JobQueue { pool, priority } = self.place(judgement, submission);
+        let JobQueue { pool, priority, .. } = self.place(judgement, submission);
         let now = self.shared.now();
         self.sweeper.accepted(judgement, priority, pool, now);
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use judging::submissions::Priority;
+
 use lapin::message::Delivery;
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
@@ -22,11 +22,12 @@ use crate::topology::{JobQueue, depth, is_refused};
 const LOOK: Duration = Duration::from_millis(1000);
 /// How long a host that lacks the package lets others go first: longer than a pull takes, and nothing beside fetching a package.
 const HESITATION: Duration = Duration::from_millis(25);
+/// Between two looks for queues that are missing: the broker logs each.
+const PROBE: Duration = Duration::from_secs(10);
 /// A host that is not fit tries again after so long.
 const UNFIT_FOR: Millis = 60_000;
 /// Between two connections.
 const PAUSE: Duration = Duration::from_millis(100);
-const PRIORITIES: [Priority; 3] = [Priority::High, Priority::Normal, Priority::Low];
 
 /// Keeps a judgehost connected and its outbox empty, for ever.
 pub async fn run(jobs: AmqpJobs) {
@@ -74,6 +75,7 @@ async fn linked(
     let link = Arc::new(link);
     shared.state.lock().link = Some(Arc::clone(&link));
     let mut next_look = tokio::time::Instant::now();
+    let (mut has_runs, mut next_probe) = (false, next_look);
     loop {
         tokio::select! {
             woken = wakes.next() => {
@@ -86,7 +88,11 @@ async fn linked(
                 return Err(std::io::Error::other("the broker closed a channel of the jobs").into());
             }
             () = tokio::time::sleep_until(next_look) => {
-                match look(shared, looking.as_ref()).await {
+                if !has_runs && next_look >= next_probe {
+                    has_runs = has_queues_of_runs(shared, connection).await?;
+                    next_probe = next_look + PROBE;
+                }
+                match look(shared, looking.as_ref(), has_runs).await {
                     Err(error) if is_refused(&error) => {
                         tracing::info!("the broker does not say how many jobs wait: asking for them");
                         looking = None;
@@ -99,15 +105,30 @@ async fn linked(
     }
 }
 
+/// Whether the queues of runs are there: beside older gateways they are not, and a judgehost may not make them. A failure ends the
+/// channel, so each question has its own.
+async fn has_queues_of_runs(
+    shared: &Shared,
+    connection: &Connection,
+) -> Result<bool, lapin::Error> {
+    let last = shared.topology.queue_names().pop().unwrap_or_default();
+    match depth(&connection.create_channel().await?, &last).await {
+        // Who may not look may take; a job that comes goes back with the channel.
+        Err(error) if is_refused(&error) => Ok(connection
+            .create_channel()
+            .await?
+            .basic_get(last.into(), Default::default())
+            .await
+            .is_ok()),
+        looked => Ok(looked.is_ok()),
+    }
+}
+
 /// A gateway says that it put a job somewhere. A host that would have to fetch the package lets those go first that have it: if none
 /// of them is free, the job still lies there a moment later.
 fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
-    let mut words = woken.routing_key.as_str().split('.').skip(1);
-    let (pool, priority) = (words.next(), words.next());
-    let pool = shared.kinds.iter().find(|kind| Some(kind.name()) == pool);
-    let named = |one: &&Priority| Some(one.name()) == priority;
-    let priority = PRIORITIES.iter().find(named);
-    if let (Some(pool), Some(priority)) = (pool, priority) {
+    let mut queues = shared.kinds.iter().copied().flat_map(JobQueue::all);
+    if let Some(queue) = queues.find(|queue| queue.key() == woken.routing_key.as_str()) {
         let wake = serde_json::from_slice::<Wake>(&woken.data).ok();
         let is_unable = wake.as_ref().is_some_and(|wake| {
             let program = wake.program.as_ref();
@@ -118,7 +139,7 @@ fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
             // Hosts that can judge it go first. What they leave is found at the next look.
             return;
         }
-        shared.state.lock().note_wake(*pool, *priority);
+        shared.state.lock().note_wake(queue);
         let here = wake.is_none_or(|wake| {
             let package = wake.package;
             package.is_none_or(|package| shared.shelf.has(&wake.problem, package))
@@ -136,18 +157,18 @@ fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
 
 /// Asks the broker for the depths: exact, and cheaper than an empty `basic.get`. Without a channel, on a broker that does not tell, a job
 /// may be anywhere.
-async fn look(shared: &Arc<Shared>, channel: Option<&Channel>) -> Result<(), lapin::Error> {
+async fn look(
+    shared: &Arc<Shared>,
+    channel: Option<&Channel>,
+    has_runs: bool,
+) -> Result<(), lapin::Error> {
     let depth = async |queue: String| match channel {
         Some(channel) => depth(channel, &queue).await,
         None => Ok(1),
     };
     let mut any = false;
     for kind in &shared.kinds {
-        for priority in PRIORITIES {
-            let queue = JobQueue {
-                pool: *kind,
-                priority,
-            };
+        for queue in JobQueue::all(*kind).filter(|queue| has_runs || !queue.of_runs) {
             let depth = depth(queue.name(&shared.topology)).await?;
             shared.state.lock().ready.insert(queue, depth);
             any |= depth > 0;

@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use actors::pool::PoolKind;
-use judging::submissions::Priority;
+
 use lapin::options::BasicGetOptions;
 
 use super::link::Link;
 use super::receiving;
-use super::shared::{Shared, State};
+use super::shared::{Place, Shared, State};
 use crate::rules::delivery::{Origin, Pull};
 use crate::topology::JobQueue;
 
@@ -32,13 +32,13 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pools: &[PoolKind]) {
         let Some(under_way) = UnderWay::decide(shared, pools) else {
             return;
         };
-        let pool = under_way.pool;
-        let (queue, origin) = match under_way.pull {
-            Pull::Job(priority) => {
-                let queue = JobQueue { pool, priority };
-                (queue.name(&shared.topology), Origin::Job)
-            }
-            Pull::Quarantine => (shared.topology.quarantine(pool.name()), Origin::Quarantine),
+        let (pool, queue, origin) = match under_way.place {
+            Place::Jobs(queue) => (queue.pool, queue.name(&shared.topology), Origin::Job),
+            Place::Quarantine(pool) => (
+                pool,
+                shared.topology.quarantine(pool.name()),
+                Origin::Quarantine,
+            ),
         };
         let options = BasicGetOptions::default();
         match turn.channel.basic_get(queue.into(), options).await {
@@ -69,7 +69,7 @@ fn ready_link(shared: &Shared, pools: &[PoolKind]) -> Option<Arc<Link>> {
 struct UnderWay {
     shared: Arc<Shared>,
     pull: Pull,
-    pool: PoolKind,
+    place: Place,
     /// How often gateways had announced jobs there when it was decided.
     wakes: u32,
 }
@@ -82,13 +82,12 @@ impl UnderWay {
         let slots = state.slots(shared.slots);
         let waiting = state.waiting(pools);
         let pull = state.order.next(slots, waiting, now)?;
-        let has = |pool: &&PoolKind| state.ready_in(**pool, pull) > 0;
-        let pool = *pools.iter().find(has)?;
-        let wakes = state.begin_pull(pool, pull);
+        let place = state.place_for(pools, pull)?;
+        let wakes = state.begin_pull(place, pull);
         Some(Self {
             shared: Arc::clone(shared),
             pull,
-            pool,
+            place,
             wakes,
         })
     }
@@ -96,40 +95,42 @@ impl UnderWay {
     /// Takes note of how many jobs the broker says are left.
     fn note_left(&self, left: u32) {
         let mut state = self.shared.state.lock();
-        state.note_left(self.pool, self.pull, self.wakes, left);
+        state.note_left(self.place, self.wakes, left);
     }
 }
 
 impl State {
     /// A gateway announces a job.
-    pub(super) fn note_wake(&mut self, pool: PoolKind, priority: Priority) {
-        let queue = JobQueue { pool, priority };
+    pub(super) fn note_wake(&mut self, queue: JobQueue) {
         *self.ready.entry(queue).or_default() += 1;
         let wakes = self.wakes.entry(queue).or_default();
         *wakes = wakes.wrapping_add(1);
     }
 
-    fn wakes_of(&self, pool: PoolKind, pull: Pull) -> u32 {
-        match pull {
-            Pull::Job(priority) => self.wakes.get(&JobQueue { pool, priority }).copied(),
-            Pull::Quarantine => None,
+    fn wakes_of(&self, place: Place) -> u32 {
+        match place {
+            Place::Jobs(queue) => self.wakes.get(&queue).copied(),
+            Place::Quarantine(_) => None,
         }
         .unwrap_or(0)
     }
 
     /// Notes that a pull is under way. Returns how often gateways have announced jobs there.
-    fn begin_pull(&mut self, pool: PoolKind, pull: Pull) -> u32 {
+    fn begin_pull(&mut self, place: Place, pull: Pull) -> u32 {
         // Two pulls must not go for the same job.
-        let ready = self.ready_in(pool, pull);
-        *self.ready_mut(pool, pull) = ready.saturating_sub(1);
+        let ready = self.ready_in(place);
+        *self.ready_mut(place) = ready.saturating_sub(1);
         self.pulls.push(pull);
-        self.wakes_of(pool, pull)
+        if let Place::Jobs(queue) = place {
+            self.runs_are_next[queue.priority as usize] = !queue.of_runs;
+        }
+        self.wakes_of(place)
     }
 
     /// So many jobs are left; those that were announced since the pull began may not be counted yet.
-    fn note_left(&mut self, pool: PoolKind, pull: Pull, wakes: u32, left: u32) {
-        let since = self.wakes_of(pool, pull).wrapping_sub(wakes);
-        *self.ready_mut(pool, pull) = left.saturating_add(since);
+    fn note_left(&mut self, place: Place, wakes: u32, left: u32) {
+        let since = self.wakes_of(place).wrapping_sub(wakes);
+        *self.ready_mut(place) = left.saturating_add(since);
     }
 }
 
@@ -144,27 +145,46 @@ impl Drop for UnderWay {
 
 #[cfg(test)]
 mod tests {
+    use judging::submissions::Priority;
+
     use super::*;
 
     const POOL: PoolKind = PoolKind::Container;
     const PULL: Pull = Pull::Job(Priority::High);
+    const QUEUE: JobQueue = JobQueue {
+        pool: POOL,
+        priority: Priority::High,
+        of_runs: false,
+    };
+    const PLACE: Place = Place::Jobs(QUEUE);
+
+    #[test]
+    fn runs_and_submissions_take_turns() {
+        let mut state = State::default();
+        let both = JobQueue::both(POOL, Priority::High).repeat(2);
+        both.iter().for_each(|queue| state.note_wake(*queue));
+        for place in both.into_iter().map(Place::Jobs) {
+            assert_eq!(state.place_for(&[POOL], PULL), Some(place));
+            state.begin_pull(place, PULL);
+        }
+    }
 
     /// Seen once: the answer to a pull said "nothing left", and the job that came while it was on its way lay there for a second.
     #[test]
     fn a_job_that_comes_while_a_pull_is_under_way_is_not_forgotten() {
         let mut state = State::default();
-        state.note_wake(POOL, Priority::High);
-        let before = state.begin_pull(POOL, PULL);
-        assert_eq!(state.ready_in(POOL, PULL), 0, "it is being pulled");
-        state.note_wake(POOL, Priority::High);
-        state.note_left(POOL, PULL, before, 0);
-        assert_eq!(state.ready_in(POOL, PULL), 1);
+        state.note_wake(QUEUE);
+        let before = state.begin_pull(PLACE, PULL);
+        assert_eq!(state.ready_in(PLACE), 0, "it is being pulled");
+        state.note_wake(QUEUE);
+        state.note_left(PLACE, before, 0);
+        assert_eq!(state.ready_in(PLACE), 1);
     }
 
     #[test]
     fn a_pull_under_way_has_its_slot() {
         let mut state = State::default();
-        state.begin_pull(POOL, Pull::Quarantine);
+        state.begin_pull(Place::Quarantine(POOL), Pull::Quarantine);
         let slots = state.slots(2);
         assert_eq!((slots.busy, slots.quarantined), (1, true));
     }

@@ -244,6 +244,9 @@ async fn package(
     shared: &Shared,
     envelope: &Envelope,
 ) -> Result<Option<Arc<ProblemPackage>>, Lacking> {
+    if envelope.head().is_snippet() {
+        return Ok(None);
+    }
     let (problem, wanted) = (&envelope.head().problem, envelope.package);
     let shelf = &shared.shelf;
     let broken = |why| (Lack::Content, why);

@@ -56,6 +56,13 @@ pub(super) struct Held {
     pub(super) leaving: bool,
 }
 
+/// Where jobs wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Place {
+    Jobs(JobQueue),
+    Quarantine(PoolKind),
+}
+
 #[derive(Default)]
 pub(super) struct State {
     pub(super) link: Option<Arc<Link>>,
@@ -67,6 +74,8 @@ pub(super) struct State {
     /// Pulls under way.
     pub(super) pulls: Vec<Pull>,
     pub(super) order: PullOrder,
+    /// By priority.
+    pub(super) runs_are_next: [bool; 3],
     pub(super) in_hand: VecDeque<(PoolKind, Job)>,
     pub(super) held: HashMap<JudgementId, Held>,
     /// Judgements that hold no slot: their package is being fetched, or they are being passed on.
@@ -114,36 +123,46 @@ impl State {
         }
     }
 
-    /// How many jobs wait where this pull would go.
-    pub(super) fn ready_in(&self, pool: PoolKind, pull: Pull) -> u32 {
-        let ready = match pull {
-            Pull::Job(priority) => self.ready.get(&JobQueue { pool, priority }),
-            Pull::Quarantine => self.quarantined.get(&pool),
+    /// How many jobs wait there.
+    pub(super) fn ready_in(&self, place: Place) -> u32 {
+        let ready = match place {
+            Place::Jobs(queue) => self.ready.get(&queue),
+            Place::Quarantine(pool) => self.quarantined.get(&pool),
         };
         ready.copied().unwrap_or(0)
     }
 
-    /// The same number, to be changed.
-    pub(super) fn ready_mut(&mut self, pool: PoolKind, pull: Pull) -> &mut u32 {
-        match pull {
-            Pull::Job(priority) => self.ready.entry(JobQueue { pool, priority }).or_default(),
-            Pull::Quarantine => self.quarantined.entry(pool).or_default(),
+    /// Where such a pull would find a job for these pools. Runs and submissions take turns.
+    pub(super) fn place_for(&self, pools: &[PoolKind], pull: Pull) -> Option<Place> {
+        let places = [false, true].into_iter().flat_map(|is_second| {
+            pools.iter().map(move |&pool| match pull {
+                Pull::Job(priority) => Place::Jobs(JobQueue {
+                    pool,
+                    priority,
+                    of_runs: self.runs_are_next[priority as usize] != is_second,
+                }),
+                Pull::Quarantine => Place::Quarantine(pool),
+            })
+        });
+        places.into_iter().find(|place| self.ready_in(*place) > 0)
+    }
+
+    /// How many jobs wait there, to be changed.
+    pub(super) fn ready_mut(&mut self, place: Place) -> &mut u32 {
+        match place {
+            Place::Jobs(queue) => self.ready.entry(queue).or_default(),
+            Place::Quarantine(pool) => self.quarantined.entry(pool).or_default(),
         }
     }
 
     /// What waits for these pools.
     pub(super) fn waiting(&self, pools: &[PoolKind]) -> Waiting {
-        let any = |priority| {
-            let ready = |pool| self.ready_in(pool, Pull::Job(priority));
-            pools.iter().any(|pool| ready(*pool) > 0)
-        };
+        let any = |priority| self.place_for(pools, Pull::Job(priority)).is_some();
         Waiting {
             high: any(Priority::High),
             normal: any(Priority::Normal),
             low: any(Priority::Low),
-            quarantine: pools
-                .iter()
-                .any(|pool| self.ready_in(*pool, Pull::Quarantine) > 0),
+            quarantine: self.place_for(pools, Pull::Quarantine).is_some(),
         }
     }
 

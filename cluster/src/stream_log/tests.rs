@@ -32,6 +32,7 @@ fn submission(number: u128, key: &str) -> Submission {
         priority: Priority::Normal,
         received_at: Timestamp(1),
         idempotency_key: Some(key.to_owned()),
+        extras: Default::default(),
     }
 }
 

@@ -109,8 +109,5 @@ impl Turns {
 }
 
 fn queue_of(submission: &Submission, route: &Route) -> JobQueue {
-    JobQueue {
-        pool: route(submission).pool,
-        priority: submission.priority,
-    }
+    JobQueue::of(route(submission).pool, submission)
 }

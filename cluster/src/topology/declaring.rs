@@ -54,7 +54,8 @@ pub(super) async fn declare(
 /// Looks whether every lasting queue is there.
 pub(super) async fn find(topology: &Topology, connection: &Connection) -> Result<(), BrokerError> {
     for queue in topology.queues() {
-        if !exists(connection, &queue.name).await? {
+        // Those of runs come with the first gateway that takes runs.
+        if !queue.name.contains(".run.") && !exists(connection, &queue.name).await? {
             return Err(BrokerError::Missing { queue: queue.name });
         }
     }

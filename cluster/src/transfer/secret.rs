@@ -98,6 +98,12 @@ impl Secret {
         Self { gateways, ..self }
     }
 
+    /// A key for a purpose, made of the secret of gateways.
+    #[must_use]
+    pub fn key_for(&self, purpose: &str) -> [u8; 32] {
+        blake3::derive_key(purpose, self.gateways.as_bytes())
+    }
+
     /// Whether the value of an `Authorization` header proves that a member of the cluster asks.
     #[must_use]
     pub fn is_proved_by(&self, authorization: &[u8]) -> bool {

@@ -31,6 +31,7 @@ fn job() -> StreamMessage {
         priority: Priority::Normal,
         received_at: Timestamp(1),
         idempotency_key: None,
+        extras: Default::default(),
     };
     let (mut envelope, _) = Envelope::pack(submission);
     envelope.package = Some(ContentHash::of(b"a package"));

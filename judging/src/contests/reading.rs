@@ -33,6 +33,7 @@ impl Contest {
                 None => OPERATOR.to_owned(),
             },
             public: reader.flag("public").unwrap_or(true),
+            sample_outputs: reader.flag("sample_outputs").unwrap_or(false),
             start: reader.start(now),
             duration: reader.reltime("duration", true).unwrap_or_default(),
             // Zero means none, as in the Contest API.
@@ -50,6 +51,7 @@ impl Contest {
             "formal_name",
             "tenant",
             "public",
+            "sample_outputs",
             "start_time",
             "duration",
             "scoreboard_freeze_duration",

@@ -2,6 +2,9 @@
 //!
 //! Unknown fields are no mistake and null is the same as absent: a client may be newer than its server.
 
+mod snippet;
+
+pub use self::snippet::SnippetBody;
 use serde_json::{Map, Value};
 
 use super::{Code, FileDraft, Refusal, Source};
@@ -97,6 +100,25 @@ impl Fields {
             Some(Value::String(text)) => Ok(Some(text)),
             Some(_) => Err(self.invalid(field, format!("{field} should be a text"))),
         }
+    }
+
+    /// Takes a field of any form, under the first of these spellings.
+    ///
+    /// # Errors
+    /// When it has another form than what it `should` be.
+    pub fn value<T: serde::de::DeserializeOwned>(
+        &mut self,
+        spellings: &[&str],
+        should: &str,
+    ) -> Result<Option<T>, Refusal> {
+        let found = spellings
+            .iter()
+            .find_map(|field| Some((field, self.map.remove(*field).filter(|it| !it.is_null())?)));
+        let read = |(field, value): (&&str, _)| {
+            serde_json::from_value(value)
+                .map_err(|_| self.invalid(field, format!("{field} should be {should}")))
+        };
+        found.map(read).transpose()
     }
 
     fn invalid(&self, field: &str, sentence: impl Into<String>) -> Refusal {

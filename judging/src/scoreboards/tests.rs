@@ -29,6 +29,7 @@ fn contest() -> Arc<Contest> {
         formal_name: None,
         tenant: crate::tenants::OPERATOR.to_owned(),
         public: true,
+        sample_outputs: false,
         start: Timestamp(0),
         duration: Duration::from_secs(300 * 60),
         freeze: Some(Duration::from_secs(60 * 60)),

@@ -29,7 +29,10 @@ impl Worker<'_> {
         // In the work directory its owner could make it writable again; the box is mounted read-only for programs.
         let in_box = self.shares_user && !writable;
         let parent = if in_box { &self.place } else { work };
-        files::make_directories(parent, &[HERE.to_owned()], owner)?;
+        // A further call adds to it.
+        if self.here.is_none() {
+            files::make_directories(parent, &[HERE.to_owned()], owner)?;
+        }
         let name = sys::c(HERE).step("name a directory")?;
         let flags = libc::O_RDONLY | libc::O_DIRECTORY;
         let here = sys::open_beneath(parent.as_fd(), &name, flags, 0).step("open a directory")?;

@@ -31,7 +31,7 @@ impl Look {
             wall_limit: run.wall_us.saturating_mul(1000),
             // Where files may be larger than the output, the kernel's file limit alone comes too late.
             watches_output: !run.stdout.is_dialogue() && run.file_bytes > run.output_bytes,
-            may_sleep: run.stdout.is_dialogue(),
+            may_sleep: run.may_sleep || run.stdout.is_dialogue(),
             idle_cpu: IDLE_WINDOW_NS / asleep_part,
             cpu: 0,
             window: (began, 0),

@@ -151,6 +151,9 @@ impl StandardError {
         let (reader, writer) = sys::pipe()?;
         let reader = aside(reader)?;
         descriptors::settle(writer, ERRORS)?;
+        // A program may open /dev/stderr to write. Where pipes have no mode to change, nothing keeps it from that.
+        // SAFETY: no pointers.
+        unsafe { libc::fchmod(ERRORS, 0o622) };
         // SAFETY: no pointers.
         sys::check(unsafe { libc::fcntl(reader.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) })?;
         // SAFETY: no pointers.

@@ -6,7 +6,11 @@
 //! ([`crate::stream`]), the output of a run comes back with its outcome ([`Output::Attached`]), and what two programs write to each other
 //! travels in messages of its own ([`Piped`]). **Invariant:** requests are answered in order.
 
+mod measured;
+
 use bincode::{Decode, Encode};
+
+pub use self::measured::{Ended, Measured, Stopped};
 
 pub use crate::user_map::{UserMap, Users};
 
@@ -383,6 +387,10 @@ pub struct RunRequest {
     pub keep_work: bool,
     /// Start in the box, unless a directory was made to start in.
     pub starts_in_box: bool,
+    /// Never stop it for being idle.
+    pub may_sleep: bool,
+    /// Its standard error is its standard output.
+    pub joins_errors: bool,
 }
 
 /// Worker to host.
@@ -442,59 +450,4 @@ pub struct FileTaken {
     pub len: u64,
     /// Whether any execute bit was set.
     pub executable: bool,
-}
-
-/// How a program ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Ended {
-    /// Exit code.
-    Code(i32),
-    /// Signal.
-    Signal(i32),
-}
-
-/// Why the runner stopped it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Stopped {
-    /// CPU limit.
-    Cpu,
-    /// Wall limit.
-    Wall,
-    /// Nearly no CPU for too long; never with [`Output::Pipe`].
-    Idle,
-    /// Output cap.
-    Output,
-    /// The host said so.
-    Cancelled,
-}
-
-/// What one run did.
-#[derive(Clone, Debug, Encode, Decode)]
-pub struct Measured {
-    /// How the first process ended.
-    pub ended: Ended,
-    /// Set when the runner ended it.
-    pub stopped: Option<Stopped>,
-    /// CPU time of the group, nanoseconds.
-    pub cpu_ns: u64,
-    /// Wall time, nanoseconds.
-    pub wall_ns: u64,
-    /// When the first process ended, nanoseconds of the worker's monotonic clock.
-    pub ended_ns: u64,
-    /// What a program with [`Output::Pipe`] wrote anywhere, as far as the kernel counts it.
-    pub piped_bytes: u64,
-    /// Peak memory of the group, bytes.
-    pub memory_bytes: u64,
-    /// Kills at the memory limit.
-    pub oom_kills: u64,
-    /// Processes still alive after the first one.
-    pub left_over: u32,
-    /// Size of the standard output, at most the cap.
-    pub stdout_bytes: u64,
-    /// The output itself for [`Output::Inline`].
-    pub stdout: Vec<u8>,
-    /// First bytes of the standard error.
-    pub stderr: Vec<u8>,
-    /// How many there were.
-    pub stderr_bytes: u64,
 }

@@ -154,6 +154,7 @@ impl Worker<'_> {
                 .or(output.input())
                 .unwrap_or(self.null.as_raw_fd()),
             stdout: stdout.as_ref().map_or(output.raw(), AsRawFd::as_raw_fd),
+            joins_errors: run.joins_errors,
             directory,
             uid: self.uid,
             session: self.new_sessions,

@@ -21,6 +21,8 @@ pub(crate) struct Launch {
     pub(crate) env: Vec<CString>,
     pub(crate) stdin: RawFd,
     pub(crate) stdout: RawFd,
+    /// Whether that is its standard error, too.
+    pub(crate) joins_errors: bool,
     /// The directory it starts in; `None` for the worker's own.
     pub(crate) directory: Option<RawFd>,
     pub(crate) uid: Option<u32>,
@@ -293,6 +295,10 @@ fn child(context: &Context<'_>) -> &'static str {
     }
     if launch.table.close_others().is_err() {
         return "close the worker's descriptors";
+    }
+    // SAFETY: no pointers. The table of descriptors is the child's own by now.
+    if launch.joins_errors && unsafe { libc::syscall(libc::SYS_dup3, 1, 2, 0) } < 0 {
+        return "join its outputs";
     }
     if let Some(uid) = launch.uid {
         // SAFETY: no pointers. The raw call is used because the library's would signal other threads.

@@ -128,7 +128,7 @@ impl Crime {
             name,
             sources: Sources {
                 files,
-                entry_point: None,
+                ..Default::default()
             },
         })
     }

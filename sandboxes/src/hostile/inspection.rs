@@ -49,6 +49,7 @@ pub(super) async fn inspect(
         limits,
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     };
     sandbox.start(run).await.map_err(SuiteError::Wall)?;
     let outcome = sandbox.finish().await.map_err(SuiteError::Wall)?;

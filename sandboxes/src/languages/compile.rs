@@ -80,6 +80,21 @@ impl fmt::Display for CompileFailure {
 }
 
 impl CompileFailure {
+    /// A refusal or a time limit, from the sentence that says it: verdicts keep only that.
+    #[must_use]
+    pub fn read(sentence: &str) -> Option<Self> {
+        let number: u16 = sentence
+            .trim_matches(|it: char| !it.is_ascii_digit())
+            .parse()
+            .ok()?;
+        [
+            Self::Rejected(number.into()),
+            Self::TimeLimit(Duration::from_secs(number.into())),
+        ]
+        .into_iter()
+        .find(|it| it.to_string() == sentence)
+    }
+
     /// Whether the sources may not be the reason: then it is tried without what is prepared, which may be damaged, and takes memory.
     fn is_odd(&self, report: &CompileReport) -> bool {
         !matches!(self, Self::Rejected(_)) || report.message.contains(CRASHED)

@@ -2,6 +2,7 @@
 //!
 //! Arguments are templates: `{name}` stands for one value, and an argument that is exactly `{name}` may stand for a list
 //! (see [`super::template`]). Reading and checking is in [`super::reading`]; nothing here touches the host.
+//! In a compile command `{options}` is where a run's compiler options go; without it the language takes none.
 
 use std::collections::BTreeMap;
 
@@ -70,6 +71,23 @@ pub struct Language {
     pub self_test: SelfTest,
     /// blake3 of the definition's text: part of every compile cache key.
     pub digest: String,
+}
+
+impl Language {
+    /// Whether its sources are run as they are, so that compiling only checks them.
+    #[must_use]
+    pub fn is_script(&self) -> bool {
+        self.artifact == ArtifactRule::Sources
+    }
+
+    /// Whether a run may give its compiler further arguments.
+    #[must_use]
+    pub fn takes_options(&self) -> bool {
+        self.compile
+            .iter()
+            .flat_map(|step| &step.args)
+            .any(|arg| arg == "{options}")
+    }
 }
 
 /// Where the toolchain comes from; `deploy/languages` reads this.

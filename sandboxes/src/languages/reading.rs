@@ -273,8 +273,7 @@ impl Reader<'_> {
         for step in &language.compile {
             let mut known = scalars.clone();
             known.extend(&prepared);
-            known.push("sources");
-            known.push("files");
+            known.extend(["sources", "files", "options"]);
             if step.per_source {
                 known.push("source");
             }

@@ -170,6 +170,7 @@ async fn try_out(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<D
         limits,
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     };
     let outcome = run(wall, slot, plan.place, toy).await?;
     let printed = stdout(&outcome)?;

@@ -30,6 +30,10 @@ pub struct Sources {
     pub files: Vec<SourceFile>,
     /// Where it starts, when somebody said so: a file or a class, by the language's rule.
     pub entry_point: Option<String>,
+    /// Files that lie beside the sources, and that the compiler is not given.
+    pub beside: Vec<SourceFile>,
+    /// Further arguments of the compiler, where its command has `{options}`.
+    pub options: Vec<String>,
 }
 
 impl Sources {
@@ -38,7 +42,7 @@ impl Sources {
     pub fn single(name: impl Into<String>, content: impl Into<Vec<u8>>) -> Self {
         Self {
             files: vec![SourceFile::new(name, content)],
-            entry_point: None,
+            ..Default::default()
         }
     }
 
@@ -62,6 +66,22 @@ impl Sources {
             .iter()
             .map(|file| file.content.len() as u64)
             .sum()
+    }
+
+    /// Shows `field` all files and options, so that no other sources show the same.
+    pub fn describe(&self, mut field: impl FnMut(&[u8])) {
+        for files in [&self.files, &self.beside] {
+            let mut files: Vec<_> = files.iter().collect();
+            files.sort_by(|left, right| left.name.cmp(&right.name));
+            field(&files.len().to_le_bytes());
+            for file in files {
+                field(file.name.as_bytes());
+                field(&file.content);
+            }
+        }
+        self.options
+            .iter()
+            .for_each(|option| field(option.as_bytes()));
     }
 
     /// Checks relative paths, whose components all have to be proper names, and sizes.
@@ -172,7 +192,7 @@ mod tests {
                 .iter()
                 .map(|name| SourceFile::new(*name, *b"x"))
                 .collect(),
-            entry_point: None,
+            ..Default::default()
         };
         let bounds = SourceBounds {
             files: 3,

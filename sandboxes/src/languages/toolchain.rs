@@ -130,7 +130,7 @@ impl Toolchain {
         sources: &Sources,
         bounds: &CompileBounds,
     ) -> Result<CompilePlan, SourceError> {
-        let sources = self.renamed(sources);
+        let mut sources = self.renamed(sources);
         let own = self.own_files(&sources)?;
         let entry = entry::entry_file(&self.language, &sources, &own)?;
         let limits = self.compile_limits(bounds);
@@ -141,6 +141,10 @@ impl Toolchain {
             "files",
             sources.files.iter().map(|file| boxed(&file.name)).collect(),
         );
+        values.set_list("options", sources.options.clone());
+        let cache_key = self.cache_key(&sources);
+
+        sources.files.append(&mut sources.beside);
         let mut env = common_env();
         env.extend(values.fill_all(&self.language.compile_needs.env));
         let run = |args| compiler_run(args, &env, &limits);
@@ -167,7 +171,7 @@ impl Toolchain {
             version: self.version.clone(),
             entry,
             wanted_entry: sources.entry_point.clone(),
-            cache_key: self.cache_key(&sources),
+            cache_key,
             sources: sources.files,
             bounds: *bounds,
         })
@@ -176,16 +180,36 @@ impl Toolchain {
     /// Plans running what was compiled, under this memory limit.
     #[must_use]
     pub fn run_plan(&self, artifact: &Artifact, memory_bytes: u64) -> RunPlan {
-        let values = self.values(memory_bytes, artifact.manifest().entry.as_deref());
+        let mut plan = self.started(
+            artifact.manifest().entry.as_deref(),
+            artifact.placed().to_vec(),
+            memory_bytes,
+        );
+        if let Some(file) = artifact.executable() {
+            plan.executable = Executable::File(file.clone());
+        }
+        plan
+    }
+
+    /// Plans running sources as they are, without the check that compiling them is; `None` where they have to be compiled.
+    #[must_use]
+    pub fn script_plan(&self, sources: &Sources, memory_bytes: u64) -> Option<RunPlan> {
+        let plan = self
+            .language
+            .is_script()
+            .then(|| self.compile_plan(sources, &CompileBounds::default()))?
+            .ok()?;
+        Some(self.started(plan.entry.as_deref(), plan.place, memory_bytes))
+    }
+
+    fn started(&self, entry: Option<&str>, place: Vec<PlacedFile>, memory_bytes: u64) -> RunPlan {
+        let values = self.values(memory_bytes, entry);
         let args = values.fill_all(&self.language.run.args);
         let mut env = common_env();
         env.extend(values.fill_all(&self.language.run.env));
         RunPlan {
-            place: artifact.placed().to_vec(),
-            executable: match artifact.executable() {
-                Some(file) => Executable::File(file.clone()),
-                None => Executable::Path(PathBuf::from(&args[0])),
-            },
+            place,
+            executable: Executable::Path(PathBuf::from(&args[0])),
             args,
             env,
             processes: self.language.run.processes,
@@ -248,6 +272,7 @@ impl Toolchain {
             limits,
             keep_work: false,
             starts_in_box: false,
+            manner: Default::default(),
         }
     }
 
@@ -274,12 +299,7 @@ impl Toolchain {
                 .unwrap_or_default()
                 .as_bytes(),
         );
-        let mut files: Vec<_> = sources.files.iter().collect();
-        files.sort_by(|left, right| left.name.cmp(&right.name));
-        for file in files {
-            field(file.name.as_bytes());
-            field(&file.content);
-        }
+        sources.describe(field);
         hasher.finalize().to_hex().to_string()
     }
 
@@ -293,7 +313,15 @@ impl Toolchain {
             entry::public_class(&file.content),
             file.name.rsplit_once('.'),
         ) {
-            file.name = format!("{class}.{extension}");
+            let name = format!("{class}.{extension}");
+            let is_taken = sources
+                .beside
+                .iter()
+                .any(|it| it.name.split('/').next() == Some(&name));
+            // Else the compiler says what is wrong.
+            if name.len() <= 255 && !is_taken {
+                file.name = name;
+            }
         }
         sources
     }
@@ -433,6 +461,7 @@ fn compiler_run(args: Vec<String>, env: &[String], limits: &Limits) -> Run {
         limits: limits.clone(),
         keep_work: true,
         starts_in_box: false,
+        manner: Default::default(),
     }
 }
 

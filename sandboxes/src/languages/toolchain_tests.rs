@@ -52,6 +52,7 @@ fn sources(names: &[&str], entry_point: Option<&str>) -> Sources {
             .map(|name| SourceFile::new(*name, *b"x"))
             .collect(),
         entry_point: entry_point.map(str::to_owned),
+        ..Default::default()
     }
 }
 
@@ -201,7 +202,7 @@ fn a_part_is_not_where_a_program_starts() {
             files: files
                 .map(|(name, text)| SourceFile::new(*name, *text))
                 .collect(),
-            entry_point: None,
+            ..Default::default()
         };
         let plan = toolchain(id).compile_plan(&sources, &CompileBounds::default());
         assert_eq!(plan.unwrap().entry.as_deref(), Some(expected), "{id}");
@@ -268,7 +269,7 @@ fn the_cache_key_covers_what_the_result_depends_on() {
     let other_entry = sources(&["a.c", "b.c"], Some("a"));
     let moved = Sources {
         files: vec![SourceFile::new("a.c", *b"xb"), SourceFile::new(".c", *b"x")],
-        entry_point: None,
+        ..Default::default()
     };
     let newer = gcc.clone().with_version("gcc 99".to_owned());
     let dynamic = gcc.with_variant(1).unwrap();

@@ -154,6 +154,7 @@ fn run(program: &Arc<std::fs::File>) -> Run {
         },
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     }
 }
 

@@ -271,6 +271,7 @@ fn run(program: &Arc<File>, name: &str, args: &[&str]) -> Run {
         limits: limits(),
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     }
 }
 

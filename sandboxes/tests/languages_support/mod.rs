@@ -105,7 +105,7 @@ pub(crate) fn sources(path: &Path) -> Sources {
     }
     Sources {
         files,
-        entry_point: None,
+        ..Default::default()
     }
 }
 
@@ -175,6 +175,7 @@ pub(crate) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Run {
         },
         keep_work: false,
         starts_in_box: false,
+        manner: Default::default(),
     }
 }
 

@@ -75,6 +75,16 @@ impl Access {
         }
     }
 
+    /// Whom requests without a key count as where the configuration names an account. Anybody can be that one, so it has the rights of a user
+    /// whatever its role is.
+    pub(crate) fn stand_in(&self, name: &str) -> Result<Caller, Refusal> {
+        let account = self.account_named(name)?;
+        let caller = account.map(|it| self.inside(&it.tenant, &it.name, Role::User.into()));
+        caller.transpose()?.flatten().ok_or(Refusal::Unauthorized(
+            "the account that the configuration names does not exist",
+        ))
+    }
+
     /// Lets a caller speak for a user, if it may. Others are who they are, whatever they say.
     pub(crate) fn speak_for(&self, caller: &mut Caller, user: &str) -> Result<(), Refusal> {
         if caller.rights.role < Role::Service {

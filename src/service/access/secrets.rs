@@ -40,9 +40,18 @@ impl fmt::Display for Hash {
 
 /// So many random letters.
 pub(super) fn random(letters: usize) -> String {
-    let mut bytes = vec![0; letters];
+    let letter = |byte: u8| char::from(LETTERS[usize::from(byte) % LETTERS.len()]);
+    std::iter::repeat_with(random_bytes::<32>)
+        .flatten()
+        .take(letters)
+        .map(letter)
+        .collect()
+}
+
+/// Bytes that nobody can guess.
+pub(crate) fn random_bytes<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
     let filled = SystemRandom::new().fill(&mut bytes);
     filled.expect("getrandom(2) waits instead of failing");
-    let letter = |byte: u8| char::from(LETTERS[usize::from(byte) % LETTERS.len()]);
-    bytes.into_iter().map(letter).collect()
+    bytes
 }

@@ -4,6 +4,7 @@ use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
+use judging::snippets::Head;
 use judging::submissions::Submission;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -60,6 +61,9 @@ pub(crate) struct Started<'a> {
 pub(crate) struct Verdict<'a> {
     verdict: &'static str,
     score: Option<f64>,
+    /// Of a run without a problem; `runs` has its outputs then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outcome: Option<&'static str>,
     #[schema(required = false)]
     message: &'a str,
     #[schema(required = false)]
@@ -87,6 +91,7 @@ pub(in crate::service) fn event(
     sequenced: &Sequenced,
     audience: Audience,
     in_cluster: bool,
+    snippet: Option<Head>,
 ) -> Option<String> {
     let (seq, at) = (sequenced.seq, sequenced.at);
     Some(match &sequenced.event {
@@ -97,7 +102,7 @@ pub(in crate::service) fn event(
             Seen::by(audience, queued(submission)),
         ),
         Event::Judged(report) => {
-            let what = Seen::by(audience, verdict(report, in_cluster));
+            let what = Seen::by(audience, verdict(report, in_cluster, snippet));
             envelope("verdict", seq, at, of(report.judgement, what))
         }
         _ if audience == Audience::Public => return None,
@@ -171,11 +176,17 @@ fn queued(submission: &Submission) -> Queued<'_> {
     }
 }
 
-fn verdict(report: &VerdictReport, is_whole: bool) -> Verdict<'_> {
+fn verdict(report: &VerdictReport, in_cluster: bool, snippet: Option<Head>) -> Verdict<'_> {
+    let is_whole = in_cluster || snippet.is_some();
+    let run = |run| match snippet {
+        Some(_) => RunView::from(run),
+        None => RunView::from(run).without_outputs(),
+    };
     let compile = report.compile.as_ref().filter(|_| is_whole);
     Verdict {
         verdict: report.verdict.code(),
         score: report.score,
+        outcome: snippet.map(|head| head.outcome(report.verdict)),
         cancelled: report.cancellation().map(Into::into),
         message: &report.message,
         run_count: report.runs.len(),
@@ -185,6 +196,6 @@ fn verdict(report: &VerdictReport, is_whole: bool) -> Verdict<'_> {
         staff_message: report.staff_message.as_deref(),
         provenance: report.provenance.as_ref().map(ProvenanceView::from),
         compile: compile.map(CompileView::from),
-        runs: is_whole.then(|| report.runs.iter().map(RunView::from).collect()),
+        runs: is_whole.then(|| report.runs.iter().map(run).collect()),
     }
 }

@@ -103,14 +103,7 @@ pub(in crate::service) fn line(view: actors::store::SubmissionView) -> Submissio
 }
 
 pub(in crate::service) fn source_view(name: String, content: Vec<u8>) -> SourceView {
-    use base64::Engine;
-    let (content, content_base64) = match String::from_utf8(content) {
-        Ok(text) => (Some(text), None),
-        Err(error) => {
-            let encoded = base64::engine::general_purpose::STANDARD.encode(error.as_bytes());
-            (None, Some(encoded))
-        }
-    };
+    let (content, content_base64) = super::snippets::text_or_base64(&content);
     SourceView {
         name,
         content,

@@ -1,16 +1,16 @@
 //! What a submission, its judgement and its runs look like on the wire; also read by the client commands.
 
 use actors::admission::Place;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use judging::evidence::{Evidence, Exit, Stop};
 use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
+use judging::outputs::Kept;
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::snippets::{Outputs, text_or_base64};
 use super::times;
 
 /// How far a submission has come.
@@ -165,6 +165,18 @@ pub(crate) struct RunView {
     /// For staff: what was said in an interaction, the counters of each pass, pictures.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) attachments: Vec<AttachmentView>,
+    /// What the program wrote, for a sample.
+    #[serde(flatten)]
+    outputs: Outputs,
+}
+
+impl RunView {
+    pub(in crate::service) fn without_outputs(self) -> Self {
+        Self {
+            outputs: Outputs::default(),
+            ..self
+        }
+    }
 }
 
 /// A piece of evidence beside a run.
@@ -306,9 +318,11 @@ impl From<&RunReport> for RunView {
             score: report.score,
             judge_message: report.judge_message.clone(),
             evidence: EvidenceView::from(&report.evidence),
+            outputs: Outputs::from(report),
             attachments: report
                 .attachments
                 .iter()
+                .filter(|it| Kept::of(&it.name).is_none())
                 .map(AttachmentView::from)
                 .collect(),
         }
@@ -317,8 +331,7 @@ impl From<&RunReport> for RunView {
 
 impl From<&Attachment> for AttachmentView {
     fn from(attachment: &Attachment) -> Self {
-        let text = String::from_utf8(attachment.content.clone()).ok();
-        let base64 = text.is_none().then(|| STANDARD.encode(&attachment.content));
+        let (text, base64) = text_or_base64(&attachment.content);
         Self {
             name: attachment.name.clone(),
             text,

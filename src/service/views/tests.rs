@@ -147,7 +147,7 @@ fn one_submission_has_three_views() {
         serde_json::from_value::<SubmissionView>(view.clone()).expect("clients read every view");
         let frames = events
             .iter()
-            .filter_map(|one| feed::event(one, audience, true));
+            .filter_map(|one| feed::event(one, audience, true, None));
         (marks(view.to_string()), marks(frames.collect()))
     });
     assert_eq!(

@@ -16,6 +16,7 @@ mod refusals;
 mod released;
 mod replicas;
 mod replies;
+mod runs;
 mod secrets;
 mod socket;
 mod streams;

@@ -67,8 +67,18 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
     assert_eq!(cancelled.status, 200, "{cancelled:?}");
     assert_eq!(verdict(&last, &id, PATIENCE), "JE");
 
+    post(
+        first.url(),
+        "/api/v1/runs",
+        &json!({"language": "bash", "source": ""}),
+        &[],
+    )
+    .refused(503, "upgrade_unfinished");
     upgrade(&mut last);
+    // It waits for a judgehost that knows runs.
+    let run = super::runs::hand_in(&last, "kept");
     upgrade(&mut host);
+    assert_eq!(super::runs::stdout(&last, &run), "kept");
     let all = [&first, &fresh, &last];
     write_at_once(&stand, &all, "late");
     agree(&all, "late", 10);

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Site;
 use crate::common::people::Who;
 
-/// The status for each. A submission is the team's, in a private contest; `stranger` is the admin of another tenant, `reader` an operator's
+/// The status for each. A run is the team's. A submission is the team's, in a private contest; `stranger` is the admin of another tenant, `reader` an operator's
 /// key with the scope `read`. 400, 404, 409 and 415 of those who may are answers to what they sent.
 const TABLE: &str = "
                                                   public user team judge service admin stranger reader operator
@@ -17,9 +17,21 @@ GET /api/asyncapi.json                               200  200  200  200  200  20
 GET /ws                                              101  101  101  101  101  101  101  101  101
 GET /api/v1/submissions                              401  200  200  200  200  200  200  200  200
 POST /api/v1/submissions                             401  403  202  403  202  202  422  403  202
+POST /api/v1/submissions/batch                       401  202  202  202  202  202  202  403  202
+GET /api/v1/submissions/batch                        200  200  200  200  200  200  200  200  200
 GET /api/v1/submissions/{id}                         404  200  200  200  200  200  404  200  200
 GET /api/v1/submissions/{id}/source                  404  403  200  200  200  200  404  200  200
 POST /api/v1/submissions/{id}/cancel                 404  403  403  200  200  200  404  403  200
+POST /api/v1/runs                                    401  202  202  202  202  202  202  403  202
+POST /api/v1/runs/batch                              401  202  202  202  202  202  202  403  202
+GET /api/v1/runs/batch                               200  200  200  200  200  200  200  200  200
+GET /api/v1/runs/{id}                                404  404  200  404  200  200  404  200  200
+GET /api/v1/webhooks                                 401  403  403  403  403  200  200  403  200
+POST /api/v1/webhooks                                401  403  403  403  403  400  400  403  400
+GET /api/v1/webhooks/secret                          401  403  403  403  403  200  200  403  200
+GET /api/v1/webhooks/dead-letters                    401  403  403  403  200  200  200  200  200
+POST /api/v1/webhooks/dead-letters/{id}/resend       401  403  403  403  404  404  404  403  404
+DELETE /api/v1/webhooks/{id}                         401  403  403  403  403  404  404  403  404
 GET /api/v1/problems                                 200  200  200  200  200  200  200  200  200
 POST /api/v1/problems                                401  403  403  403  403  403  403  403  415
 GET /api/v1/problems/{id}                            404  404  404  200  200  200  404  200  200
@@ -62,11 +74,14 @@ const CALLERS: [&str; 8] = [
 ];
 
 /// A request for a route, about something of tenant `a` that exists.
-fn request(site: &Site, route: &str, submission: &str) -> (String, Value) {
+fn request(site: &Site, route: &str, submission: &str, run: &str) -> (String, Value) {
     let name = uuid::Uuid::now_v7().simple().to_string();
     let at = |id: &str| route.replace("{id}", id).replace("{hash}", &"0".repeat(64));
     let parts: Vec<&str> = route.split('/').skip(3).collect();
     let (line, body) = match parts[..] {
+        [_, "batch"] => (format!("{route}?ids={run}"), json!({"items": [{}]})),
+        ["runs", ..] => (at(run), json!({"language": "bash", "source": ""})),
+        ["webhooks", ..] => (at("1"), json!({"url": ""})),
         ["submissions", ..] => (
             at(submission),
             json!({"problem": "sum", "language": "bash", "source": "", "contest": "private", "team": "otters"}),
@@ -137,11 +152,14 @@ fn each_route_says_who_may_call_it() {
     let callers = [&[Who::default()][..], &CALLERS.map(|line| site.who(line))].concat();
     let submission =
         callers[2].submit(site.url(), &json!({"contest": "private", "team": "otters"}));
+    let (line, body) = request(&site, "POST /api/v1/runs", "", "");
+    let run = callers[2].send(site.url(), &line, &body).json();
     for (route, expected) in rows {
-        let status = |who: &Who| match request(&site, route, &submission) {
-            _ if route == "GET /ws" => who.feed(site.url()).map_or(0, |_| 101).to_string(),
-            (line, body) => who.send(site.url(), &line, &body).status.to_string(),
-        };
+        let status =
+            |who: &Who| match request(&site, route, &submission, run["id"].as_str().unwrap()) {
+                _ if route == "GET /ws" => who.feed(site.url()).map_or(0, |_| 101).to_string(),
+                (line, body) => who.send(site.url(), &line, &body).status.to_string(),
+            };
         assert_eq!(
             Vec::from_iter(callers.iter().map(status)).join("  "),
             expected.trim(),

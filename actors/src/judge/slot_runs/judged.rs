@@ -99,6 +99,16 @@ impl SlotRuns<'_> {
 
 /// The pass of a program that the kernel would not execute.
 pub(in crate::judge) fn unexecutable(why: &str) -> Pass {
+    let (evidence, failed) = never_executed(why);
+    Pass {
+        evidence,
+        ending: PassEnding::Failed(failed),
+        attachments: Vec::new(),
+    }
+}
+
+/// The evidence and the verdict of such a program.
+pub(in crate::judge) fn never_executed(why: &str) -> (Evidence, RunVerdict) {
     let evidence = Evidence {
         // The exit code that shells give for such a program.
         exit: Exit::Code(126),
@@ -109,15 +119,14 @@ pub(in crate::judge) fn unexecutable(why: &str) -> Pass {
         oom_kills: 0,
         output_bytes: 0,
     };
-    Pass {
+    (
         evidence,
-        ending: PassEnding::Failed(RunVerdict {
+        RunVerdict {
             verdict: Verdict::Rte,
             cause: Cause::ExitCode(126),
             message: format!("the program cannot be executed: {why}"),
-        }),
-        attachments: Vec::new(),
-    }
+        },
+    )
 }
 
 /// The verdict, a sentence for the contestant, and the reason for staff when the validator is at fault.

@@ -22,6 +22,10 @@ use crate::judge::pass::{Pass, PassEnding, Turn};
 use crate::judge::prepared::Submitted;
 use crate::sandbox::SandboxHandle;
 
+/// What is kept of the outputs for one sample, which people read, and for all.
+const SAMPLE_BYTES: u64 = 64 << 10;
+const SAMPLES_BYTES: u64 = 1 << 20;
+
 impl SlotRuns<'_> {
     /// Judges a testcase. `first` is the outcome of its first run, if that was started ahead. If `dialogue` is given, each pass is a
     /// dialogue under these conditions.
@@ -161,10 +165,25 @@ impl SlotRuns<'_> {
             Some(failed) => PassEnding::Failed(failed),
             None => self.validated(turn, &outcome.stdout).await?,
         };
+        let samples = self
+            .prepared
+            .package
+            .testcases
+            .iter()
+            .take_while(|it| it.is_sample)
+            .count() as u64;
+        let most = (SAMPLES_BYTES / samples.max(1)).min(SAMPLE_BYTES);
+        let outputs = turn
+            .testcase
+            .is_sample
+            .then(|| crate::judge::output::kept(&outcome, most));
+        let outputs = outputs
+            .transpose()
+            .map_err(|error| RunError::Attempt(AttemptError::Output(error)))?;
         Ok(Pass {
             evidence,
             ending,
-            attachments: Vec::new(),
+            attachments: outputs.unwrap_or_default(),
         })
     }
 

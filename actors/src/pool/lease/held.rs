@@ -2,9 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
+use judging::ids::ContentHash;
 use sandboxes::sandbox::{Slot, WallError};
 
 use super::{PoolClosed, PoolHandle, SlotLease};
+use crate::pool::reuse::KeepSandbox;
 use crate::pool::{MemoryLease, TakeSandbox};
 use crate::sandbox::SandboxHandle;
 
@@ -30,10 +32,37 @@ impl SlotLease {
     /// # Errors
     /// [`WallError`] when the back end cannot make one.
     pub async fn sandbox(&self) -> Result<SandboxHandle, WallError> {
+        self.fresh_sandbox(None).await
+    }
+
+    /// Offers a sandbox to the next run of the same `program`. Only a native one: another may have a kernel of its own, and is there
+    /// because that may be broken into.
+    pub(crate) fn keep(&self, program: ContentHash, sandbox: SandboxHandle) {
+        if let Some(addr) = self
+            .pool
+            .shared
+            .addr
+            .get()
+            .filter(|_| self.pool.wall() == "native")
+        {
+            // Else it is destroyed.
+            let _ = addr.try_send(KeepSandbox {
+                slot: self.index(),
+                program,
+                sandbox,
+            });
+        }
+    }
+
+    /// A fresh sandbox, or the one that is kept of a program.
+    pub(crate) async fn fresh_sandbox(
+        &self,
+        or_of: Option<ContentHash>,
+    ) -> Result<SandboxHandle, WallError> {
         let lost = || WallError::Lost("the pool restarted".to_owned());
         let addr = self.pool.shared.addr.get().ok_or_else(lost)?;
         let slot = self.index();
-        let answer = addr.send(TakeSandbox { slot }).await;
+        let answer = addr.send(TakeSandbox { slot, or_of }).await;
         answer.unwrap_or_else(|_| Err(lost()))
     }
 

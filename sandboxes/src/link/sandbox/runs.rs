@@ -268,6 +268,8 @@ impl RunnerSandbox {
             file_bytes: run.limits.file_bytes,
             keep_work: run.keep_work,
             starts_in_box: run.starts_in_box,
+            may_sleep: run.manner.may_sleep,
+            joins_errors: run.manner.joins_errors,
         };
         self.unfinished.push_back(Unfinished {
             number: self.runs,

@@ -1,0 +1,156 @@
+//! Judges a run without a problem: compiles it once, and has it run on its inputs.
+
+mod running;
+mod sources;
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use judging::events::Event;
+use judging::judgements::CompileReport;
+use judging::rules::RunLimits;
+use judging::snippets::Snippet;
+
+use judging::verdicts::Verdict;
+use sandboxes::languages::{CompileBounds, Sources, Toolchain};
+
+use self::running::Running;
+use super::Environment;
+use super::build::{build, build_on};
+use super::errors::{AttemptError, Trouble};
+use super::placing::{self, Seat};
+use super::program::Program;
+use super::progress::Progress;
+use super::report::{Ending, Reporter};
+use crate::compile_cache::{Build, refused_sources};
+use crate::job_source::Job;
+use crate::pool::SlotLease;
+
+pub(super) async fn judge(
+    env: &Environment,
+    job: &Job,
+    lease: Option<SlotLease>,
+    seat: &Seat,
+    progress: &RefCell<Progress>,
+    reporter: &mut Reporter<'_>,
+) -> Result<Ending, Trouble> {
+    let judgement = job.judgement;
+    let snippet = match opened(job).await? {
+        Ok(snippet) => snippet,
+        Err(damaged) => {
+            reporter.compiled(damaged);
+            return Ok(Ending::CompileError);
+        }
+    };
+    let testcase_count = u32::try_from(snippet.inputs.len()).unwrap_or(u32::MAX);
+    reporter.snippet(testcase_count);
+    progress.borrow_mut().add(Event::JudgingStarted {
+        judgement,
+        judgehost: env.judgehost.clone(),
+        attempt: job.attempt,
+        testcase_count,
+    });
+    let placed = placing::place(env, job, None, lease, seat).await?;
+    let lease = &placed.lease;
+    reporter.fallback(placed.fallback);
+    reporter.pool(lease.pool());
+    let toolchain = lease.toolchain(job.submission.language.as_str()).await?;
+    reporter.language(toolchain.version());
+    let limits = limits(&snippet, lease);
+    reporter.limits(&limits);
+    let sources = sources::of(
+        &snippet,
+        job.submission.entry_point.clone(),
+        toolchain.language(),
+    );
+    let mut compiled = async || {
+        let (artifact, compile) =
+            match compile(env, &toolchain, &sources, snippet.limits.compile, lease).await? {
+                Build::Ready(artifact, report) => (Some(artifact), report),
+                Build::Failed(report) => (None, report),
+            };
+        reporter.compiled(compile.clone());
+        progress
+            .borrow_mut()
+            .add(Event::Compiled { judgement, compile });
+        Ok::<_, AttemptError>(artifact)
+    };
+    let program = match toolchain.script_plan(&sources, limits.memory_bytes) {
+        Some(plan) => Program::of(&toolchain, running::in_working_directory(plan)),
+        None => match compiled().await? {
+            Some(artifact) => Program::new(&toolchain, &artifact, limits.memory_bytes),
+            None => return Ok(Ending::CompileError),
+        },
+    };
+    let running = Running {
+        snippet: &snippet,
+        program,
+        limits,
+        lease,
+        identity: sources::identity(&job.submission, &sources),
+        is_script: toolchain.language().is_script(),
+    };
+    let runs = running.all().await?;
+    // Checking a script takes as long as running it, so only one that has failed without output is checked.
+    let has_failed = runs
+        .iter()
+        .all(|run| run.verdict == Verdict::Rte && run.evidence.output_bytes == 0);
+    if has_failed
+        && snippet.checks_syntax
+        && toolchain.language().is_script()
+        && compiled().await?.is_none()
+    {
+        return Ok(Ending::CompileError);
+    }
+    Ok(Ending::Ran(runs))
+}
+
+/// The snippet with all its files, or what is wrong with its archive.
+async fn opened(job: &Job) -> Result<Result<Snippet, CompileReport>, Trouble> {
+    let unreadable = || Trouble::Hopeless("the run cannot be read".to_owned());
+    let mut snippet = Snippet::unpack(&job.submission.files).ok_or_else(unreadable)?;
+    if snippet.archive.is_empty() {
+        return Ok(Ok(snippet));
+    }
+    let extracted = tokio::task::spawn_blocking(move || snippet.extract().map(|()| snippet)).await;
+    Ok(extracted
+        .map_err(|_| unreadable())?
+        .map_err(|refusal| refused_sources(&refusal.sentence)))
+}
+
+fn limits(snippet: &Snippet, lease: &SlotLease) -> RunLimits {
+    let (asked, bounds) = (snippet.limits, lease.pool().bounds());
+    RunLimits {
+        cpu: asked
+            .cpu
+            .mul_f64(lease.pool().time_factor())
+            .min(bounds.max_cpu),
+        memory_bytes: asked
+            .memory_bytes
+            .unwrap_or(bounds.default_memory_bytes)
+            .min(bounds.max_memory_bytes),
+        output_bytes: asked.output_bytes,
+    }
+}
+
+async fn compile(
+    env: &Environment,
+    toolchain: &Toolchain,
+    sources: &Sources,
+    cpu: Duration,
+    lease: &SlotLease,
+) -> Result<Build, AttemptError> {
+    let (usual, most) = (CompileBounds::default(), lease.pool().bounds());
+    let bounds = CompileBounds {
+        cpu,
+        wall: cpu * 2,
+        memory_bytes: usual.memory_bytes.min(most.max_compile_memory_bytes),
+        output_bytes: most.max_program_bytes,
+        ..usual
+    };
+    // Scripts and options can run anything, so they do not go to a pool that is only trusted with compilers.
+    if toolchain.language().internal || !sources.options.is_empty() {
+        return build_on(env, toolchain, sources, &bounds, lease).await;
+    }
+    build(env, toolchain, sources, &bounds, lease).await
+}

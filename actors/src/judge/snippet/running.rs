@@ -1,0 +1,267 @@
+//! Runs a snippet on its inputs in one sandbox, and keeps what it wrote.
+
+use std::io;
+
+use judging::evidence::Evidence;
+use judging::judgements::{Attachment, RunReport};
+use judging::outputs::{self, attach, is_expected};
+use judging::rules::RunLimits;
+use judging::snippets::{File, Input, MOST_OUTPUT_BYTES, Snippet};
+use judging::verdicts::Verdict;
+use sandboxes::languages::RunPlan;
+use sandboxes::outcome::Outcome;
+use sandboxes::sandbox::{
+    BOX_DIR, Content, FURNISHED_DIR, Limits, Manner, PlacedFile, Run, Sandbox, WallError,
+    WantedFile,
+};
+
+use crate::judge::errors::AttemptError;
+use crate::judge::evidence::{enforced_limits, evidence};
+use crate::judge::output::{kept, memory_file, read_all, read_start};
+use crate::judge::program::Program;
+use crate::judge::slot_runs::never_executed;
+use crate::pool::SlotLease;
+use crate::sandbox::SandboxHandle;
+
+/// Files that a sandbox takes at once.
+const FURNISHED: usize = 64;
+
+pub(super) struct Running<'a> {
+    pub(super) snippet: &'a Snippet,
+    pub(super) program: Program,
+    /// The same for runs that may follow each other in one sandbox.
+    pub(super) identity: judging::ids::ContentHash,
+    pub(super) limits: RunLimits,
+    pub(super) lease: &'a SlotLease,
+    /// Then it is run [`in_working_directory`].
+    pub(super) is_script: bool,
+}
+
+/// A script expects to lie where it starts: it imports what it writes, and writes beside itself.
+pub(super) fn in_working_directory(mut plan: RunPlan) -> RunPlan {
+    for text in plan.args.iter_mut().chain(&mut plan.env) {
+        // A script of its language may name the box several times, a path only at its beginning.
+        *text = text.replacen(
+            BOX_DIR,
+            FURNISHED_DIR,
+            if text.starts_with(BOX_DIR) {
+                1
+            } else {
+                usize::MAX
+            },
+        );
+    }
+    plan
+}
+
+impl Running<'_> {
+    /// A report for each input.
+    pub(super) async fn all(&self) -> Result<Vec<RunReport>, AttemptError> {
+        let memory = self
+            .lease
+            .pool()
+            .memory_of(&[self.limits.memory_bytes], false);
+        let _memory = self.lease.memory(memory).await;
+        let mut sandbox = self
+            .lease
+            .fresh_sandbox(Some(self.identity))
+            .await
+            .map_err(AttemptError::Wall)?;
+        if !self.is_script
+            && let files = self.program.files()
+            && !files.is_empty()
+        {
+            sandbox.place(files).await.map_err(AttemptError::Wall)?;
+        }
+        let (mut runs, mut room) = (Vec::new(), MOST_OUTPUT_BYTES);
+        for (input, ordinal) in self.snippet.inputs.iter().zip(1..) {
+            let run = self.repeated(&mut sandbox, input, room).await?;
+            room -= bytes(&run.attachments);
+            runs.push(RunReport {
+                ordinal,
+                testcase: format!("input/{ordinal}"),
+                ..run
+            });
+        }
+        let is_quiet = |run: &RunReport| matches!(run.verdict, Verdict::Ac | Verdict::Wa);
+        if runs.iter().all(is_quiet) && self.snippet.fetch.is_empty() {
+            self.lease.keep(self.identity, sandbox);
+        }
+        Ok(runs)
+    }
+
+    /// The first run that fails, else the last one with the means of time and memory.
+    async fn repeated(
+        &self,
+        sandbox: &mut SandboxHandle,
+        input: &Input,
+        room: u64,
+    ) -> Result<RunReport, AttemptError> {
+        let mut run = self.once(sandbox, input, room).await?;
+        let Evidence {
+            mut cpu,
+            mut wall,
+            mut memory_bytes,
+            ..
+        } = run.evidence;
+        let mut count = 1;
+        while run.verdict == Verdict::Ac && count <= self.snippet.repeats {
+            run = self.once(sandbox, input, room).await?;
+            cpu += run.evidence.cpu;
+            wall += run.evidence.wall;
+            memory_bytes += run.evidence.memory_bytes;
+            count += 1;
+        }
+        if run.verdict == Verdict::Ac {
+            run.evidence = Evidence {
+                cpu: cpu / count,
+                wall: wall / count,
+                memory_bytes: memory_bytes / u64::from(count),
+                ..run.evidence
+            };
+        }
+        Ok(run)
+    }
+
+    async fn once(
+        &self,
+        sandbox: &mut SandboxHandle,
+        input: &Input,
+        room: u64,
+    ) -> Result<RunReport, AttemptError> {
+        self.furnish(sandbox).await.map_err(AttemptError::Wall)?;
+        let outcome = match sandbox
+            .run(self.run(input).map_err(AttemptError::Output)?)
+            .await
+        {
+            Err(WallError::NotExecutable { source }) => {
+                let (evidence, failed) = never_executed(&source.to_string());
+                return Ok(report(failed.verdict, &failed.message, evidence));
+            }
+            outcome => outcome.map_err(AttemptError::Wall)?,
+        };
+        let mut run = self.judged(input, &outcome).map_err(AttemptError::Output)?;
+        run.attachments = kept(&outcome, room).map_err(AttemptError::Output)?;
+        for path in &self.snippet.fetch {
+            let fetched = fetch(sandbox, path, room - bytes(&run.attachments)).await?;
+            run.attachments.extend(fetched);
+        }
+        Ok(run)
+    }
+
+    /// Gives the program its files in its working directory, unless that is one compiled source.
+    async fn furnish(&self, sandbox: &mut SandboxHandle) -> Result<(), WallError> {
+        if !self.snippet.fetch.is_empty() {
+            sandbox.reset_work(&[]).await?;
+        } else if self.snippet.files.len() == 1 && !self.is_script {
+            return Ok(());
+        }
+        let placed = |file: &File| PlacedFile {
+            path: file.path.clone(),
+            content: Content::Bytes(file.content.clone()),
+            executable: true,
+        };
+        let mut files = match self.is_script {
+            true => self.program.files(),
+            false => self.snippet.files.iter().map(placed).collect(),
+        };
+        files.iter_mut().for_each(|it| it.executable = true);
+        while !files.is_empty() {
+            sandbox
+                .furnish(files.split_off(files.len().saturating_sub(FURNISHED)), true)
+                .await?;
+        }
+        Ok(())
+    }
+
+    fn run(&self, input: &Input) -> io::Result<Run> {
+        let Snippet {
+            limits: asked,
+            args,
+            fetch,
+            ..
+        } = self.snippet;
+        let limits = Limits {
+            cpu: self.limits.cpu + asked.grace,
+            wall: asked.wall.mul_f64(self.lease.pool().time_factor()),
+            stderr_bytes: asked.output_bytes,
+            processes: asked.processes.max(self.program.processes()),
+            file_bytes: asked.file_bytes.max(self.program.file_bytes()),
+            ..enforced_limits(&self.limits, 0)
+        };
+        let stdin = (!input.stdin.is_empty())
+            .then(|| memory_file(&input.stdin))
+            .transpose()?;
+        let mut run = self.program.run(args, stdin, limits, !fetch.is_empty());
+        run.args.splice(1..1, self.snippet.runtime_options.clone());
+        run.manner = Manner {
+            may_sleep: true,
+            joins_errors: self.snippet.joins_errors,
+        };
+        Ok(run)
+    }
+
+    fn judged(&self, input: &Input, outcome: &Outcome) -> io::Result<RunReport> {
+        let evidence = evidence(outcome)
+            .ok_or_else(|| io::Error::other("a run was cancelled that nobody cancelled"))?;
+        Ok(
+            match (
+                self.program.verdict(&evidence, &self.limits, outcome),
+                &input.expected,
+            ) {
+                (Some(failed), _) => report(failed.verdict, &failed.message, evidence),
+                (None, None) => report(Verdict::Ac, "ended well", evidence),
+                (None, Some(expected)) => {
+                    match is_expected(&read_start(&outcome.stdout, u64::MAX)?, expected) {
+                        true => report(Verdict::Ac, "accepted", evidence),
+                        false => report(Verdict::Wa, "the output is wrong", evidence),
+                    }
+                }
+            },
+        )
+    }
+}
+
+/// A file that the program has left, if it is a regular one and fits.
+async fn fetch(
+    sandbox: &mut SandboxHandle,
+    path: &str,
+    room: u64,
+) -> Result<Option<Attachment>, AttemptError> {
+    let whole = format!("{FURNISHED_DIR}/{path}");
+    let (dir, name) = whole.rsplit_once('/').unwrap_or_default();
+    let wanted = [WantedFile {
+        name: name.to_owned(),
+        most_bytes: room,
+        remove: false,
+    }];
+    let taken = match sandbox.take(dir, &wanted).await {
+        Err(WallError::Refused(_)) => return Ok(None),
+        taken => taken.map_err(AttemptError::Wall)?,
+    };
+    let content = taken
+        .first()
+        .filter(|it| it.len <= room)
+        .map(|it| read_all(&it.file, it.len));
+    Ok(content
+        .transpose()
+        .map_err(AttemptError::Output)?
+        .map(|content| attach(&outputs::file(path), content, false)))
+}
+
+fn bytes(attachments: &[Attachment]) -> u64 {
+    attachments.iter().map(|it| it.content.len() as u64).sum()
+}
+
+fn report(verdict: Verdict, message: &str, evidence: Evidence) -> RunReport {
+    RunReport {
+        ordinal: 0,
+        testcase: String::new(),
+        verdict,
+        message: message.to_owned(),
+        judge_message: None,
+        score: None,
+        evidence,
+        attachments: Vec::new(),
+    }
+}

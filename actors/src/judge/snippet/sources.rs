@@ -1,0 +1,94 @@
+//! What a compiler is given of a snippet.
+
+use judging::ids::ContentHash;
+use judging::snippets::{File, Snippet, plain_path};
+use judging::submissions::{Submission, is_file_name};
+use judging::text::for_compilers;
+use sandboxes::languages::{EntryKind, Language, SourceFile, Sources};
+use sandboxes::sandbox::BOX_DIR;
+
+pub(super) fn of(snippet: &Snippet, entry_point: Option<String>, language: &Language) -> Sources {
+    let options = snippet
+        .compiler_options
+        .iter()
+        .map(|word| option(word, &snippet.files))
+        .collect();
+    let mut sources = Sources {
+        entry_point,
+        options,
+        ..Sources::default()
+    };
+    let is_own = |name: &str| {
+        name.rsplit_once('.')
+            .is_some_and(|(_, end)| language.extensions.iter().any(|it| it == end))
+    };
+    let usual = &language.source.default;
+    for (index, file) in snippet.files.iter().enumerate() {
+        let mut one = SourceFile::new(&file.path, file.content.clone());
+        // Names of sources get into the scripts of some languages, so an odd one is replaced or is no source.
+        let is_plain = |name: &str| name.split('/').all(is_file_name);
+        if index == 0 && is_own(&one.name) && !is_plain(&one.name) && !has(&snippet.files, usual) {
+            one.name.clone_from(usual);
+        }
+        if !file.is_source || !is_plain(&one.name) {
+            sources.beside.push(one);
+            continue;
+        }
+        if !language.internal {
+            one.content = for_compilers(one.content);
+        }
+        sources.files.push(one);
+    }
+    let mut names = sources
+        .files
+        .iter()
+        .map(|it| &it.name)
+        .filter(|it| is_own(it));
+    let has_main = names
+        .clone()
+        .any(|it| it == usual || language.entry.prefer.contains(it));
+    if language.entry.kind == EntryKind::File && sources.entry_point.is_none() && !has_main {
+        sources.entry_point = names.next().cloned();
+    }
+    sources
+}
+
+/// Compilers do not start where the files are, so an option that names one gets its whole path.
+fn option(word: &str, files: &[File]) -> String {
+    let flag = ["-I", "-L"]
+        .into_iter()
+        .find(|it| word.starts_with(it))
+        .unwrap_or_default();
+    let path = plain_path(word[flag.len()..].trim_end_matches('/'));
+    if has(files, &path) {
+        format!("{flag}{BOX_DIR}/{path}")
+    } else {
+        word.to_owned()
+    }
+}
+
+/// Whether there is such a file or folder.
+fn has(files: &[File], path: &str) -> bool {
+    files
+        .iter()
+        .filter_map(|it| it.path.strip_prefix(path))
+        .any(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// The hash of who runs a program, and of all that it is made of.
+pub(super) fn identity(of: &Submission, sources: &Sources) -> ContentHash {
+    let mut hasher = blake3::Hasher::new();
+    let mut field = |bytes: &[u8]| {
+        hasher.update(&bytes.len().to_le_bytes()).update(bytes);
+    };
+    for name in [
+        of.tenant.as_str(),
+        of.user.as_str(),
+        of.language.as_str(),
+        sources.entry_point.as_deref().unwrap_or_default(),
+    ] {
+        field(name.as_bytes());
+    }
+    sources.describe(field);
+    ContentHash(hasher.finalize().into())
+}

@@ -1,0 +1,70 @@
+//! Outputs that lie beside the database go sooner than their verdicts. Each submission is looked at once, in the order of the log; one
+//! that has no verdict by then keeps its outputs as long as that.
+
+use judging::ids::Timestamp;
+use judging::outputs::Kept;
+
+use super::arrivals::oldest_first;
+use super::codec::{decode_among, encode};
+use super::database::Table;
+use super::fold::Batch;
+use super::records::{AppliedRecord, Body, RunEntry, SubmissionRecord};
+use super::retention::rows;
+use super::{StoreError, keys};
+
+/// The name of the cursor.
+const FOLLOWER: &[u8] = b"outputs";
+/// Submissions in one go: a bound on the time the store thread is held.
+const AT_ONCE: usize = 50;
+
+/// Goes on where it was; whether there may be more that were received `before`.
+pub(super) fn expire(batch: &mut Batch<'_>, before: Timestamp) -> Result<bool, StoreError> {
+    let cursor = batch.value(Table::Cursors, FOLLOWER)?;
+    let after = cursor
+        .and_then(|it| decode_among::<AppliedRecord>("cursors", &it))
+        .map_or(0, |it| it.seq);
+    let mut done = 0;
+    for id in oldest_first(batch.database, &keys::everybody(), after) {
+        let key = keys::submission(id?);
+        let record = batch
+            .value(Table::Submissions, &key)?
+            .and_then(|it| decode_among::<SubmissionRecord>("submissions", &it));
+        let Some(record) = record.filter(|record| record.seq > after) else {
+            continue;
+        };
+        // One from the future, by a wrong clock, must not hold up all others.
+        if done == AT_ONCE
+            || (before.0..batch.now.0.saturating_add(3_600_000)).contains(&record.received_at)
+        {
+            break;
+        }
+        drop_outputs(batch, &key)?;
+        batch.put(
+            Table::Cursors,
+            FOLLOWER.to_vec(),
+            &AppliedRecord { seq: record.seq },
+        )?;
+        done += 1;
+    }
+    Ok(done == AT_ONCE)
+}
+
+fn drop_outputs(batch: &mut Batch<'_>, submission: &[u8]) -> Result<(), StoreError> {
+    for (key, value) in rows(batch, Table::Runs, submission)? {
+        let Some(mut entry) = decode_among::<RunEntry>("runs", &value) else {
+            continue;
+        };
+        let mut dropped = Vec::new();
+        for (name, body) in &mut entry.attachments {
+            if let (Some((_, output)), Body::Artifact { .. }) = (Kept::of(name), &body) {
+                *name = Kept::Expired.name(output);
+                dropped.push(std::mem::replace(body, Body::Inline(Vec::new())));
+            }
+        }
+        if !dropped.is_empty() {
+            batch.release(&dropped)?;
+            batch.writes.insert(key, Some(encode(&entry)?));
+        }
+    }
+    Ok(())
+}

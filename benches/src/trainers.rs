@@ -1,0 +1,114 @@
+//! `trainers`: 256 clients send new Python programs to SandboxFusion's route for five minutes, a connection for each, to a server with its
+//! default settings; against spawning Python bare. Any refusal or wrong outcome ends the bench.
+
+use std::net::SocketAddr;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::ensure;
+use serde_json::json;
+
+use super::children::Server;
+use super::figures::{Figure, Output, median, percentile};
+use super::http_load::{Connection, Load, drawn, on_this_thread, post};
+use super::idle::{resident_mib, wait_for_self_tests};
+use super::runs::{bare, spawn};
+
+const CLIENTS: u64 = 256;
+const SUM: &str = "a, b = map(int, input().split())\nprint(a + b)\n";
+
+pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
+    let dir = tempfile::tempdir()?;
+    let gavel = Server::gavel(dir.path(), &[])?;
+    wait_for_self_tests(&gavel)?;
+    let (time, script) = (
+        Duration::from_secs(300) / output.divisor,
+        dir.path().join("main.py"),
+    );
+    std::fs::write(&script, SUM)?;
+    let cpus = std::thread::available_parallelism()?.get();
+    let floor = || {
+        bare(cpus, time / 60, || {
+            spawn(
+                Command::new("/usr/bin/python3")
+                    .args(["-s", "-E"])
+                    .arg(&script),
+            )
+        })
+    };
+    let (before, began) = (floor()?, Instant::now());
+    let clients = (0..CLIENTS).map(|number| client(gavel.address, number, began + time));
+    let watching = async {
+        let mut memory = Vec::new();
+        for _ in 0..100 {
+            tokio::time::sleep(time / 100).await;
+            memory.push(resident_mib(gavel.pid())?);
+        }
+        Ok(memory)
+    };
+    let (all, mut memory) = on_this_thread(async {
+        tokio::try_join!(futures_util::future::try_join_all(clients), watching)
+    })?;
+    let mut ours = Load::since(began, all.concat());
+    let floor = before.per_second.midpoint(floor()?.per_second);
+    output.show(&Figure::new(
+        "trainers",
+        format!("{} right answers", ours.latencies_ms.len()),
+        "1/s",
+        floor,
+        ours.per_second,
+    ))?;
+    let waited = Figure::new(
+        "trainers",
+        "until the answer",
+        "ms",
+        CLIENTS as f64 * 1e3 / floor,
+        median(&mut ours.latencies_ms),
+    );
+    output.show(&waited.with_p99(percentile(&mut ours.latencies_ms, 0.99)))?;
+    output.show(&Figure::new(
+        "trainers",
+        "memory, last fifth against second",
+        "MiB",
+        median(&mut memory[20..40]),
+        median(&mut memory[80..]),
+    ))
+}
+
+async fn client(address: SocketAddr, client: u64, until: Instant) -> anyhow::Result<Vec<f64>> {
+    let mut latencies_ms = Vec::new();
+    while Instant::now() < until {
+        let number = latencies_ms.len() as u64 * CLIENTS + client;
+        let sum = format!("{}\n", number + 1);
+        let (more, code, stdout) = match drawn(number) {
+            ..0.002 => (
+                "print('x' * 1_000_000, end='')",
+                0,
+                sum + &"x".repeat(1_000_000),
+            ),
+            ..0.05 => ("def", 1, String::new()),
+            ..0.2 => ("assert a < 0", 1, sum),
+            _ => ("", 0, sum),
+        };
+        let body = json!({"language": "python", "code": format!("{SUM}{more} # {number}"), "stdin": format!("{number} 1"), "memory_limit_MB": 1024});
+        let (at, request) = (
+            Instant::now(),
+            post("/sandboxfusion/run_code", &body.to_string()),
+        );
+        let (status, answer) = Connection::open(address).await?.json(&request).await?;
+        let (run, expected) = (
+            &answer["run_result"],
+            if code == 0 { "Success" } else { "Failed" },
+        );
+        ensure!(
+            status == 200
+                && answer["status"] == expected
+                && run["return_code"] == code
+                && run["stdout"] == stdout,
+            "{status}: {:.500}",
+            answer.to_string()
+        );
+        latencies_ms.push(at.elapsed().as_secs_f64() * 1e3);
+    }
+    Ok(latencies_ms)
+}

@@ -1,0 +1,18 @@
+"""Keeps the fuzzer from having webhooks sent anywhere: no address that it makes up has a scheme."""
+
+import schemathesis
+
+
+def defuse(value):
+    if isinstance(value, dict):
+        if isinstance(value.get("url"), str):
+            value["url"] = value["url"].replace(":", "")
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            defuse(item)
+
+
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    defuse(case.body)

@@ -1,0 +1,105 @@
+//! The body of a run.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::Fields;
+use crate::bytes::from_base64;
+use crate::drafts::Refusal;
+use crate::snippets::{Ceilings, File, Input, Limits, Snippet};
+use crate::submissions::Priority;
+
+/// What is handed in for a run.
+#[derive(Clone, Debug, Default)]
+pub struct SnippetBody {
+    /// Its language, by id or alias.
+    pub language: String,
+    /// A source that gets the usual name of its language, beside the snippet's files.
+    pub source: Option<Vec<u8>>,
+    /// Main file or main class.
+    pub entry_point: Option<String>,
+    /// How urgent it is.
+    pub priority: Option<Priority>,
+    /// Everything else.
+    pub snippet: Snippet,
+}
+
+impl Fields {
+    /// Reads a run. Limits that it does not name stay below the ceilings.
+    ///
+    /// # Errors
+    /// When a field is missing or malformed.
+    pub fn snippet(&mut self, most: Ceilings) -> Result<SnippetBody, Refusal> {
+        const TEXTS: &str = "a list of texts";
+        let source = self.bytes("source")?;
+        let input = Input {
+            stdin: self.bytes("stdin")?.unwrap_or_default(),
+            expected: self.bytes("expectedOutput")?,
+        };
+        Ok(SnippetBody {
+            language: self.needed(&["language", "languageId", "language_id"])?,
+            entry_point: self.name(&["entryPoint", "entry_point"])?,
+            priority: self.priority()?,
+            snippet: Snippet {
+                files: self.any_files(source.is_none())?,
+                archive: self.base64("zipBase64")?.unwrap_or_default(),
+                inputs: vec![input],
+                args: self
+                    .value(&["args", "arguments"], TEXTS)?
+                    .unwrap_or_default(),
+                compiler_options: self.value(&["compilerOptions"], TEXTS)?.unwrap_or_default(),
+                limits: self.limits(most)?,
+                checks_syntax: true,
+                ..Snippet::default()
+            },
+            source,
+        })
+    }
+
+    fn limits(&mut self, most: Ceilings) -> Result<Limits, Refusal> {
+        let usual = Limits::default();
+        let mut number = |field| self.value::<u64>(&[field], "a whole number, not below 0");
+        let cpu = number("timeLimitMs")?.map_or(usual.cpu.min(most.time), Duration::from_millis);
+        let wall = (cpu * 2).max(cpu + Duration::from_secs(1)).min(most.time);
+        Ok(Limits {
+            cpu,
+            wall: number("wallTimeLimitMs")?.map_or(wall, Duration::from_millis),
+            memory_bytes: number("memoryLimitBytes")?,
+            output_bytes: number("outputLimitBytes")?.unwrap_or(usual.output_bytes),
+            ..usual
+        })
+    }
+
+    fn any_files(&mut self, is_source: bool) -> Result<Vec<File>, Refusal> {
+        let listed: Vec<Value> = self.value(&["files"], "a list")?.unwrap_or_default();
+        let read = |(index, file)| {
+            let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
+            let (name, content) = (fields.needed(&["name"])?, fields.bytes("content")?);
+            let content = content.ok_or_else(|| {
+                fields.invalid("content", "a file needs content or contentBase64")
+            })?;
+            self.unread_below.extend(fields.unread());
+            Ok(File {
+                is_source,
+                ..File::beside(&name, content)
+            })
+        };
+        listed.into_iter().enumerate().map(read).collect()
+    }
+
+    /// A text under `field`, or any bytes under `fieldBase64`.
+    fn bytes(&mut self, field: &str) -> Result<Option<Vec<u8>>, Refusal> {
+        match (self.text(field)?, self.base64(&format!("{field}Base64"))?) {
+            (Some(_), Some(_)) => {
+                Err(self.invalid(field, format!("send {field} or {field}Base64, not both")))
+            }
+            (text, bytes) => Ok(text.map(String::into_bytes).or(bytes)),
+        }
+    }
+
+    fn base64(&mut self, field: &str) -> Result<Option<Vec<u8>>, Refusal> {
+        let decoded = self.text(field)?.as_deref().map(from_base64).transpose();
+        decoded.map_err(|error| self.invalid(field, format!("{field} is not base64: {error}")))
+    }
+}

@@ -1,0 +1,94 @@
+//! What a snippet may ask for.
+
+use std::time::Duration;
+
+use super::files::check_path;
+use super::{MOST_OUTPUT_BYTES, Snippet};
+use crate::drafts::{Code, Refusal};
+
+/// All runs of one snippet by the clock: a broker takes back a job that is held for half an hour.
+const LONGEST: Duration = Duration::from_secs(1200);
+/// Inputs, and files to be fetched.
+const MOST_ITEMS: usize = 100;
+/// Arguments together; the kernel takes 128 KiB in any case.
+const MOST_ARGUMENT_BYTES: usize = 64 << 10;
+
+/// The largest limits that a server allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ceilings {
+    /// Any time.
+    pub time: Duration,
+    /// Memory.
+    pub memory_bytes: u64,
+}
+
+fn must(holds: bool, sentence: std::fmt::Arguments<'_>) -> Result<(), Refusal> {
+    holds
+        .then_some(())
+        .ok_or_else(|| Refusal::new(Code::InvalidRequest, sentence.to_string()))
+}
+
+impl Snippet {
+    /// Lowers its limits to the ceilings, for clients that take a refusal for a wrong program.
+    pub fn lower_to(&mut self, most: Ceilings) {
+        let limits = &mut self.limits;
+        for time in [&mut limits.cpu, &mut limits.wall, &mut limits.compile] {
+            *time = (*time).max(Duration::from_millis(1)).min(most.time);
+        }
+        limits.memory_bytes = limits
+            .memory_bytes
+            .map(|it| it.max(1 << 20).min(most.memory_bytes));
+        limits.output_bytes = limits.output_bytes.min(MOST_OUTPUT_BYTES);
+    }
+
+    /// Holds it against the ceilings and the rules for files.
+    ///
+    /// # Errors
+    /// The first thing that is wrong.
+    pub fn check(&self, most: Ceilings) -> Result<(), Refusal> {
+        let limits = &self.limits;
+        let is_sound = |time: Duration| !time.is_zero() && time <= most.time;
+        must(
+            is_sound(limits.cpu) && is_sound(limits.wall),
+            format_args!("a time limit is 1 to {} ms", most.time.as_millis()),
+        )?;
+        let memory = 1 << 20..=most.memory_bytes;
+        must(
+            limits.memory_bytes.is_none_or(|it| memory.contains(&it)),
+            format_args!(
+                "a memory limit is {} to {} bytes",
+                memory.start(),
+                memory.end()
+            ),
+        )?;
+        must(
+            limits.output_bytes <= MOST_OUTPUT_BYTES,
+            format_args!("an output limit is at most {MOST_OUTPUT_BYTES} bytes"),
+        )?;
+        must(
+            (1..=MOST_ITEMS).contains(&self.inputs.len()),
+            format_args!("a run has 1 to {MOST_ITEMS} inputs"),
+        )?;
+        must(
+            self.fetch.len() <= MOST_ITEMS,
+            format_args!("at most {MOST_ITEMS} files are fetched"),
+        )?;
+        let runs = self
+            .repeats
+            .saturating_add(1)
+            .saturating_mul(self.inputs.len() as u32);
+        must(
+            limits.wall.saturating_mul(runs) <= LONGEST,
+            format_args!("{runs} runs with this wall time could take more than {LONGEST:?}"),
+        )?;
+        let words = || self.args.iter().chain(&self.compiler_options);
+        // Each takes a pointer and a NUL as well.
+        let fit = words().map(|word| word.len() + 9).sum::<usize>() <= MOST_ARGUMENT_BYTES;
+        must(
+            fit && !words().any(|word| word.contains('\0')),
+            format_args!("arguments have no NUL and at most {MOST_ARGUMENT_BYTES} bytes together"),
+        )?;
+        self.fetch.iter().try_for_each(|path| check_path(path))?;
+        self.check_files()
+    }
+}

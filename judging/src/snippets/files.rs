@@ -1,0 +1,179 @@
+//! The files of a snippet: any bytes, in folders, or in a zip archive. The door looks at an archive's directory only; the judge unpacks it.
+
+use std::collections::HashSet;
+use std::io::{Cursor, Read};
+
+use serde::{Deserialize, Serialize};
+use zip::ZipArchive;
+
+use super::Snippet;
+use crate::drafts::{Code, Refusal};
+
+/// All files together, unpacked.
+pub const MOST_FILE_BYTES: u64 = 10 << 20;
+/// Files, and folders as many again.
+const MOST_FILES: usize = 1000;
+
+/// One file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct File {
+    /// Where it lies below the working directory.
+    pub path: String,
+    /// Its bytes.
+    #[serde(skip)]
+    pub content: Vec<u8>,
+    /// Whether the compiler is given it, if it is of the language. Others can be included, imported and read.
+    pub is_source: bool,
+}
+
+impl File {
+    /// A file for the compiler.
+    pub fn source(path: &str, content: impl Into<Vec<u8>>) -> Self {
+        Self {
+            is_source: true,
+            ..Self::beside(path, content)
+        }
+    }
+
+    /// A file that only lies there.
+    pub fn beside(path: &str, content: impl Into<Vec<u8>>) -> Self {
+        Self {
+            path: plain_path(path),
+            content: content.into(),
+            is_source: false,
+        }
+    }
+}
+
+/// A path as Linux writes it, without `./`.
+#[must_use]
+pub fn plain_path(path: &str) -> String {
+    Vec::from_iter(path.split(['/', '\\']).filter(|part| *part != ".")).join("/")
+}
+
+pub(super) fn check_path(path: &str) -> Result<(), Refusal> {
+    let is_odd = |part| ["", ".", ".."].contains(&part);
+    if path.len() > 255
+        || path.contains(char::is_control)
+        || path.split('/').any(is_odd)
+        || path.split('/').count() > 16
+    {
+        return Err(bad_name(
+            path,
+            "is no path below the working directory, of at most 255 bytes and 16 parts",
+        ));
+    }
+    Ok(())
+}
+
+fn bad_name(path: &str, why: &str) -> Refusal {
+    Refusal::new(
+        Code::InvalidFileName,
+        format!("{:?} {why}", format!("{path:.64}")),
+    )
+}
+
+fn too_large() -> Refusal {
+    Refusal::new(
+        Code::SourceTooLarge,
+        format!("a run has at most {MOST_FILES} files of {MOST_FILE_BYTES} bytes together"),
+    )
+}
+
+fn broken(error: impl std::fmt::Display) -> Refusal {
+    Refusal::new(
+        Code::InvalidSource,
+        format!("the zip archive cannot be read: {error}"),
+    )
+}
+
+impl Snippet {
+    /// Moves what is in the archive to the files.
+    ///
+    /// # Errors
+    /// When the archive is damaged.
+    pub fn extract(&mut self) -> Result<(), Refusal> {
+        let (is_source, mut files) = (!self.files.iter().any(|file| file.is_source), Vec::new());
+        self.each_entry(|path, bytes, entry| {
+            let mut content = Vec::new();
+            entry
+                .take(bytes + 1)
+                .read_to_end(&mut content)
+                .map_err(broken)?;
+            if content.len() as u64 != bytes {
+                return Err(broken("a file has another size than it says"));
+            }
+            files.push(File {
+                path,
+                content,
+                is_source,
+            });
+            Ok(())
+        })?;
+        self.files.append(&mut files);
+        self.archive = Vec::new();
+        Ok(())
+    }
+
+    pub(super) fn check_files(&self) -> Result<(), Refusal> {
+        let mut paths: Vec<_> = self.files.iter().map(|file| file.path.clone()).collect();
+        self.each_entry(|path, _, _| {
+            paths.push(path);
+            Ok(())
+        })?;
+        if paths.is_empty() {
+            return Err(Refusal::new(
+                Code::InvalidRequest,
+                "source is missing: send source or files",
+            ));
+        }
+        if paths.len() > MOST_FILES {
+            return Err(too_large());
+        }
+        paths.iter().try_for_each(|path| check_path(path))?;
+        let folders = paths
+            .iter()
+            .flat_map(|path| path.match_indices('/').map(|(end, _)| &path[..end]));
+        let mut taken: HashSet<&str> = folders.collect();
+        if taken.len() > MOST_FILES {
+            return Err(too_large());
+        }
+        let twice = paths.iter().find(|path| !taken.insert(path));
+        twice.map_or(Ok(()), |path| Err(bad_name(path, "is there twice")))
+    }
+
+    /// Visits the files of the archive that no other file replaces, with their sizes, as long as all fit into the bound.
+    fn each_entry(
+        &self,
+        mut visit: impl FnMut(String, u64, &mut dyn Read) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let own = self
+            .files
+            .iter()
+            .map(|file| file.content.len() as u64)
+            .sum();
+        let mut left = MOST_FILE_BYTES.checked_sub(own).ok_or_else(too_large)?;
+        if self.archive.is_empty() {
+            return Ok(());
+        }
+        let mut archive = ZipArchive::new(Cursor::new(&self.archive)).map_err(broken)?;
+        if archive.len() + self.files.len() > 4 * MOST_FILES {
+            return Err(too_large());
+        }
+        for index in 0..archive.len() {
+            let mut entry = archive.by_index(index).map_err(broken)?;
+            let path = plain_path(&String::from_utf8_lossy(entry.name_raw()));
+            if entry.is_dir()
+                || path.ends_with('/')
+                || path.starts_with("__MACOSX/")
+                || self.files.iter().any(|file| file.path == path)
+            {
+                continue;
+            }
+            left = left.checked_sub(entry.size()).ok_or_else(too_large)?;
+            visit(path, entry.size(), &mut entry)?;
+        }
+        Ok(())
+    }
+}

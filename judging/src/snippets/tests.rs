@@ -1,0 +1,69 @@
+//! Packing, and the rules for files.
+
+use std::io::{Cursor, Write};
+
+use proptest::prelude::*;
+
+use super::*;
+use crate::drafts::Code;
+
+fn zipped(files: &[(&str, usize)]) -> Snippet {
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for (path, bytes) in files {
+        zip.start_file(*path, zip::write::SimpleFileOptions::default())
+            .unwrap();
+        zip.write_all(&vec![7; *bytes]).unwrap();
+    }
+    Snippet {
+        archive: zip.finish().unwrap().into_inner(),
+        files: vec![File::source("main.c", "own")],
+        ..Snippet::default()
+    }
+}
+
+#[test]
+fn an_archive_stays_below_the_working_directory_and_within_its_bound() {
+    let check = |files: &[_]| zipped(files).check_files().map_err(|it| it.code);
+    for path in ["../x", "/x", "a/../../x", "..\\x", "a\nb", "main.c/x"] {
+        assert_eq!(check(&[(path, 1)]), Err(Code::InvalidFileName), "{path}");
+    }
+    assert_eq!(check(&[("a", 1), ("./a", 1)]), Err(Code::InvalidFileName));
+    assert_eq!(
+        check(&[("a", 5 << 20), ("b", 5 << 20)]),
+        Err(Code::SourceTooLarge)
+    );
+    let mut sound = zipped(&[("a\\b c", 1), ("main.c", 2), ("__MACOSX/x", 1)]);
+    sound.check_files().unwrap();
+    sound.extract().unwrap();
+    assert_eq!(
+        sound.files,
+        [File::source("main.c", "own"), File::beside("a/b c", [7])]
+    );
+}
+
+#[test]
+fn what_version_1_stored_is_read() {
+    let content = b"[[1,2,3,0],{\"files\":[{\"path\":\"a\",\"isSource\":true}],\"inputs\":[{\"expected\":[]}]}]\nxyyzzz".to_vec();
+    let read = Snippet::unpack(&[SourceFile {
+        name: "run.1".into(),
+        content,
+    }])
+    .unwrap();
+    assert_eq!(read.files, [File::source("a", "x")]);
+    assert_eq!(
+        read.inputs,
+        [Input {
+            stdin: "zzz".into(),
+            expected: Some("yy".into())
+        }]
+    );
+}
+
+proptest! {
+    #[test]
+    fn it_is_unpacked_as_it_was(path: String, content: Vec<u8>, stdin: Vec<u8>, expected: Option<Vec<u8>>, archive: Vec<u8>) {
+        let (files, inputs) = (vec![File::source(&path, content)], vec![Input { stdin, expected }; 2]);
+        let snippet = Snippet { files, archive, inputs, args: vec!["\n".into()], ..Snippet::default() };
+        prop_assert_eq!(Snippet::unpack(&snippet.clone().pack()), Some(snippet));
+    }
+}

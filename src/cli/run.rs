@@ -1,0 +1,135 @@
+//! `gavel run`: has a server run a program on standard input, and passes on what it wrote.
+
+use std::io::{self, IsTerminal, Read, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, bail};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+
+use super::submit::{ServerArgs, by_extension, read};
+use crate::config::units::{Size, Span, parse_size, parse_span};
+use crate::service::views::shapes::Status;
+use crate::service::views::snippets::SnippetView;
+
+/// Less than the client waits for an answer.
+const WAIT: &str = "wait=20";
+
+/// What to run, and where.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// The sources, and files that the program reads
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// The language, by id or alias [default: by the first file's extension]
+    #[arg(long, short)]
+    language: Option<String>,
+    /// Main file or main class, where the language needs one named
+    #[arg(long)]
+    entry_point: Option<String>,
+    /// CPU time: 500ms, 10s [default: 5s]
+    #[arg(long, value_parser = parse_span)]
+    time_limit: Option<Span>,
+    /// Memory: 256MiB [default: what the pool gives]
+    #[arg(long, value_parser = parse_size)]
+    memory_limit: Option<Size>,
+    #[command(flatten)]
+    server: ServerArgs,
+    /// Arguments of the program
+    #[arg(last = true, value_name = "ARGUMENT")]
+    arguments: Vec<String>,
+}
+
+/// Runs; the exit code is the program's, 128 and its signal, or 1 where it has neither.
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    let api = args.server.api()?;
+    let files = args
+        .files
+        .iter()
+        .map(|path| read(path))
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    let language = args
+        .language
+        .clone()
+        .map_or_else(|| by_extension(&api, &args.files[..1]), Ok)?;
+    let mut stdin = Vec::new();
+    if !io::stdin().is_terminal() {
+        // More than any server takes.
+        io::stdin()
+            .take(16 << 20)
+            .read_to_end(&mut stdin)
+            .context("failed to read standard input")?;
+    }
+    let body = json!({
+        "language": language, "files": files, "entryPoint": args.entry_point, "stdinBase64": STANDARD.encode(stdin), "args": args.arguments,
+        "timeLimitMs": args.time_limit.map(|it| it.0.as_millis()), "memoryLimitBytes": args.memory_limit.map(|it| it.0),
+    });
+    let mut view: SnippetView = api
+        .ask("POST", &format!("/api/v1/runs?{WAIT}"), Some(&body), &[])?
+        .read()?;
+    while view.status != Status::Done {
+        view = api
+            .ask(
+                "GET",
+                &format!("/api/v1/runs/{}?{WAIT}", view.id),
+                None,
+                &[],
+            )?
+            .read()?;
+    }
+    show(view)
+}
+
+fn show(view: SnippetView) -> anyhow::Result<ExitCode> {
+    let outputs = view.outputs;
+    pass_on(
+        io::stderr(),
+        view.compile
+            .filter(|it| !it.message.is_empty())
+            .map(|it| format!("{}\n", it.message.trim_end())),
+        None,
+    )?;
+    pass_on(io::stdout(), outputs.stdout, outputs.stdout_base64)?;
+    pass_on(io::stderr(), outputs.stderr, outputs.stderr_base64)?;
+    if [outputs.stdout_truncated, outputs.stderr_truncated].contains(&Some(true)) {
+        anstream::eprintln!("gavel: the output was cut");
+    }
+    let message = view.message.unwrap_or_default();
+    match view.outcome.as_deref().unwrap_or_default() {
+        "OK" => return Ok(ExitCode::SUCCESS),
+        "JE" => bail!("run {}: {message}", view.id),
+        outcome => anstream::eprintln!("gavel: {outcome}: {message}"),
+    }
+    let code = view.exit_code.or(view.signal.map(|it| 128 + it));
+    Ok(code
+        .and_then(|it| u8::try_from(it).ok())
+        .unwrap_or(1)
+        .max(1)
+        .into())
+}
+
+/// Byte for byte, but not to a terminal, which would obey what a foreign program prints.
+fn pass_on(
+    mut to: impl Write + IsTerminal,
+    text: Option<String>,
+    base64: Option<String>,
+) -> anyhow::Result<()> {
+    let mut bytes = match text {
+        Some(text) => text.into_bytes(),
+        None => STANDARD.decode(base64.unwrap_or_default())?,
+    };
+    if to.is_terminal() {
+        bytes = String::from_utf8_lossy(&bytes)
+            .replace(
+                |it: char| it.is_control() && !matches!(it, '\n' | '\t'),
+                "\u{fffd}",
+            )
+            .into_bytes();
+    }
+    match to.write_all(&bytes).and_then(|()| to.flush()) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        written => written.context("failed to write the program's output"),
+    }
+}

@@ -1,0 +1,164 @@
+//! The keys of runs, of webhooks, and of the APIs of other judges.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use super::access::network;
+use super::check::Found;
+use super::cluster::{address, address_or_nothing};
+use super::judge0::Settings;
+use super::model::{Config, one_or_many};
+use super::units::{Size, Span};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Runs {
+    /// The longest time limit, of the CPU or by the clock.
+    pub(crate) max_time: Span,
+    /// The largest memory limit.
+    pub(crate) max_memory: Size,
+    /// Largest request for a run or a batch; 16 MiB at most.
+    pub(crate) max_body: Size,
+}
+
+impl Default for Runs {
+    fn default() -> Self {
+        Self {
+            max_time: Span::secs(60),
+            max_memory: Size(2 << 30),
+            max_body: Size(16 << 20),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Webhooks {
+    /// Receivers that are not public: names, addresses and networks.
+    #[serde(deserialize_with = "one_or_many")]
+    pub(crate) allow: Vec<String>,
+    /// How long one try may take.
+    pub(crate) timeout: Span,
+    /// How long an event is tried before it is a dead letter.
+    pub(crate) give_up_after: Span,
+}
+
+impl Default for Webhooks {
+    fn default() -> Self {
+        Self {
+            allow: Vec::new(),
+            timeout: Span::secs(10),
+            give_up_after: Span::secs(6 * 3600),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Judge0 {
+    /// A port of its own, without the prefix. Empty: none.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub(crate) listen: Option<SocketAddr>,
+    /// The account that requests without a key count as. Empty: they are refused.
+    pub(crate) account: String,
+    /// Lines of `judge0.conf`: `MAX_CPU_TIME_LIMIT=30`.
+    #[serde(deserialize_with = "one_or_many")]
+    pub(crate) settings: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Piston {
+    /// A port of its own, without the prefix. Empty: none.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub(crate) listen: Option<SocketAddr>,
+    /// The account that requests without a key count as. Empty: they are refused.
+    pub(crate) account: String,
+    /// Default and maximum of `run_timeout` and `run_cpu_time`.
+    pub(crate) run_timeout: Span,
+    /// The same for compiling.
+    pub(crate) compile_timeout: Span,
+    /// Largest request.
+    pub(crate) max_body: Size,
+}
+
+impl Default for Piston {
+    fn default() -> Self {
+        Self {
+            listen: None,
+            account: String::new(),
+            run_timeout: Span::secs(3),
+            compile_timeout: Span::secs(10),
+            max_body: Size(100 << 10),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct SandboxFusion {
+    /// A port of its own, without the prefix. Empty: none.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub(crate) listen: Option<SocketAddr>,
+    /// The account that requests without a key count as. Empty: they are refused.
+    pub(crate) account: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Dify {
+    /// A port of its own, without the prefix. Empty: none.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub(crate) listen: Option<SocketAddr>,
+    /// How long a program may take.
+    pub(crate) timeout: Span,
+}
+
+impl Default for Dify {
+    fn default() -> Self {
+        Self {
+            listen: None,
+            timeout: Span::secs(5),
+        }
+    }
+}
+
+pub(super) fn problems(config: &Config, found: &mut Found) {
+    let Config { runs, webhooks, .. } = config;
+    found.must(
+        (1..=600).contains(&runs.max_time.0.as_secs()),
+        "runs.max_time",
+        "between 1s and 10m",
+    );
+    found.must(
+        runs.max_memory.0 >= 1 << 20,
+        "runs.max_memory",
+        "at least 1MiB",
+    );
+    found.must(
+        runs.max_body.0 <= 16 << 20,
+        "runs.max_body",
+        "at most 16MiB: a run is one message",
+    );
+    found.must(
+        !webhooks.timeout.0.is_zero(),
+        "webhooks.timeout",
+        "more than zero",
+    );
+    found.must(
+        (1..=30 * 86_400).contains(&webhooks.give_up_after.0.as_secs()),
+        "webhooks.give_up_after",
+        "between a second and 30 days",
+    );
+    let is_host =
+        |entry: &String| network(entry).is_some() || !entry.contains(['/', ':', '*', ' ']);
+    found.must(
+        webhooks.allow.iter().all(is_host),
+        "webhooks.allow",
+        "names, addresses or networks, without a port: backend, 10.0.0.0/8",
+    );
+    if let Err(mistake) = Settings::read(&config.judge0.settings) {
+        found.add("judge0.settings".to_owned(), mistake);
+    }
+}

@@ -1,0 +1,309 @@
+//! Many submissions or runs in one request: one answer for each, in order. All go to the store's writer at once, which groups them.
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use std::time::Duration;
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use actors::admission::Receipt;
+
+use futures_util::{StreamExt, stream};
+use judging::ids::SubmissionId;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
+
+use super::create::{OFFSET, handed_in, idempotency_key};
+use super::error::{ApiError, Code};
+use super::intake::{self, CreateBody};
+use super::runs::{self, RunBody};
+use super::{rate_limits, unknown_fields};
+use crate::service::views::shapes::{Status, SubmissionView};
+use crate::service::views::snippets::SnippetView;
+use crate::service::{Caller, Draft, Refusal, Role, Scope, Service, SnippetDraft, submission_id};
+use crate::system::System;
+
+const MOST: usize = 1000;
+
+/// Declares the schema `{"items": [...]}`.
+macro_rules! items {
+    ($($name:ident: $item:ty),*) => {$(
+        /// 1 to 1000 items.
+        #[derive(ToSchema)]
+        #[expect(dead_code, reason = "it only describes a body")]
+        struct $name {
+            items: Vec<$item>,
+        }
+    )*};
+}
+items!(SubmissionBatch: CreateBody, RunBatch: RunBody, Receipts: Answer, SubmissionResults: SubmissionResult, RunResults: RunResult);
+
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "it only describes a body")]
+enum SubmissionResult {
+    Found(Box<SubmissionView>),
+    Refused(Refused),
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "it only describes a body")]
+enum RunResult {
+    Found(Box<SnippetView>),
+    Refused(Refused),
+}
+
+/// The answer to one item.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+#[schema(as = ItemReceipt)]
+enum Answer {
+    /// It is on disk.
+    Taken {
+        id: String,
+        status: Status,
+        seq: u64,
+        repeated: bool,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        warnings: Vec<String>,
+    },
+    Refused(Refused),
+}
+
+/// An item that is refused.
+#[derive(Serialize, ToSchema)]
+#[schema(as = RefusedItem)]
+struct Refused {
+    error: ItemError,
+}
+
+/// What a request for this item alone would have been answered with.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct ItemError {
+    status: u16,
+    code: &'static str,
+    message: String,
+    /// Seconds, where waiting helps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retry_after: Option<u64>,
+}
+
+impl From<ApiError> for Refused {
+    fn from(error: ApiError) -> Self {
+        let status = actix_web::ResponseError::status_code(&error).as_u16();
+        Self {
+            error: ItemError {
+                status,
+                code: error.code(),
+                message: error.message().to_owned(),
+                retry_after: error.seconds_to_wait(),
+            },
+        }
+    }
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct Ids {
+    /// 1 to 1000 ids, with commas between them.
+    ids: String,
+    /// The `x-gavel-offset` of an answer of any gateway.
+    min_offset: Option<u64>,
+}
+
+/// Takes in many submissions; each is taken or refused by itself.
+#[utoipa::path(post, path = "/api/v1/submissions/batch", tag = "submissions", request_body = SubmissionBatch,
+    responses((status = 202, body = Receipts, description = "those with an id are on disk")))]
+pub(super) async fn create_submissions(
+    system: web::Data<System>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let take = async |caller: &Caller, draft, idempotency_key| {
+        Ok(system
+            .service()
+            .submit(
+                caller,
+                Draft {
+                    idempotency_key,
+                    ..draft
+                },
+            )
+            .await?
+            .receipt)
+    };
+    take_all(&system, &request, payload, intake::draft, take).await
+}
+
+/// Takes in many runs; each is taken or refused by itself.
+#[utoipa::path(post, path = "/api/v1/runs/batch", tag = "runs", request_body = RunBatch,
+    responses((status = 202, body = Receipts, description = "those with an id are on disk")))]
+pub(super) async fn create_runs(
+    system: web::Data<System>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let take = async |caller: &Caller, draft, idempotency_key| {
+        system
+            .service()
+            .run(
+                caller,
+                SnippetDraft {
+                    idempotency_key,
+                    ..draft
+                },
+            )
+            .await
+    };
+    take_all(
+        &system,
+        &request,
+        payload,
+        |json| runs::draft(system.service(), json),
+        take,
+    )
+    .await
+}
+
+/// Reads many submissions.
+#[utoipa::path(get, path = "/api/v1/submissions/batch", tag = "submissions", params(Ids), responses((status = 200, body = SubmissionResults)))]
+pub(super) async fn read_submissions(
+    service: web::Data<Service>,
+    caller: Caller,
+    query: web::Query<Ids>,
+) -> Result<HttpResponse, ApiError> {
+    read_all(service, caller, &query, async |service, caller, id| {
+        service.read(caller, id).await
+    })
+    .await
+}
+
+/// Reads many runs.
+#[utoipa::path(get, path = "/api/v1/runs/batch", tag = "runs", params(Ids), responses((status = 200, body = RunResults)))]
+pub(super) async fn read_runs(
+    service: web::Data<Service>,
+    caller: Caller,
+    query: web::Query<Ids>,
+) -> Result<HttpResponse, ApiError> {
+    read_all(service, caller, &query, async |service, caller, id| {
+        Ok(SnippetView::from(
+            &service.ran(caller, id, Duration::ZERO).await?,
+        ))
+    })
+    .await
+}
+
+async fn take_all<D>(
+    system: &System,
+    request: &HttpRequest,
+    payload: web::Payload,
+    read: impl Fn(Value) -> Result<(D, Vec<String>), ApiError>,
+    take: impl AsyncFn(&Caller, D, Option<String>) -> Result<Receipt, Refusal>,
+) -> Result<HttpResponse, ApiError> {
+    let (mut caller, mut json) = handed_in(system, request, payload, system.max_run_body).await?;
+    if caller.rights.role >= Role::Service {
+        caller.count_as_service();
+    }
+    let items = json
+        .get_mut("items")
+        .and_then(Value::as_array_mut)
+        .map(std::mem::take);
+    drop(json);
+    let drafts = Vec::from_iter(
+        bounded(items.unwrap_or_default(), "items")?
+            .into_iter()
+            .map(read),
+    );
+    let key = idempotency_key(request.headers())?;
+    let one = async |(index, draft): (usize, Result<(D, Vec<String>), ApiError>)| {
+        let (draft, unknown) = draft?;
+        let warnings = unknown_fields::warnings(request, &unknown)?;
+        let receipt = take(
+            &caller,
+            draft,
+            key.as_ref().map(|key| format!("{key}\n{index}")),
+        )
+        .await?;
+        Ok::<_, ApiError>((receipt, warnings))
+    };
+    let all = system
+        .service()
+        .together(drafts.into_iter().enumerate().map(one))
+        .await;
+    rate_limits::note(request, system.service().allowances(&caller));
+    let offset = all
+        .iter()
+        .flatten()
+        .map(|(receipt, _)| receipt.seq)
+        .max()
+        .unwrap_or(0);
+    let items = Vec::from_iter(all.into_iter().map(|one| match one {
+        Ok((
+            Receipt {
+                submission,
+                seq,
+                repeated,
+            },
+            warnings,
+        )) => Answer::Taken {
+            id: submission.to_string(),
+            status: Status::Queued,
+            seq,
+            repeated,
+            warnings,
+        },
+        Err(error) => Answer::Refused(error.into()),
+    }));
+    Ok(HttpResponse::Accepted()
+        .insert_header((OFFSET, offset))
+        .json(serde_json::json!({"items": items})))
+}
+
+/// Each item may have megabytes, so one is read when the one before is sent.
+async fn read_all<T: Serialize>(
+    service: web::Data<Service>,
+    caller: Caller,
+    query: &Ids,
+    read: impl AsyncFn(&Service, &Caller, SubmissionId) -> Result<T, Refusal> + Copy + 'static,
+) -> Result<HttpResponse, ApiError> {
+    caller.needs(Scope::Read)?;
+    let ids = bounded(
+        query
+            .ids
+            .split_terminator(',')
+            .map(|id| submission_id(id.trim()))
+            .collect(),
+        "ids",
+    )?;
+    service.read_up_to(query.min_offset.unwrap_or(0)).await?;
+    let items = stream::iter(ids).enumerate().then(move |(index, id)| {
+        let (service, caller) = (service.clone(), caller.clone());
+        async move {
+            let mut text = Vec::from(if index == 0 { r#"{"items":["# } else { "," });
+            let written = match async { read(&service, &caller, id?).await }.await {
+                Ok(view) => serde_json::to_writer(&mut text, &view),
+                Err(refusal) => {
+                    serde_json::to_writer(&mut text, &Refused::from(ApiError::from(refusal)))
+                }
+            };
+            written.map(|()| web::Bytes::from(text))
+        }
+    });
+    Ok(HttpResponse::Ok()
+        .content_type("application/json")
+        .streaming(items.chain(stream::iter([Ok("]}".into())]))))
+}
+
+fn bounded<T>(list: Vec<T>, name: &str) -> Result<Vec<T>, ApiError> {
+    let list = Some(list).filter(|it| (1..=MOST).contains(&it.len()));
+    list.ok_or_else(|| {
+        ApiError::new(
+            Code::InvalidRequest,
+            format!("{name} is a list of 1 to {MOST}"),
+        )
+    })
+}

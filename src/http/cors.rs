@@ -1,0 +1,106 @@
+//! What browsers are told about pages of other origins. Requests of programs, which name none, go past it.
+
+use std::rc::Rc;
+
+use actix_cors::Cors;
+use actix_web::Error;
+use actix_web::body::{BoxBody, EitherBody};
+use actix_web::dev::{Service, ServiceRequest, ServiceResponse, Transform, forward_ready};
+use actix_web::http::header::{LOCATION, ORIGIN, RETRY_AFTER};
+use actix_web::web;
+use futures_util::TryFutureExt;
+use futures_util::future::{Either, LocalBoxFuture, MapOk};
+
+use super::foreign::Api;
+use super::{create, guard, origin, rate_limits};
+use crate::system::System;
+
+type Response = ServiceResponse<EitherBody<BoxBody>>;
+
+/// The middleware.
+pub(super) struct ForPages(Cors);
+
+impl ForPages {
+    pub(super) fn new(system: web::Data<System>, only: Option<Api>) -> Self {
+        Self(cors(system, only))
+    }
+}
+
+/// The routes, with and without CORS around them.
+pub(super) struct Fork<S> {
+    plain: Rc<S>,
+    for_pages: actix_cors::CorsMiddleware<Rc<S>>,
+}
+
+impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'static>
+    Transform<S, ServiceRequest> for ForPages
+{
+    type Response = Response;
+    type Error = Error;
+    type Transform = Fork<S>;
+    type InitError = ();
+    type Future = LocalBoxFuture<'static, Result<Fork<S>, ()>>;
+
+    fn new_transform(&self, service: S) -> Self::Future {
+        let plain = Rc::new(service);
+        Box::pin(
+            self.0
+                .new_transform(Rc::clone(&plain))
+                .map_ok(|for_pages| Fork { plain, for_pages }),
+        )
+    }
+}
+
+impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'static>
+    Service<ServiceRequest> for Fork<S>
+{
+    type Response = Response;
+    type Error = Error;
+    type Future = Either<
+        LocalBoxFuture<'static, Result<Response, Error>>,
+        MapOk<S::Future, fn(ServiceResponse) -> Response>,
+    >;
+
+    forward_ready!(plain);
+
+    fn call(&self, request: ServiceRequest) -> Self::Future {
+        if request.headers().contains_key(ORIGIN) {
+            return Either::Left(self.for_pages.call(request));
+        }
+        // No answer may be cached, so none needs `Vary`.
+        Either::Right(
+            self.plain
+                .call(request)
+                .map_ok(ServiceResponse::map_into_left_body),
+        )
+    }
+}
+
+/// Lets the pages that may call this server do so: browsers ask first, and need to be told what they may read.
+fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
+    // The cookie of something in front is not ours to hand to other pages.
+    let cors = match system.http.behind_access_control {
+        true => Cors::default(),
+        false => Cors::default().supports_credentials(),
+    };
+    cors.allowed_origin_fn(move |_, head| {
+        // Those APIs know no cookie, so a page gains nothing by the browser of a visitor.
+        let is_foreign = only.is_some()
+            || Api::ALL
+                .iter()
+                .any(|api| head.uri.path().starts_with(api.prefix()));
+        is_foreign && !system.service().access().is_open().unwrap_or(true)
+            || origin::check(head.headers(), &system).is_ok()
+    })
+    .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
+    .allow_any_header()
+    .expose_headers([
+        LOCATION,
+        RETRY_AFTER,
+        create::OFFSET,
+        guard::REQUEST_ID,
+        rate_limits::LEFT,
+        rate_limits::POLICY,
+    ])
+    .max_age(3600)
+}

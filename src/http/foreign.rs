@@ -1,0 +1,241 @@
+//! The APIs of other judges: each translates its requests into runs, and what became of them into its own words.
+//!
+//! **Invariant**: no cookie and no password counts here, so pages of any origin may call with a key.
+
+mod dify;
+pub(crate) mod judge0;
+mod piston;
+mod results;
+mod sandboxfusion;
+
+use std::net::SocketAddr;
+
+use actix_web::http::StatusCode;
+use actix_web::http::header::RETRY_AFTER;
+use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
+use serde_json::Value;
+
+use super::error::{ApiError, Code};
+use super::routes::Routes;
+use super::{bodies, identity, origin};
+use crate::config::judge0::Settings;
+use crate::config::model::Config;
+use crate::service::access::{Grant, Proof};
+use crate::service::{Caller, Service};
+use crate::system::System;
+
+/// One of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Api {
+    Judge0,
+    Piston,
+    SandboxFusion,
+    Dify,
+}
+
+impl Api {
+    pub(super) const ALL: [Self; 4] = [Self::Judge0, Self::Piston, Self::SandboxFusion, Self::Dify];
+
+    /// Where it is beside our own API.
+    pub(super) fn prefix(self) -> &'static str {
+        ["/judge0", "/piston", "/sandboxfusion", "/dify"][self as usize]
+    }
+
+    /// Those that have a port of their own, with the key that says so.
+    pub(super) fn ports(config: &Config) -> impl Iterator<Item = (Self, SocketAddr, &'static str)> {
+        let all = [
+            (config.judge0.listen, "judge0.listen"),
+            (config.piston.listen, "piston.listen"),
+            (config.sandboxfusion.listen, "sandboxfusion.listen"),
+            (config.dify.listen, "dify.listen"),
+        ];
+        Self::ALL
+            .into_iter()
+            .zip(all)
+            .filter_map(|(api, (address, key))| Some((api, address?, key)))
+    }
+
+    pub(super) fn mount(self, app: &mut web::ServiceConfig, prefix: &str) {
+        let mut all = Routes::default();
+        match self {
+            Self::Judge0 => judge0::routes(&mut all),
+            Self::Piston => piston::routes(&mut all),
+            Self::SandboxFusion => sandboxfusion::routes(&mut all),
+            Self::Dify => dify::routes(&mut all),
+        }
+        let nothing = move || async move {
+            Answer::Err(self.failure(ApiError::new(Code::NotFound, "Not Found")))
+        };
+        let scope = web::scope(prefix)
+            .configure(|app| all.mount(app))
+            .default_service(web::to(nothing));
+        app.service(scope.wrap(actix_web::middleware::NormalizePath::trim()));
+    }
+
+    /// A refusal of ours in its words.
+    fn failure(self, error: impl Into<ApiError>) -> Failure {
+        let error = error.into();
+        let said = match self {
+            Self::Judge0 => judge0::failure(&error),
+            Self::Piston => piston::failure(&error),
+            Self::SandboxFusion => sandboxfusion::failure(&error),
+            Self::Dify => dify::failure(&error),
+        };
+        Failure {
+            retry_after: error.seconds_to_wait(),
+            ..said
+        }
+    }
+}
+
+type Answer = Result<HttpResponse, Failure>;
+
+/// A refusal in the form of another judge, which the guard leaves as it is.
+#[derive(Debug, thiserror::Error)]
+#[error("{status}: {body}")]
+pub(super) struct Failure {
+    status: u16,
+    /// Null for none.
+    body: Value,
+    retry_after: Option<u64>,
+}
+
+impl Failure {
+    fn new(status: u16, body: Value) -> Self {
+        Self {
+            status,
+            body,
+            retry_after: None,
+        }
+    }
+}
+
+impl ResponseError for Failure {
+    fn status_code(&self) -> StatusCode {
+        StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+
+    fn error_response(&self) -> HttpResponse {
+        let mut response = HttpResponse::build(self.status_code());
+        if let Some(seconds) = self.retry_after {
+            response.insert_header((RETRY_AFTER, seconds));
+        }
+        if self.body.is_null() {
+            response.finish()
+        } else {
+            response.json(&self.body)
+        }
+    }
+}
+
+/// What their handlers share.
+pub(super) struct Foreign {
+    system: web::Data<System>,
+    config: Config,
+    settings: Settings,
+    statistics: judge0::Statistics,
+}
+
+impl Foreign {
+    pub(super) fn new(config: &Config, system: web::Data<System>) -> Result<Self, String> {
+        Ok(Self {
+            system,
+            settings: Settings::read(&config.judge0.settings)?,
+            config: config.clone(),
+            statistics: Default::default(),
+        })
+    }
+
+    fn service(&self) -> &Service {
+        self.system.service()
+    }
+
+    /// Who calls: by a key where that API has it or as `Authorization`, else the account of the configuration.
+    async fn caller(&self, api: Api, request: &HttpRequest) -> Result<Caller, Failure> {
+        let own = match api {
+            Api::Judge0 => judge0::token(request, "X-Auth-Token"),
+            _ => header(request, "X-Api-Key"),
+        };
+        let bearer = || {
+            Some(
+                header(request, "Authorization")?
+                    .rsplit(' ')
+                    .next()?
+                    .to_owned(),
+            )
+        };
+        self.identify(api, request, own.or_else(bearer).as_deref())
+            .await
+            .map_err(|error| api.failure(error))
+    }
+
+    async fn identify(
+        &self,
+        api: Api,
+        request: &HttpRequest,
+        token: Option<&str>,
+    ) -> Result<Caller, ApiError> {
+        let (system, access) = (&self.system, self.service().access());
+        let account = match api {
+            Api::Judge0 => &self.config.judge0.account,
+            Api::Piston => &self.config.piston.account,
+            Api::SandboxFusion => &self.config.sandboxfusion.account,
+            Api::Dify => "",
+        };
+        access.informed(true).await?;
+        let identified = access
+            .identify(
+                token.map_or(Proof::Nothing, Proof::Bearer),
+                identity::address(system, request),
+            )
+            .await;
+        // Clients of Piston call from any page, and send tokens that are meant for its public server.
+        let is_lenient = api == Api::Piston;
+        if !account.is_empty()
+            && identified
+                .as_ref()
+                .map_or(is_lenient, |(_, grant)| matches!(grant, Grant::Public))
+        {
+            if !is_lenient {
+                origin::check(request.headers(), system)?;
+            }
+            return Ok(access.stand_in(account)?);
+        }
+        let (mut caller, grant) = identity::counted(system, request, identified)?;
+        match grant {
+            Grant::Public => return Err(ApiError::new(Code::Unauthorized, "send a key")),
+            Grant::Open => origin::check(request.headers(), system)?,
+            Grant::Key(_) => {}
+            // A person's token keeps a person's limits.
+            _ => return Ok(caller),
+        }
+        caller.count_as_service();
+        Ok(caller)
+    }
+
+    /// Who calls, and the JSON of the request.
+    async fn handed_in(
+        &self,
+        api: Api,
+        request: &HttpRequest,
+        payload: web::Payload,
+    ) -> Result<(Caller, Value), Failure> {
+        let caller = self.caller(api, request).await?;
+        let mut most = self.system.max_run_body;
+        if api == Api::Piston {
+            if !bodies::is_of_type(request, "application/json") {
+                return Err(api.failure(ApiError::wrong_media_type()));
+            }
+            most = most.min(self.config.piston.max_body.bytes());
+        }
+        let json = bodies::read(request, payload, most)
+            .await
+            .and_then(|body| bodies::json(&body));
+        Ok((caller, json.map_err(|error| api.failure(error))?))
+    }
+}
+
+fn header(request: &HttpRequest, name: &str) -> Option<String> {
+    let value = request.headers().get(name)?.to_str().ok()?;
+    (!value.is_empty()).then(|| value.to_owned())
+}

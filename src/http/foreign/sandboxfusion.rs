@@ -1,0 +1,205 @@
+//! SandboxFusion's `/run_code`. Trainers score any refusal but 504 as a wrong answer, so requests are held, and limits lowered.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use judging::bytes::from_base64;
+use judging::drafts::SnippetBody;
+use judging::evidence::Exit;
+use judging::judgements::RunReport;
+use judging::outputs;
+use judging::snippets::{File, Input, Limits, Snippet, plain_path};
+use judging::verdicts::Verdict;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+
+use super::{Answer, Api, ApiError, Failure, Foreign, Routes, results};
+use crate::service::{Ran, SnippetDraft};
+
+const API: Api = Api::SandboxFusion;
+/// Those that it has. Frameworks of tests and others that are no language here are a `SandboxError`.
+const LANGUAGES: &str = "python cpp nodejs go go_test java php csharp bash typescript sql rust cuda lua R perl D_ut ruby scala julia pytest \
+    junit kotlin_script jest verilog python_gpu lean swift racket";
+/// verl waits for both limits and ten seconds, and must have its 504 before.
+const BEYOND_LIMITS: Duration = Duration::from_secs(8);
+
+pub(super) fn routes(all: &mut Routes) {
+    all.add("POST /run_code", run_code);
+    all.add("GET /v1/ping", async || web::Json("pong"));
+}
+
+pub(super) fn failure(error: &ApiError) -> Failure {
+    let message = error.message();
+    match (error.status_code().as_u16(), error.code()) {
+        (500, _) | (_, "unknown_language" | "language_unavailable") => {
+            Failure::new(200, envelope("SandboxError", message))
+        }
+        (400 | 422, _) => Failure::new(
+            422,
+            json!({"detail": [{"loc": ["body"], "msg": message, "type": "value_error"}]}),
+        ),
+        (429 | 503, _) => Failure::new(504, json!({"detail": message})),
+        (status, _) => Failure::new(status, json!({"detail": message})),
+    }
+}
+
+async fn run_code(
+    foreign: web::Data<Foreign>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Answer {
+    let (caller, mut json) = foreign.handed_in(API, &request, payload).await?;
+    let fetch: Vec<String> = field(&mut json, "fetch_files")?.unwrap_or_default();
+    let mut body = body(json)?;
+    body.snippet.fetch = fetch
+        .iter()
+        .map(|it| plain_path(it))
+        .filter(|it| !it.starts_with('/'))
+        .collect();
+    body.snippet.lower_to(foreign.service().ceilings());
+    let patience = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
+    let ran = foreign
+        .service()
+        .run_held(&caller, SnippetDraft::new(body), patience)
+        .await
+        .map_err(|it| API.failure(it))?;
+    let ran =
+        ran.ok_or_else(|| Failure::new(504, json!({"detail": "its turn did not come in time"})))?;
+    Ok(HttpResponse::Ok().json(answer(&ran, fetch)))
+}
+
+fn invalid(name: &str, message: impl ToString, kind: &str) -> Failure {
+    Failure::new(
+        422,
+        json!({"detail": [{"loc": ["body", name], "msg": message.to_string(), "type": kind}]}),
+    )
+}
+
+fn field<T: DeserializeOwned>(json: &mut Value, name: &str) -> Result<Option<T>, Failure> {
+    serde_json::from_value(json.get_mut(name).map(Value::take).unwrap_or_default())
+        .map_err(|error| invalid(name, error, "value_error"))
+}
+
+fn body(mut json: Value) -> Result<SnippetBody, Failure> {
+    let mut needed = |name| {
+        field::<String>(&mut json, name)?.ok_or_else(|| invalid(name, "Field required", "missing"))
+    };
+    let (code, name) = (needed("code")?, needed("language")?);
+    if !LANGUAGES.split(' ').any(|it| it == name) {
+        return Err(invalid(
+            "language",
+            format!("Input should be one of: {LANGUAGES}"),
+            "literal_error",
+        ));
+    }
+    let mut time = |name| {
+        field::<f64>(&mut json, name)
+            .map(|it| Duration::from_secs_f64(it.unwrap_or(10.0).clamp(0.0, 1e6)))
+    };
+    let (compile, wall) = (time("compile_timeout")?, time("run_timeout")?);
+    let memory_bytes = field::<f64>(&mut json, "memory_limit_MB")?
+        .filter(|it| *it > 0.0)
+        .map(|it| (it * 1_048_576.0) as u64);
+    let stdin = field::<String>(&mut json, "stdin")?
+        .unwrap_or_default()
+        .into();
+    let mut snippet = Snippet {
+        inputs: vec![Input {
+            stdin,
+            expected: None,
+        }],
+        limits: Limits {
+            cpu: wall,
+            wall,
+            compile,
+            memory_bytes,
+            ..Limits::default()
+        },
+        ..Snippet::default()
+    };
+    let files: BTreeMap<String, Option<String>> = field(&mut json, "files")?.unwrap_or_default();
+    for (path, content) in files {
+        let content = content
+            .as_deref()
+            .map(from_base64)
+            .transpose()
+            .map_err(|error| invalid("files", error, "value_error"))?;
+        snippet
+            .files
+            .extend(content.map(|it| File::beside(&path, it)));
+    }
+    // Tests are assertions, which would else all pass.
+    snippet
+        .runtime_options
+        .extend((name == "java").then(|| "-ea".to_owned()));
+    snippet
+        .compiler_options
+        .extend((name == "D_ut").then(|| "-funittest".to_owned()));
+    let language = match name.as_str() {
+        "nodejs" => "javascript",
+        "sql" => "sqlite",
+        "R" => "r",
+        "D_ut" => "d",
+        same => same,
+    };
+    Ok(SnippetBody {
+        language: language.to_owned(),
+        source: Some(code.into()),
+        snippet,
+        ..SnippetBody::default()
+    })
+}
+
+fn envelope(status: &str, message: &str) -> Value {
+    json!({"status": status, "message": message, "compile_result": null, "run_result": null, "executor_pod_name": null, "files": {}})
+}
+
+fn answer(ran: &Ran, fetch: Vec<String>) -> Value {
+    let mut answer = match ran.report.as_ref().map(|it| it.verdict) {
+        None | Some(Verdict::Je) => {
+            return envelope(
+                "SandboxError",
+                &format!("the judge failed at run {}", ran.id),
+            );
+        }
+        Some(Verdict::Ac) => envelope("Success", ""),
+        Some(_) => envelope("Failed", ""),
+    };
+    if let Some(compile) = ran.compile() {
+        let (code, said) = results::compiler(compile);
+        answer["compile_result"] = stage(code, compile.wall, "", said);
+    }
+    if let Some(run) = ran.deciding() {
+        let left = |path: String| {
+            let file = run.output(&outputs::file(&plain_path(&path)))?;
+            Some((path, STANDARD.encode(file.content).into()))
+        };
+        answer["files"] = Map::from_iter(fetch.into_iter().filter_map(left)).into();
+        answer["run_result"] = run_stage(run);
+    }
+    answer
+}
+
+fn run_stage(run: &RunReport) -> Value {
+    let [stdout, mut stderr] = results::texts(run);
+    match run.verdict {
+        Verdict::Mle => stderr += "MemoryError: memory limit exceeded\n",
+        Verdict::Ole => stderr += "output limit exceeded\n",
+        _ => {}
+    }
+    let code = match (run.verdict, run.evidence.exit) {
+        (Verdict::Tle, _) => None,
+        (Verdict::Mle | Verdict::Ole, Exit::Code(0)) => Some(-9),
+        (_, Exit::Code(code)) => Some(code),
+        (_, Exit::Signal(signal)) => Some(-signal),
+    };
+    stage(code, run.evidence.wall, &stdout, &stderr)
+}
+
+fn stage(code: Option<i32>, time: Duration, stdout: &str, stderr: &str) -> Value {
+    let status = code.map_or("TimeLimitExceeded", |_| "Finished");
+    json!({"status": status, "execution_time": time.as_secs_f64(), "return_code": code, "stdout": stdout, "stderr": stderr})
+}

@@ -1,0 +1,165 @@
+//! Runs without a problem: making one, reading one, waiting for it.
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use std::time::Duration;
+
+use actix_web::http::header::LOCATION;
+use actix_web::{HttpRequest, HttpResponse, web};
+use judging::drafts::{Fields, Names};
+use judging::ids::SubmissionId;
+use judging::submissions::Priority;
+use serde::Deserialize;
+use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
+
+use super::create::{OFFSET, handed_in, idempotency_key};
+use super::error::{ApiError, Code, ErrorBody};
+use super::intake::{self, FileBody};
+use super::submissions::ReadQuery;
+use super::{rate_limits, unknown_fields};
+use crate::service::views::shapes::Status;
+use crate::service::views::snippets::SnippetView;
+use crate::service::webhooks::Asked;
+use crate::service::{Caller, Ran, Refusal, Scope, Service, SnippetDraft, submission_id};
+use crate::system::System;
+
+/// A program with its own input. Each field `…Base64` takes any bytes in place of the text.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what `draft` reads")]
+#[schema(rename_all = "camelCase")]
+#[schema(examples(json!({"language": "python3", "source": "print(input()[::-1])", "stdin": "abc"})))]
+pub(super) struct RunBody {
+    language: String,
+    /// With it, `files` and `zipBase64` only lie beside the program.
+    source: Option<String>,
+    source_base64: Option<String>,
+    /// Their names may have folders.
+    files: Option<Vec<FileBody>>,
+    /// Further files.
+    zip_base64: Option<String>,
+    /// Main file or main class.
+    entry_point: Option<String>,
+    stdin: Option<String>,
+    stdin_base64: Option<String>,
+    args: Option<Vec<String>>,
+    compiler_options: Option<Vec<String>>,
+    /// Compared but for white space at the ends of lines and at the end.
+    expected_output: Option<String>,
+    expected_output_base64: Option<String>,
+    /// CPU time; 5000.
+    time_limit_ms: Option<u64>,
+    /// Twice the CPU time, and a second more than that at least.
+    wall_time_limit_ms: Option<u64>,
+    /// What the pool gives.
+    memory_limit_bytes: Option<u64>,
+    /// 4 MiB.
+    output_limit_bytes: Option<u64>,
+    priority: Option<Priority>,
+    webhook: Option<Asked>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct Wait {
+    /// Seconds to wait for its end.
+    #[param(minimum = 0, maximum = 300)]
+    wait: Option<f64>,
+}
+
+impl Wait {
+    pub(super) fn time(&self) -> Result<Duration, ApiError> {
+        let seconds = Some(self.wait.unwrap_or(0.0)).filter(|it| (0.0..=300.0).contains(it));
+        seconds
+            .map(Duration::from_secs_f64)
+            .ok_or_else(|| ApiError::new(Code::InvalidRequest, "wait is 0 to 300 seconds"))
+    }
+}
+
+/// Runs a program on its own input. With `wait` it goes first among those of its tenant, unless its priority is `low`.
+#[utoipa::path(post, path = "/api/v1/runs", operation_id = "create_run", tag = "runs", request_body = RunBody,
+    params(Wait, ("Idempotency-Key" = Option<String>, Header, description = "makes a repeated request of the same user harmless")),
+    responses((status = 200, body = SnippetView, description = "it ended within `wait`"), (status = 202, body = SnippetView),
+        (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(super) async fn create(
+    system: web::Data<System>,
+    request: HttpRequest,
+    query: web::Query<Wait>,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let (service, wait) = (system.service(), query.time()?);
+    let (caller, json) = handed_in(&system, &request, payload, system.max_run_body).await?;
+    caller.needs(Scope::Read)?;
+    let (draft, unknown) = draft(service, json)?;
+    let warnings = unknown_fields::warnings(&request, &unknown)?;
+    let draft = SnippetDraft {
+        awaited: !wait.is_zero(),
+        idempotency_key: idempotency_key(request.headers())?,
+        ..draft
+    };
+    let receipt = service.run(&caller, draft).await;
+    rate_limits::note(&request, service.allowances(&caller));
+    let receipt = receipt?;
+    let mut view = SnippetView::from(&waited(&system, &caller, receipt.submission, wait).await?);
+    view.warnings = warnings;
+    let mut answer = match view.status == Status::Done && !wait.is_zero() {
+        true => HttpResponse::Ok(),
+        false => HttpResponse::Accepted(),
+    };
+    Ok(answer
+        .insert_header((LOCATION, format!("/api/v1/runs/{}", view.id)))
+        .insert_header((OFFSET, receipt.seq))
+        .json(view))
+}
+
+/// Reads a run: its outcome and outputs, or how far it has come.
+#[utoipa::path(get, path = "/api/v1/runs/{id}", operation_id = "read_run", tag = "runs",
+    params(("id" = String, Path, description = "a run's id"), Wait, ReadQuery),
+    responses((status = 200, body = SnippetView), (status = 404, body = ErrorBody)))]
+pub(super) async fn read(
+    system: web::Data<System>,
+    caller: Caller,
+    id: web::Path<String>,
+    wait: web::Query<Wait>,
+    query: web::Query<ReadQuery>,
+) -> Result<web::Json<SnippetView>, ApiError> {
+    system
+        .service()
+        .read_up_to(query.min_offset.unwrap_or(0))
+        .await?;
+    Ok(web::Json(SnippetView::from(
+        &waited(&system, &caller, submission_id(&id)?, wait.time()?).await?,
+    )))
+}
+
+/// Reads the body; also names the fields that mean nothing here.
+pub(super) fn draft(
+    service: &Service,
+    json: Value,
+) -> Result<(SnippetDraft, Vec<String>), ApiError> {
+    let mut fields = Fields::of(json, Names::AsGiven)?;
+    let draft = SnippetDraft::new(fields.snippet(service.ceilings())?);
+    Ok((
+        SnippetDraft {
+            webhook: intake::webhook(&mut fields)?,
+            ..draft
+        },
+        fields.unread(),
+    ))
+}
+
+/// A server that stops lets nobody wait: with the id its client can ask again.
+pub(super) async fn waited(
+    system: &System,
+    caller: &Caller,
+    id: SubmissionId,
+    wait: Duration,
+) -> Result<Ran, Refusal> {
+    tokio::select! {
+        biased;
+        ran = system.service().ran(caller, id, wait) => ran,
+        () = system.stopping() => system.service().ran(caller, id, Duration::ZERO).await,
+    }
+}

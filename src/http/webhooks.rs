@@ -1,0 +1,94 @@
+//! The webhooks of the caller's tenant, and its dead letters.
+
+use actix_web::{HttpResponse, web};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::error::{ApiError, ErrorBody};
+use crate::service::access::Secret;
+use crate::service::webhooks::dead_letters::{DeadLetter, Resent};
+use crate::service::webhooks::{Asked, WebhookView};
+use crate::service::{Caller, Service};
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct WebhookList {
+    webhooks: Vec<WebhookView>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct WebhookSecret {
+    secret: Secret,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct DeadLetters {
+    dead_letters: Vec<DeadLetter>,
+}
+
+/// Lists the webhooks.
+#[utoipa::path(get, path = "/api/v1/webhooks", operation_id = "list_webhooks", tag = "webhooks", responses((status = 200, body = WebhookList)))]
+pub(super) async fn list(
+    service: web::Data<Service>,
+    caller: Caller,
+) -> Result<web::Json<WebhookList>, ApiError> {
+    Ok(web::Json(WebhookList {
+        webhooks: service.webhooks(&caller)?,
+    }))
+}
+
+/// Has a receiver told of all submissions and runs from now on.
+#[utoipa::path(post, path = "/api/v1/webhooks", operation_id = "add_webhook", tag = "webhooks", request_body = Asked,
+    responses((status = 201, body = WebhookView), (status = 409, body = ErrorBody)))]
+pub(super) async fn add(
+    service: web::Data<Service>,
+    caller: Caller,
+    asked: web::Json<Asked>,
+) -> Result<HttpResponse, ApiError> {
+    Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.into_inner()).await?))
+}
+
+/// Removes a webhook; what waits for it is dropped.
+#[utoipa::path(delete, path = "/api/v1/webhooks/{id}", operation_id = "remove_webhook", tag = "webhooks",
+    params(("id" = String, Path, description = "a webhook's id")), responses((status = 204), (status = 404, body = ErrorBody)))]
+pub(super) async fn remove(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<String>,
+) -> Result<HttpResponse, ApiError> {
+    service.remove_webhook(&caller, &id).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// The secret that webhooks of requests are signed with when they bring none.
+#[utoipa::path(get, path = "/api/v1/webhooks/secret", operation_id = "webhook_secret", tag = "webhooks", responses((status = 200, body = WebhookSecret)))]
+pub(super) async fn secret(
+    service: web::Data<Service>,
+    caller: Caller,
+) -> Result<web::Json<WebhookSecret>, ApiError> {
+    Ok(web::Json(WebhookSecret {
+        secret: service.webhook_secret(&caller)?,
+    }))
+}
+
+/// Lists the events that were given up, oldest first.
+#[utoipa::path(get, path = "/api/v1/webhooks/dead-letters", tag = "webhooks", responses((status = 200, body = DeadLetters)))]
+pub(super) async fn dead_letters(
+    service: web::Data<Service>,
+    caller: Caller,
+) -> Result<web::Json<DeadLetters>, ApiError> {
+    Ok(web::Json(DeadLetters {
+        dead_letters: service.dead_letters(&caller)?,
+    }))
+}
+
+/// Sends a dead letter once more, and says what came of it.
+#[utoipa::path(post, path = "/api/v1/webhooks/dead-letters/{id}/resend", tag = "webhooks",
+    params(("id" = u64, Path, description = "a dead letter's id")), responses((status = 200, body = Resent), (status = 404, body = ErrorBody)))]
+pub(super) async fn resend(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<u64>,
+) -> Result<web::Json<Resent>, ApiError> {
+    Ok(web::Json(service.resend(&caller, *id).await?))
+}

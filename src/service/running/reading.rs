@@ -1,0 +1,208 @@
+//! Reading runs for a caller, and waiting for their ends.
+
+use std::time::Duration;
+
+use actors::sessions::{Content, Delivery, Topic};
+use actors::store::{Filter, State, SubmissionView as Stored};
+use futures_util::StreamExt;
+use judging::audiences::Audience;
+use judging::events::Event;
+use judging::ids::{LanguageId, SubmissionId, Timestamp};
+use judging::judgements::{CompileReport, RunReport, VerdictReport};
+use judging::records::WITHDRAWN;
+use judging::snippets::{Head, Snippet};
+use judging::verdicts::Verdict;
+
+use crate::service::views::shapes::Status;
+use crate::service::{Caller, Refusal, Scope, Service};
+
+const NO_RUN: Refusal = Refusal::NoSuch("run");
+/// Runs that are read at once for a list.
+const PAGE: usize = 500;
+
+/// How far a run has come, without what its reader may not know.
+pub(crate) struct Ran {
+    pub(crate) id: SubmissionId,
+    pub(crate) language: LanguageId,
+    pub(crate) received_at: Timestamp,
+    pub(crate) head: Head,
+    pub(crate) status: Status,
+    pub(crate) report: Option<VerdictReport>,
+}
+
+impl Ran {
+    /// The run on the first input that failed, else on the first.
+    pub(crate) fn deciding(&self) -> Option<&RunReport> {
+        let runs = &self.report.as_ref()?.runs;
+        runs.iter()
+            .find(|run| run.verdict != Verdict::Ac)
+            .or(runs.first())
+    }
+
+    pub(crate) fn compile(&self) -> Option<&CompileReport> {
+        self.report.as_ref()?.compile.as_ref()
+    }
+
+    fn of(found: Stored, mut report: Option<VerdictReport>, audience: Audience) -> Self {
+        if let Some(report) = report.as_mut().filter(|_| audience != Audience::Staff) {
+            (report.staff_message, report.provenance) = (None, None);
+            report.compile.iter_mut().for_each(|it| it.cached = false);
+        }
+        let status = match (&report, found.state) {
+            (Some(_), _) => Status::Done,
+            (None, State::Queued) => Status::Queued,
+            (None, _) => Status::Judging,
+        };
+        let head = found.submission;
+        Self {
+            id: head.id,
+            language: head.language,
+            received_at: head.received_at,
+            head: head.extras.snippet.unwrap_or_default(),
+            status,
+            report,
+        }
+    }
+}
+
+impl Service {
+    /// A run when it has ended, or as it is after `wait`.
+    pub(crate) async fn ran(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+        wait: Duration,
+    ) -> Result<Ran, Refusal> {
+        if !wait.is_zero()
+            && let Ok(ended) = tokio::time::timeout(wait, self.ended(caller, id)).await
+        {
+            return ended;
+        }
+        let (found, audience) = self.find_run(caller, id)?;
+        self.with_report(found, audience).await
+    }
+
+    /// Waits a moment for runs that another gateway may have just taken, for clients that cannot say `min_offset`.
+    pub(crate) async fn arrival_of(&self, ids: impl IntoIterator<Item = &SubmissionId>) {
+        let mut grown = self.parts.log.watch();
+        let arrived = async {
+            for &id in ids {
+                while self.is_replica()
+                    && matches!(self.parts.store.view(id), Ok(None))
+                    && grown.changed().await.is_ok()
+                {}
+            }
+        };
+        let _ = tokio::time::timeout(Duration::from_secs(1), arrived).await;
+    }
+
+    /// What was handed in for a run.
+    pub(crate) async fn snippet(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Snippet, Refusal> {
+        self.find_run(caller, id)?;
+        let read = self.blocking(move |store| {
+            Ok(store
+                .submission(id)?
+                .and_then(|it| Snippet::unpack(&it.files)))
+        });
+        read.await?.ok_or(NO_RUN)
+    }
+
+    /// Shows `look` the runs that a caller sees, newest first.
+    pub(crate) async fn each_run(
+        &self,
+        caller: &Caller,
+        mut look: impl FnMut(Stored),
+    ) -> Result<(), Refusal> {
+        caller.needs(Scope::Read)?;
+        let (mut filter, mut before) = (
+            Filter {
+                snippets: Some(true),
+                ..Filter::default()
+            },
+            None,
+        );
+        caller.narrow(&mut filter)?;
+        loop {
+            let asked = filter.clone();
+            let page = self
+                .blocking(move |store| store.list(&asked, before, PAGE))
+                .await?;
+            let seen = page
+                .items
+                .into_iter()
+                .filter_map(|one| self.seen(caller, one));
+            before = page.next;
+            seen.for_each(|(found, _)| look(found));
+            if before.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Shows a run to nobody any more. Its bytes go when its time is up.
+    pub(crate) async fn withdraw(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
+        caller.needs(Scope::Admin)?;
+        self.find_run(caller, id)?;
+        Ok(self
+            .parts
+            .records
+            .set(WITHDRAWN, &id.to_string(), &true)
+            .await?)
+    }
+
+    pub(in crate::service) fn is_withdrawn(&self, id: SubmissionId) -> bool {
+        matches!(
+            self.parts.records.get(WITHDRAWN, &id.to_string()),
+            Ok(Some(true))
+        )
+    }
+
+    pub(in crate::service) async fn with_report(
+        &self,
+        found: Stored,
+        audience: Audience,
+    ) -> Result<Ran, Refusal> {
+        let State::Judged(summary) = &found.state else {
+            return Ok(Ran::of(found, None, audience));
+        };
+        let judgement = summary.judgement;
+        let report = self
+            .blocking(move |store| store.judgement(judgement))
+            .await?;
+        Ok(Ran::of(found, report, audience))
+    }
+
+    async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<Ran, Refusal> {
+        let (mut session, mut inbox) = self.parts.hub.open();
+        // Before the store is asked, so that no verdict falls between.
+        session.subscribe(Topic::Submission(id), None)?;
+        loop {
+            let (found, audience) = self.find_run(caller, id)?;
+            if matches!(found.state, State::Judged(_)) {
+                return self.with_report(found, audience).await;
+            }
+            while let Delivery::Frame(frame) = inbox.next().await.ok_or(Refusal::StoreAway)? {
+                if let Content::Event(one) = &frame.content
+                    && let Event::Judged(report) = &one.event
+                {
+                    return Ok(Ran::of(found, Some(report.as_ref().clone()), audience));
+                }
+            }
+        }
+    }
+
+    fn find_run(&self, caller: &Caller, id: SubmissionId) -> Result<(Stored, Audience), Refusal> {
+        caller.needs(Scope::Read)?;
+        let found = self
+            .parts
+            .store
+            .view(id)?
+            .filter(|it| it.submission.is_snippet());
+        let (found, sight) = found.and_then(|it| self.seen(caller, it)).ok_or(NO_RUN)?;
+        Ok((found, sight.audience))
+    }
+}

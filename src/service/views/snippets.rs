@@ -1,0 +1,130 @@
+//! What a run without a problem, and the outputs of any run, look like on the wire.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use judging::judgements::RunReport;
+use judging::outputs::{Kept, STDERR, STDOUT};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::shapes::{CompileView, EvidenceView, Status};
+use super::times;
+use crate::service::Ran;
+
+/// A run without a problem.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SnippetView {
+    pub(crate) id: String,
+    pub(crate) status: Status,
+    language: String,
+    received_at: String,
+    /// `OK` if it ended well and no output was expected, else the code of a verdict; null until it is done.
+    pub(crate) outcome: Option<String>,
+    /// The outcome in a sentence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) message: Option<String>,
+    /// Null for a script that needed no check.
+    pub(crate) compile: Option<CompileView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) exit_code: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) signal: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cpu_ms: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    wall_ms: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_bytes: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended_at: Option<String>,
+    #[serde(flatten)]
+    pub(crate) outputs: Outputs,
+    /// Fields of the request that meant nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) warnings: Vec<String>,
+}
+
+/// What a program wrote: as a text where it is UTF-8, else in base64.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Outputs {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stdout: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stdout_base64: Option<String>,
+    /// Whether it wrote more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stdout_truncated: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stderr: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stderr_base64: Option<String>,
+    /// Whether it wrote more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stderr_truncated: Option<bool>,
+    /// Set when an output is kept no more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    output_expired: Option<bool>,
+}
+
+impl From<&RunReport> for Outputs {
+    fn from(run: &RunReport) -> Self {
+        let both = [STDOUT, STDERR].map(|name| run.output(name));
+        let [
+            ((stdout, stdout_base64), stdout_truncated),
+            ((stderr, stderr_base64), stderr_truncated),
+        ] = both.map(|output| {
+            let output = output.filter(|it| it.kept != Kept::Expired);
+            output
+                .map(|it| (text_or_base64(it.content), Some(it.kept == Kept::Cut)))
+                .unwrap_or_default()
+        });
+        let output_expired = both
+            .iter()
+            .flatten()
+            .any(|it| it.kept == Kept::Expired)
+            .then_some(true);
+        Self {
+            stdout,
+            stdout_base64,
+            stdout_truncated,
+            stderr,
+            stderr_base64,
+            stderr_truncated,
+            output_expired,
+        }
+    }
+}
+
+impl From<&Ran> for SnippetView {
+    fn from(ran: &Ran) -> Self {
+        let (report, run) = (ran.report.as_ref(), ran.deciding());
+        let ended = run.map(|run| EvidenceView::from(&run.evidence));
+        Self {
+            id: ran.id.to_string(),
+            status: ran.status,
+            language: ran.language.to_string(),
+            received_at: times::iso(ran.received_at),
+            outcome: report.map(|it| ran.head.outcome(it.verdict).to_owned()),
+            message: report.map(|it| it.message.clone()),
+            compile: ran.compile().map(Into::into),
+            exit_code: ended.as_ref().and_then(|it| it.exit_code),
+            signal: ended.and_then(|it| it.signal),
+            cpu_ms: run.map(|run| times::millis(run.evidence.cpu)),
+            wall_ms: run.map(|run| times::millis(run.evidence.wall)),
+            memory_bytes: run.map(|run| run.evidence.memory_bytes),
+            ended_at: report.map(|it| times::iso(it.ended_at)),
+            outputs: run.map(Into::into).unwrap_or_default(),
+            warnings: Vec::new(),
+        }
+    }
+}
+
+/// Bytes as a text where they are UTF-8, else in base64.
+pub(super) fn text_or_base64(bytes: &[u8]) -> (Option<String>, Option<String>) {
+    match str::from_utf8(bytes) {
+        Ok(text) => (Some(text.to_owned()), None),
+        Err(_) => (None, Some(STANDARD.encode(bytes))),
+    }
+}

@@ -1,0 +1,258 @@
+//! Webhooks, of a tenant or of one request: what is asked for, and what is kept of it.
+//!
+//! **Invariants**: a secret is stored encrypted, and neither it nor an address is logged; nothing here is on the path of judging.
+
+pub(crate) mod dead_letters;
+mod delivering;
+mod following;
+mod guard;
+mod sealing;
+mod sending;
+
+use std::sync::OnceLock;
+
+use judging::ids::{TenantId, Timestamp};
+use judging::records::WEBHOOK;
+use judging::tenants::OPERATOR;
+use judging::webhooks::{Form, Stage, Webhook};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use self::guard::Guard;
+pub(crate) use self::sealing::KeySource;
+use self::sealing::Sealer;
+use super::access::{Secret, random_bytes};
+use super::views::times;
+use super::{Caller, Ran, Refusal, Role, Scope, Service};
+use crate::config::model::Config;
+use crate::config::runs;
+
+/// Webhooks of one tenant: each event is sent to each.
+const MOST: usize = 16;
+/// Events by which the logs of two gateways may differ.
+const MARGIN: u64 = 10_000;
+
+/// What sending needs.
+pub(crate) struct Webhooks {
+    config: runs::Webhooks,
+    public_url: String,
+    guard: Guard,
+    sealer: Sealer,
+    agent: OnceLock<ureq::Agent>,
+    /// Makes the body of a callback of Judge0.
+    callback: fn(&Ran) -> Value,
+}
+
+impl Webhooks {
+    pub(crate) fn new(config: &Config, key: KeySource, callback: fn(&Ran) -> Value) -> Self {
+        Self {
+            config: config.webhooks.clone(),
+            public_url: config.http.public_url.trim_end_matches('/').to_owned(),
+            guard: Guard::new(&config.webhooks.allow),
+            sealer: Sealer::new(key),
+            agent: OnceLock::new(),
+            callback,
+        }
+    }
+}
+
+/// A webhook that somebody asks for.
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = WebhookBody)]
+pub(crate) struct Asked {
+    /// `http` or `https`.
+    pub(crate) url: String,
+    /// `finished` unless it says otherwise.
+    #[serde(default)]
+    pub(crate) events: Vec<Stage>,
+    /// The fields of `data` beside `id`; all unless it says otherwise.
+    #[serde(default)]
+    pub(crate) fields: Vec<String>,
+    /// `whsec_` and 24 to 64 bytes in base64.
+    pub(crate) secret: Option<Secret>,
+    #[serde(skip)]
+    pub(crate) is_callback: bool,
+}
+
+/// A tenant's webhook.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct WebhookView {
+    id: String,
+    url: String,
+    events: Vec<Stage>,
+    fields: Vec<String>,
+    /// Shown once, when it is made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    secret: Option<Secret>,
+}
+
+/// The record of a tenant's webhook.
+#[derive(Serialize, Deserialize)]
+struct Standing {
+    id: String,
+    webhook: Webhook,
+    /// When it was made, in the log and by the clock: either may differ a little between gateways.
+    since: (u64, Timestamp),
+}
+
+impl Standing {
+    fn view(self, secret: Option<Secret>) -> WebhookView {
+        let Webhook {
+            url,
+            events,
+            fields,
+            ..
+        } = self.webhook;
+        WebhookView {
+            id: self.id,
+            url,
+            events,
+            fields,
+            secret,
+        }
+    }
+}
+
+/// What belongs to no tenant is the operator's.
+fn owner(tenant: &TenantId) -> &str {
+    tenant.name().unwrap_or(OPERATOR)
+}
+
+/// The tenant whose webhooks a caller looks after with a scope.
+fn tended(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
+    if caller.rights.role < Role::Service {
+        return Err(caller.may_not("look after webhooks"));
+    }
+    caller.needs(Scope::Read).and(caller.needs(scope))?;
+    Ok(owner(&caller.tenant))
+}
+
+impl Service {
+    pub(crate) fn webhooks(&self, caller: &Caller) -> Result<Vec<WebhookView>, Refusal> {
+        let all = self.standing(tended(caller, Scope::Admin)?)?;
+        Ok(all.into_iter().map(|one| one.view(None)).collect())
+    }
+
+    /// Has a receiver told of all submissions and runs of a caller's tenant from now on.
+    pub(crate) async fn add_webhook(
+        &self,
+        caller: &Caller,
+        mut asked: Asked,
+    ) -> Result<WebhookView, Refusal> {
+        let tenant = tended(caller, Scope::Admin)?;
+        if self.standing(tenant)?.len() >= MOST {
+            return Err(Refusal::Conflict(format!(
+                "a tenant has at most {MOST} webhooks"
+            )));
+        }
+        let secret = asked
+            .secret
+            .get_or_insert_with(|| sealing::spelled(&random_bytes::<32>()))
+            .clone();
+        let one = Standing {
+            id: uuid::Uuid::now_v7().to_string(),
+            webhook: self.sound(caller, asked)?,
+            since: (self.parts.log.last_seq(), times::now()),
+        };
+        self.begin_delivering().await?;
+        self.parts
+            .records
+            .set(WEBHOOK, &format!("{tenant}/{}", one.id), &one)
+            .await?;
+        Ok(one.view(Some(secret)))
+    }
+
+    /// Removes one; what waits for it is dropped.
+    pub(crate) async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
+        let key = format!("{}/{id}", tended(caller, Scope::Admin)?);
+        self.parts
+            .records
+            .get::<Standing>(WEBHOOK, &key)?
+            .ok_or(Refusal::NoSuch("webhook"))?;
+        Ok(self.parts.records.delete(WEBHOOK, &key).await?)
+    }
+
+    /// What the webhooks of a tenant's requests are signed with that bring no secret.
+    pub(crate) fn webhook_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
+        Ok(sealing::spelled(
+            &self
+                .parts
+                .webhooks
+                .sealer
+                .of_tenant(tended(caller, Scope::Admin)?)?,
+        ))
+    }
+
+    /// Refuses an address that no webhook may have, as far as can be told without a look-up.
+    pub(crate) fn check_receiver(&self, url: &str) -> Result<String, Refusal> {
+        self.parts
+            .webhooks
+            .guard
+            .check(url)
+            .map_err(Refusal::invalid)
+    }
+
+    pub(super) fn webhook_of_request(
+        &self,
+        caller: &Caller,
+        asked: Option<Box<Asked>>,
+    ) -> Result<Option<Box<Webhook>>, Refusal> {
+        asked
+            .map(|asked| self.sound(caller, *asked).map(Box::new))
+            .transpose()
+    }
+
+    /// Has the log followed from here on. Until the first webhook nobody does, and it costs nothing.
+    pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
+        static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+        let _alone = ALONE.lock().await;
+        if self.parts.records.get::<u64>(WEBHOOK, "")?.is_none() {
+            self.parts
+                .records
+                .set(
+                    WEBHOOK,
+                    "",
+                    &self.parts.log.last_seq().saturating_sub(MARGIN),
+                )
+                .await?;
+        }
+        Ok(())
+    }
+
+    fn standing(&self, tenant: &str) -> Result<Vec<Standing>, Refusal> {
+        let all = self.parts.records.all(WEBHOOK, &format!("{tenant}/"))?;
+        Ok(all.into_iter().map(|(_, one)| one).collect())
+    }
+
+    fn sound(&self, caller: &Caller, asked: Asked) -> Result<Webhook, Refusal> {
+        caller.needs(Scope::Read)?;
+        let is_name =
+            |name: &String| name.len() <= 24 && name.bytes().all(|it| it.is_ascii_alphanumeric());
+        if asked.fields.len() > 32 || !asked.fields.iter().all(is_name) || asked.events.len() > 2 {
+            return Err(Refusal::invalid(
+                "a webhook names each event once, and at most 32 fields of the first level",
+            ));
+        }
+        let sealer = &self.parts.webhooks.sealer;
+        if !asked.is_callback {
+            sealer.key()?;
+        }
+        Ok(Webhook {
+            url: self.check_receiver(&asked.url)?,
+            events: if asked.events.is_empty() {
+                vec![Stage::Finished]
+            } else {
+                asked.events
+            },
+            fields: asked.fields,
+            form: match caller.rights.role >= Role::Service {
+                _ if asked.is_callback => Form::Judge0,
+                true => Form::Staff,
+                false => Form::Owner,
+            },
+            sealed: asked.secret.map(|it| sealer.seal(&it)).transpose()?,
+        })
+    }
+}

@@ -1,0 +1,105 @@
+//! Events that were given up: records in a ring for each tenant, since the key of a record stays for ever.
+
+use judging::records::DELIVERY;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::sending::Letter;
+use super::tended;
+use crate::service::views::times;
+use crate::service::{Caller, Refusal, Scope, Service};
+
+/// Dead letters of one tenant; a further one takes the place of the oldest.
+const KEPT: u64 = 10_000;
+
+/// The number of a tenant's last dead letter, once it was needed.
+pub(super) type Numbers = Mutex<Option<u64>>;
+
+/// An event that was given up.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub(crate) struct DeadLetter {
+    id: u64,
+    #[serde(flatten)]
+    letter: Letter,
+    /// Why the last try failed.
+    reason: String,
+    /// When it was given up.
+    at: String,
+}
+
+/// What came of sending a dead letter again.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Resent {
+    /// Then it is none any more.
+    delivered: bool,
+    /// Why not.
+    reason: Option<String>,
+}
+
+fn key(tenant: &str, id: u64) -> String {
+    format!("{tenant}/{}", id % KEPT)
+}
+
+impl Service {
+    /// Those of a caller's tenant, oldest first.
+    pub(crate) fn dead_letters(&self, caller: &Caller) -> Result<Vec<DeadLetter>, Refusal> {
+        self.dead_of(tended(caller, Scope::Read)?)
+    }
+
+    /// Tries one once more.
+    pub(crate) async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
+        let key = key(tended(caller, Scope::Submit)?, id);
+        let find = || {
+            Ok::<_, Refusal>(
+                self.parts
+                    .records
+                    .get::<DeadLetter>(DELIVERY, &key)?
+                    .filter(|it| it.id == id),
+            )
+        };
+        let sent = self
+            .send(&find()?.ok_or(Refusal::NoSuch("dead letter"))?.letter)
+            .await;
+        if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
+            self.parts.records.delete(DELIVERY, &key).await?;
+        }
+        Ok(Resent {
+            delivered: sent.is_ok(),
+            reason: sent.err().map(|it| it.to_string()),
+        })
+    }
+
+    pub(super) async fn keep_dead(
+        &self,
+        tenant: &str,
+        numbers: &Numbers,
+        letter: &Letter,
+        reason: &str,
+    ) -> Result<(), Refusal> {
+        let known = *numbers.lock();
+        let last = match known {
+            Some(last) => last,
+            None => self.dead_of(tenant)?.last().map_or(0, |it| it.id),
+        };
+        let id = *numbers.lock().insert(last + 1);
+        let dead = DeadLetter {
+            id,
+            letter: letter.clone(),
+            reason: format!("{reason:.200}"),
+            at: times::iso(times::now()),
+        };
+        Ok(self
+            .parts
+            .records
+            .set(DELIVERY, &key(tenant, id), &dead)
+            .await?)
+    }
+
+    fn dead_of(&self, tenant: &str) -> Result<Vec<DeadLetter>, Refusal> {
+        let all = self.parts.records.all(DELIVERY, &format!("{tenant}/"))?;
+        let mut all: Vec<DeadLetter> = all.into_iter().map(|(_, one)| one).collect();
+        all.sort_by_key(|one| one.id);
+        Ok(all)
+    }
+}

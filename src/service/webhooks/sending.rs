@@ -1,0 +1,195 @@
+//! One try to tell a receiver of one event, as Standard Webhooks 1.0 has it. The body is made of the store each time, so what waits is small.
+
+use actors::store::{State, SubmissionView as Stored};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use judging::audiences::Audience;
+use judging::ids::SubmissionId;
+use judging::webhooks::{Form, Stage, Webhook};
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::DefaultConnector;
+
+use super::guard::Guarded;
+use super::{Webhooks, owner};
+use crate::service::views::snippets::SnippetView;
+use crate::service::views::{Seen, times};
+use crate::service::{Refusal, Service};
+
+/// What is read of an answer; only then can its connection be used again.
+const ANSWER_BYTES: u64 = 16 << 10;
+
+/// One event for one receiver.
+#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+pub(crate) struct Letter {
+    /// The id of the submission or run.
+    #[schema(value_type = String)]
+    pub(super) submission: SubmissionId,
+    pub(super) event: Stage,
+    /// The id of a tenant's webhook; null for that of the request.
+    pub(super) webhook: Option<String>,
+}
+
+/// Why a letter has not arrived.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SendError {
+    #[error("its submission or its webhook is gone")]
+    Gone,
+    #[error("its secret was encrypted under another key")]
+    Key,
+    #[error("the receiver answered {0}")]
+    Status(u16),
+    #[error("{0}")]
+    Transport(#[from] ureq::Error),
+    #[error(transparent)]
+    Own(#[from] Refusal),
+}
+
+impl Service {
+    pub(super) async fn send(&self, letter: &Letter) -> Result<(), SendError> {
+        let found = self
+            .parts
+            .store
+            .view(letter.submission)
+            .map_err(Refusal::from)?;
+        let mut found = found
+            .filter(|_| !self.is_withdrawn(letter.submission))
+            .ok_or(SendError::Gone)?;
+        let (tenant, sealer) = (owner(&found.submission.tenant), &self.parts.webhooks.sealer);
+        let webhook = match &letter.webhook {
+            Some(id) => self
+                .standing(tenant)?
+                .into_iter()
+                .find(|it| it.id == *id)
+                .map(|it| it.webhook),
+            None => found.submission.extras.webhook.take().map(|it| *it),
+        };
+        let webhook = webhook.ok_or(SendError::Gone)?;
+        let secret = match (&webhook.sealed, webhook.form) {
+            (Some(sealed), _) => Some(sealer.open(sealed).ok_or(SendError::Key)?),
+            (None, Form::Judge0) => sealer.of_tenant(tenant).ok(),
+            (None, _) => Some(sealer.of_tenant(tenant)?),
+        };
+        if letter.event == Stage::Accepted {
+            found.state = State::Queued;
+        }
+        let body = self.body(found, &webhook).await?.to_string();
+        let request = request(letter, &webhook, secret, body).map_err(ureq::Error::from)?;
+        let agent = self.parts.webhooks.agent().clone();
+        let sent = tokio::task::spawn_blocking(move || {
+            let mut answer = agent.run(request)?;
+            if !answer.status().is_success() {
+                return Err(SendError::Status(answer.status().as_u16()));
+            }
+            match answer
+                .body_mut()
+                .with_config()
+                .limit(ANSWER_BYTES)
+                .read_to_vec()
+            {
+                Ok(_) | Err(ureq::Error::BodyExceedsLimit(_)) => Ok(()),
+                Err(error) => Err(error.into()),
+            }
+        });
+        sent.await
+            .map_err(|error| Refusal::failed("send a webhook", &error))?
+    }
+
+    async fn body(&self, found: Stored, webhook: &Webhook) -> Result<Value, Refusal> {
+        let Webhooks {
+            callback,
+            public_url,
+            ..
+        } = &self.parts.webhooks;
+        let audience = match webhook.form {
+            Form::Judge0 => return Ok(callback(&self.with_report(found, Audience::Owner).await?)),
+            Form::Owner => Audience::Owner,
+            Form::Staff => Audience::Staff,
+        };
+        let id = found.submission.id;
+        let (event, at) = match &found.state {
+            State::Judged(summary) => ("finished", summary.ended_at),
+            _ => ("accepted", found.submission.received_at),
+        };
+        let (kind, mut data) = match found.submission.is_snippet() {
+            true => (
+                "run",
+                json!(SnippetView::from(&self.with_report(found, audience).await?)),
+            ),
+            false => (
+                "submission",
+                json!(Seen::by(audience, self.shown(found, audience).await?)),
+            ),
+        };
+        if let Some(all) = data.as_object_mut().filter(|_| !webhook.fields.is_empty()) {
+            all.retain(|name, _| name == "id" || webhook.fields.contains(name));
+        }
+        let url = format!("{public_url}/api/v1/{kind}s/{id}");
+        Ok(
+            json!({"type": format!("{kind}.{event}"), "timestamp": times::iso(at), "url": url, "data": data}),
+        )
+    }
+}
+
+fn request(
+    letter: &Letter,
+    webhook: &Webhook,
+    secret: Option<Vec<u8>>,
+    body: String,
+) -> ureq::http::Result<ureq::http::Request<String>> {
+    let (id, now) = (
+        format!(
+            "{}_{:?}_{}",
+            letter.submission,
+            letter.event,
+            letter.webhook.as_deref().unwrap_or("request")
+        )
+        .to_lowercase(),
+        times::now().0 / 1000,
+    );
+    let method = if webhook.form == Form::Judge0 {
+        "PUT"
+    } else {
+        "POST"
+    };
+    let mut request = ureq::http::Request::builder()
+        .method(method)
+        .uri(&webhook.url)
+        .header("Content-Type", "application/json")
+        .header("webhook-id", &id)
+        .header("webhook-timestamp", now);
+    if let Some(secret) = secret {
+        let signature = hmac::sign(
+            &hmac::Key::new(hmac::HMAC_SHA256, &secret),
+            format!("{id}.{now}.{body}").as_bytes(),
+        );
+        request = request.header(
+            "webhook-signature",
+            format!("v1,{}", STANDARD.encode(signature)),
+        );
+    }
+    request.body(body)
+}
+
+impl Webhooks {
+    /// It follows no redirect and uses no proxy: either would lead past the guard.
+    fn agent(&self) -> &ureq::Agent {
+        self.agent.get_or_init(|| {
+            let config = ureq::Agent::config_builder()
+                .http_status_as_error(false)
+                .max_redirects(0)
+                .proxy(None)
+                .timeout_global(Some(self.config.timeout.0))
+                .user_agent(concat!("gavel/", env!("CARGO_PKG_VERSION")))
+                .tls_config(crate::client::api::tls())
+                .build();
+            ureq::Agent::with_parts(
+                config,
+                DefaultConnector::default(),
+                Guarded(self.guard.clone(), DefaultResolver::default()),
+            )
+        })
+    }
+}

@@ -1,0 +1,82 @@
+//! Runs and webhooks over several processes.
+
+use serde_json::{Value, json};
+
+use crate::common::http::{get, post};
+use crate::common::receiver::{FAILS, OK, Receiver};
+use crate::stand::Stand;
+use crate::stand::member::Member;
+
+/// The id of a run that repeats its input.
+pub(super) fn hand_in(gateway: &Member, stdin: &str) -> String {
+    let answer = post(
+        gateway.url(),
+        "/api/v1/runs",
+        &json!({"language": "bash", "source": "cat", "stdin": stdin}),
+        &[],
+    );
+    assert_eq!(answer.status, 202, "{answer:?}");
+    answer.json()["id"].as_str().unwrap().to_owned()
+}
+
+pub(super) fn stdout(gateway: &Member, id: &str) -> Value {
+    get(
+        gateway.url(),
+        &format!("/api/v1/runs/{id}?wait=25&min_offset=1"),
+    )
+    .json()["stdout"]
+        .take()
+}
+
+#[test]
+fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
+    let (stand, receiver) = (Stand::new(), Receiver::with(FAILS));
+    let gateway = |name| {
+        let mut start = stand.member("gateway", name);
+        start
+            .arguments
+            .extend(["--set", "webhooks.allow=127.0.0.1"].map(str::to_owned));
+        let member = stand.start(start);
+        member.ready();
+        member
+    };
+    let mut first = gateway("g1");
+    first.logs("leads", crate::stand::PATIENCE);
+    let second = gateway("g2");
+    assert_eq!(
+        post(
+            first.url(),
+            "/api/v1/webhooks",
+            &json!({"url": receiver.url(), "fields": ["outcome"]}),
+            &[]
+        )
+        .status,
+        201
+    );
+    let large = "\0".repeat(1 << 20);
+    let id = hand_in(&first, &large);
+    assert_eq!(
+        stand
+            .wire()
+            .ready(&stand.topology.job_queue("container", "run.normal")),
+        Some(1)
+    );
+    let _host = stand.judgehost("j1");
+    assert!(stdout(&second, &id) == large);
+    let text = post(
+        second.url(),
+        "/judge0/submissions?wait=true",
+        &json!({"language_id": 43, "source_code": "text"}),
+        &[],
+    );
+    assert_eq!(text.json()["stdout"], "text", "{text:?}");
+    receiver.heard(FAILS, 2);
+    first.kill();
+    receiver.answers(OK);
+    assert!(
+        receiver
+            .heard(OK, 2)
+            .iter()
+            .any(|it| it.body["data"] == json!({"id": id, "outcome": "OK"}))
+    );
+}

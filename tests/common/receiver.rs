@@ -1,0 +1,130 @@
+//! A receiver of webhooks on loopback, which misbehaves as it is told.
+
+use std::collections::HashMap;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use rustix::net::{AddressFamily, SocketFlags, SocketType};
+use serde_json::Value;
+
+pub(crate) const OK: &str = "HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n";
+pub(crate) const FAILS: &str =
+    "HTTP/1.1 500 Broken\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+pub(crate) const HANGS: &str = "";
+
+/// A request, and what was answered.
+#[derive(Clone, Debug)]
+pub(crate) struct Heard {
+    pub(crate) line: String,
+    pub(crate) headers: HashMap<String, String>,
+    pub(crate) body: Value,
+    pub(crate) answer: &'static str,
+}
+
+#[derive(Default)]
+struct State {
+    answer: Option<&'static str>,
+    heard: Vec<Heard>,
+}
+
+pub(crate) struct Receiver {
+    socket: TcpListener,
+    state: Arc<Mutex<State>>,
+}
+
+impl Receiver {
+    /// It holds its port, and refuses connections until it `answers`.
+    pub(crate) fn down() -> Self {
+        let socket = rustix::net::socket_with(
+            AddressFamily::INET,
+            SocketType::STREAM,
+            SocketFlags::CLOEXEC,
+            None,
+        )
+        .unwrap();
+        rustix::net::bind(&socket, &SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+        Self {
+            socket: socket.into(),
+            state: Arc::default(),
+        }
+    }
+
+    pub(crate) fn with(answer: &'static str) -> Self {
+        let receiver = Self::down();
+        receiver.answers(answer);
+        receiver
+    }
+
+    pub(crate) fn url(&self) -> String {
+        format!("http://{}/hook", self.socket.local_addr().unwrap())
+    }
+
+    /// Answers with these bytes from now on.
+    pub(crate) fn answers(&self, answer: &'static str) {
+        if self.state.lock().answer.replace(answer).is_some() {
+            return;
+        }
+        rustix::net::listen(&self.socket, 128).unwrap();
+        let (socket, state) = (self.socket.try_clone().unwrap(), Arc::clone(&self.state));
+        std::thread::spawn(move || {
+            for stream in socket.incoming().flatten() {
+                let state = Arc::clone(&state);
+                std::thread::spawn(move || serve(&stream, &state));
+            }
+        });
+    }
+
+    /// All that it has given an answer to, once they are so many.
+    pub(crate) fn heard(&self, answer: &str, count: usize) -> Vec<Heard> {
+        let began = Instant::now();
+        loop {
+            let all = Vec::from_iter(
+                self.state
+                    .lock()
+                    .heard
+                    .iter()
+                    .filter(|it| it.answer == answer)
+                    .cloned(),
+            );
+            if all.len() >= count {
+                return all;
+            }
+            assert!(
+                began.elapsed().as_secs() < 120,
+                "{} of {count} came",
+                all.len()
+            );
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    }
+}
+
+fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> Option<()> {
+    let mut reader = BufReader::new(stream);
+    let mut lines = reader.by_ref().lines().map_while(Result::ok);
+    let line = lines.next()?;
+    let headers: HashMap<_, _> = lines
+        .map_while(|it| {
+            it.split_once(": ")
+                .map(|(name, value)| (name.to_lowercase(), value.to_owned()))
+        })
+        .collect();
+    let length = headers
+        .get("content-length")
+        .map_or(0, |it| it.parse().unwrap());
+    let body = serde_json::from_reader(reader.by_ref().take(length)).unwrap_or_default();
+    let answer = state.lock().answer?;
+    state.lock().heard.push(Heard {
+        line,
+        headers,
+        body,
+        answer,
+    });
+    if answer == HANGS {
+        reader.read_to_end(&mut Vec::new()).ok()?;
+    }
+    stream.write_all(answer.as_bytes()).ok()
+}

@@ -1,0 +1,199 @@
+//! Who may call the APIs of other judges, who is told by webhooks, who sees outputs.
+
+use serde_json::{Value, json};
+
+use super::Site;
+use crate::common::people::{Who, gavel};
+use crate::common::receiver::{OK, Receiver};
+
+const PAGE: &str = "https://elsewhere.test";
+
+/// Each of the APIs finds its fields in it.
+fn program() -> Value {
+    json!({"language_id": 71, "source_code": "1", "language": "python", "version": "*", "files": [{"content": ""}]})
+}
+
+#[test]
+fn every_route_of_other_judges_asks_for_a_key() {
+    let site = Site::open(&["pools.judging=false"]);
+    let source = include_str!("../../../src/http/foreign/judge0.rs")
+        .split("all.add(")
+        .skip(1);
+    let judge0 = source.map(|it| {
+        it.split('"')
+            .nth(1)
+            .unwrap()
+            .replace(" /", " /judge0/")
+            .replace(['{', '}'], "")
+    });
+    let others = [
+        "POST /piston/execute",
+        "GET /piston/runtimes",
+        "POST /sandboxfusion/run_code",
+        "POST /dify/v1/sandbox/run",
+    ];
+    let routes: Vec<_> = judge0.chain(others.map(str::to_owned)).collect();
+    let page = Who::default().with("origin", PAGE);
+    for route in &routes {
+        assert_eq!(
+            page.send(site.url(), route, &Value::Null).status,
+            403,
+            "{route}"
+        );
+    }
+    let site = site.closed();
+    let (cookie, _) = Who::signed_in(site.url(), &site.admin("user add a/ada"));
+    for route in &routes {
+        for who in [&page, &cookie, &Who::bearer("wrong")] {
+            let answer = who.send(site.url(), route, &Value::Null);
+            assert_eq!(
+                (answer.status, answer.text.is_empty()),
+                (401, route.contains("judge0")),
+                "{route}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_key_works_from_any_page_and_for_its_own_tenant() {
+    let (site, page) = (
+        Site::open(&["pools.judging=false"]).closed(),
+        Who::default().with("origin", PAGE),
+    );
+    let [own, other, admin] = ["a", "b", "a --role admin"].map(|it| {
+        site.admin(&format!("key add --tenant {it}"))["token"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    });
+    let asking = page
+        .with("access-control-request-method", "POST")
+        .with("access-control-request-headers", "x-auth-token");
+    let allowed = |line| {
+        asking
+            .send(site.url(), line, &Value::Null)
+            .header("access-control-allow-origin")
+            == Some(PAGE)
+    };
+    assert_eq!(
+        (
+            allowed("OPTIONS /judge0/submissions"),
+            allowed("OPTIONS /api/v1/runs")
+        ),
+        (true, false)
+    );
+    let made =
+        page.with("x-auth-token", &own)
+            .send(site.url(), "POST /judge0/submissions", &program());
+    assert_eq!(
+        (made.status, made.header("access-control-allow-origin")),
+        (201, Some(PAGE))
+    );
+    let one = format!("/{}?", made.json()["token"].as_str().unwrap());
+    for (path, key, status) in [
+        (&*one, &own, 200),
+        (&one, &other, 404),
+        ("?", &own, 403),
+        (&format!("?X-Auth-User={admin}&"), &own, 200),
+    ] {
+        assert_eq!(
+            page.send(
+                site.url(),
+                &format!("GET /judge0/submissions{path}X-Auth-Token={key}"),
+                &Value::Null
+            )
+            .status,
+            status
+        );
+    }
+}
+
+#[test]
+fn a_port_of_its_own_has_nothing_else_and_an_account_may_stand_in() {
+    let site = Site::open(&[
+        "judge0.listen=127.0.0.1:0",
+        "judge0.account=admin",
+        "piston.account=admin",
+    ])
+    .closed();
+    let line: Value = serde_json::from_str(
+        site.server
+            .log()
+            .lines()
+            .find(|it| it.contains("Judge0"))
+            .unwrap(),
+    )
+    .unwrap();
+    let apart = format!(
+        "http://{}",
+        line.get("fields").unwrap_or(&line)["address"]
+            .as_str()
+            .unwrap()
+    );
+    let nobody = Who::default();
+    // More than a person's bucket holds.
+    for _ in 0..15 {
+        assert_eq!(
+            nobody.send(&apart, "POST /submissions", &program()).status,
+            201
+        );
+    }
+    assert_eq!(
+        ["GET /submissions", "GET /healthz"].map(|it| nobody.send(&apart, it, &Value::Null).status),
+        [403, 404]
+    );
+    let page = Who::bearer("of-another-server").with("origin", PAGE);
+    assert_eq!(
+        page.send(site.url(), "POST /piston/execute", &program())
+            .json()["run"]["code"],
+        0
+    );
+    let dir = tempfile::tempdir().unwrap();
+    let exposed = gavel("serve --listen 127.0.0.1:0 --set piston.listen=0.0.0.0:0")
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    assert!(
+        String::from_utf8_lossy(&exposed.stderr)
+            .contains("piston.listen: 0.0.0.0:0 is no loopback address")
+    );
+}
+
+#[test]
+fn outputs_of_samples_and_webhooks_show_what_their_audience_may_see() {
+    let site = Site::open(&["webhooks.allow=127.0.0.1"]).closed();
+    let [own, staff, stranger] = [OK; 3].map(Receiver::with);
+    for (tenant, receiver) in [("a", &staff), ("b", &stranger)] {
+        let admin = site.who(&format!("key add --tenant {tenant} --role admin"));
+        assert_eq!(
+            admin
+                .send(
+                    site.url(),
+                    "POST /api/v1/webhooks",
+                    &json!({"url": receiver.url()})
+                )
+                .status,
+            201
+        );
+    }
+    let team = site.who("user add a/team --team otters");
+    for (at, contest, shown) in [(0, "open", json!("1 2\n")), (1, "private", Value::Null)] {
+        let id = team.submit(site.url(), &json!({"contest": contest, "team": "otters", "source": "cat >&2; echo 3", "webhook": {"url": own.url()}}));
+        let [told, to_staff] =
+            [&own, &staff].map(|it| it.heard(OK, at + 1).remove(at).body["data"].take());
+        assert_eq!(
+            told,
+            team.get(site.url(), &format!("submissions/{id}")).json()
+        );
+        assert_eq!(
+            (&told["runs"][0]["stderr"], &to_staff["runs"][0]["stdout"]),
+            (&shown, &json!("3\n"))
+        );
+        assert_eq!(
+            (&told["runs"][1]["verdict"], told["runs"][1].get("stderr")),
+            (&json!("WA"), None)
+        );
+    }
+    assert!(stranger.heard(OK, 0).is_empty());
+}

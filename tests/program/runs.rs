@@ -1,0 +1,140 @@
+//! Runs without a problem, and all that stands on them: batches, webhooks, the APIs of other judges.
+
+mod batches;
+mod judge0;
+mod judge0_rules;
+mod others;
+mod own;
+mod webhooks;
+
+use base64::Engine;
+use serde_json::{Value, json};
+
+use crate::common::http::{Answer, ask};
+use crate::common::packages;
+use crate::common::server::{Options, Server};
+
+/// An open server with the problem `sum`.
+struct Open {
+    server: Server,
+    dir: tempfile::TempDir,
+}
+
+impl Open {
+    fn with(set: &[&str]) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        packages::sum(dir.path());
+        let options = Options {
+            problems: vec![dir.path().to_owned()],
+            ..Options::default()
+        };
+        let set = ["webhooks.allow=127.0.0.1"].iter().chain(set);
+        Self {
+            server: Server::start(set.fold(options, |all, one| all.with(one))),
+            dir,
+        }
+    }
+
+    fn post(&self, path: &str, body: &Value) -> Answer {
+        ask(self.server.url(), &format!("POST {path}"), &[], body)
+    }
+
+    fn ask(&self, line: &str) -> Answer {
+        ask(self.server.url(), line, &[], &Value::Null)
+    }
+
+    fn get(&self, path: &str) -> Value {
+        self.ask(&format!("GET {path}")).json()
+    }
+
+    /// The ids of a batch of `runs` or `submissions`, all taken.
+    fn batch(&self, kind: &str, items: impl IntoIterator<Item = Value>) -> Vec<String> {
+        let answer = self
+            .post(
+                &format!("/api/v1/{kind}/batch"),
+                &json!({"items": Value::from_iter(items)}),
+            )
+            .json();
+        answer["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| {
+                it["id"]
+                    .as_str()
+                    .unwrap_or_else(|| panic!("{it}"))
+                    .to_owned()
+            })
+            .collect()
+    }
+
+    fn ended(&self, id: &str) -> Value {
+        let mut tries = (0..6).map(|_| self.get(&format!("/api/v1/runs/{id}?wait=20")));
+        tries
+            .find(|it| it["status"] == "done")
+            .unwrap_or_else(|| panic!("{id} does not end"))
+    }
+}
+
+fn bash(source: &str) -> Value {
+    json!({"language": "bash", "source": source})
+}
+
+fn merged(mut usual: Value, more: &Value) -> Value {
+    usual
+        .as_object_mut()
+        .unwrap()
+        .extend(more.as_object().unwrap().clone());
+    usual
+}
+
+/// The rows of a table: values of JSON, `N` for each.
+fn rows<const N: usize>(table: &str) -> Vec<[Value; N]> {
+    let all: Vec<Value> = serde_json::Deserializer::from_str(table)
+        .into_iter()
+        .map(Result::unwrap)
+        .collect();
+    all.chunks(N)
+        .map(|row| row.to_vec().try_into().unwrap())
+        .collect()
+}
+
+/// Expects what `wanted` names; a text that begins with `~` has to be contained.
+#[track_caller]
+fn has(found: &Value, wanted: &Value) {
+    fn fits(found: &Value, wanted: &Value) -> bool {
+        match (found, wanted) {
+            (Value::Object(_), Value::Object(all)) => {
+                all.iter().all(|(name, it)| fits(&found[name], it))
+            }
+            (Value::Array(own), Value::Array(all)) => {
+                own.len() == all.len() && own.iter().zip(all).all(|(own, it)| fits(own, it))
+            }
+            (Value::String(own), Value::String(text)) if text.starts_with('~') => {
+                own.contains(&text[1..])
+            }
+            _ => found == wanted,
+        }
+    }
+    assert!(
+        fits(found, wanted),
+        "wanted {:.600}\nfound {:.2000}",
+        wanted.to_string(),
+        found.to_string()
+    );
+}
+
+fn base64(bytes: impl AsRef<[u8]>) -> String {
+    base64::engine::general_purpose::STANDARD.encode(bytes)
+}
+
+/// A zip archive in base64.
+fn zip<N: ToString, C: AsRef<[u8]>>(files: impl IntoIterator<Item = (N, C)>) -> String {
+    let mut zip = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+    for (name, content) in files {
+        zip.start_file(name.to_string(), zip::write::SimpleFileOptions::default())
+            .unwrap();
+        std::io::Write::write_all(&mut zip, content.as_ref()).unwrap();
+    }
+    base64(zip.finish().unwrap().into_inner())
+}

@@ -1,0 +1,68 @@
+//! Many in one request.
+
+use serde_json::{Value, json};
+
+use super::{Open, bash, has, merged};
+use crate::common::http::post;
+
+#[test]
+fn each_item_has_its_answer_in_order() {
+    let open = Open::with(&[]);
+    let body =
+        json!({"items": [bash("echo a"), 7, {"language": "none", "source": ""}, bash("echo b")]});
+    let send = || {
+        post(
+            open.server.url(),
+            "/api/v1/runs/batch",
+            &body,
+            &[("idempotency-key", "k")],
+        )
+        .json()["items"]
+            .take()
+    };
+    let first = send();
+    let [a, b] = [0, 3].map(|at| first[at]["id"].as_str().unwrap());
+    has(
+        &send(),
+        &json!([{"id": a, "repeated": true}, {"error": {"status": 400}}, {"error": {"code": "unknown_language"}}, {"id": b}]),
+    );
+    let [of_a, of_b] = [a, b].map(|id| open.ended(id));
+    assert_eq!(of_b["stdout"], "b\n");
+    let read = open.get(&format!(
+        "/api/v1/runs/batch?ids={b},x,{},{a}",
+        uuid::Uuid::nil()
+    ));
+    has(
+        &read["items"],
+        &json!([of_b, {"error": {"code": "invalid_id"}}, {"error": {"status": 404}}, of_a]),
+    );
+    for count in [0, 1001] {
+        open.post(
+            "/api/v1/runs/batch",
+            &json!({"items": vec![bash(""); count]}),
+        )
+        .refused(400, "invalid_request");
+    }
+}
+
+#[test]
+fn a_thousand_are_stored_in_few_groups() {
+    let open = Open::with(&["pools.judging=false"]);
+    let ids = open.batch(
+        "submissions",
+        vec![merged(bash("echo"), &json!({"problem": "sum", "priority": "low"})); 1000],
+    );
+    let read = open.get(&format!("/api/v1/submissions/batch?ids={}", ids.join(",")));
+    has(
+        &read["items"],
+        &Value::from_iter(ids.iter().map(|id| json!({"id": id, "priority": "low"}))),
+    );
+    let metrics = open.ask("GET /metrics").text;
+    let commits = metrics.lines().find_map(|it| {
+        it.strip_prefix("gavel_store_commit_seconds_count ")?
+            .parse::<u32>()
+            .ok()
+    });
+    // Ten, and the janitor's.
+    assert!(commits.unwrap() <= 15, "{commits:?}");
+}

@@ -1,0 +1,166 @@
+//! Webhooks against receivers that misbehave. `deploy/api-check` has their signatures verified by a library.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+
+use super::{Open, bash, has, merged};
+use crate::access::until;
+use crate::common::receiver::{FAILS, HANGS, OK, Receiver};
+
+const BREAKS_OFF: &str = "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nha";
+const REDIRECTS: &str =
+    "HTTP/1.1 302 Found\r\nlocation: /other\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+
+fn subscribe(open: &Open, receiver: &Receiver) -> Value {
+    open.post(
+        "/api/v1/webhooks",
+        &json!({"url": receiver.url(), "events": ["accepted", "finished"]}),
+    )
+    .json()
+}
+
+fn has_all_in_order(receiver: &Receiver, ids: &[String]) {
+    receiver.heard(OK, 2 * ids.len());
+    for id in ids {
+        let first = |kind: &str| {
+            receiver
+                .heard(OK, 0)
+                .iter()
+                .position(|it| it.body["data"]["id"] == *id && it.body["type"] == kind)
+        };
+        until("its end is told", || first("run.finished").is_some());
+        assert!(first("run.accepted").unwrap() < first("run.finished").unwrap());
+    }
+}
+
+/// `GAVEL_TEST_OUTAGE` says for how many seconds; `deploy/test --full` says 60.
+#[test]
+fn after_an_outage_each_event_arrives_in_order() {
+    let outage =
+        Duration::from_secs(std::env::var("GAVEL_TEST_OUTAGE").map_or(3, |it| it.parse().unwrap()));
+    let (open, faults) = (
+        Open::with(&["webhooks.timeout=2s"]),
+        [FAILS, HANGS, BREAKS_OFF, REDIRECTS],
+    );
+    let timed = || {
+        let began = Instant::now();
+        let ids = open.batch("runs", vec![bash("sleep 0.05"); 40]);
+        ids.iter().for_each(|id| drop(open.ended(id)));
+        (ids, began.elapsed())
+    };
+    let (_, alone) = timed();
+    let (sick, well) = (
+        Vec::from_iter(
+            faults
+                .map(Receiver::with)
+                .into_iter()
+                .chain([Receiver::down()]),
+        ),
+        Receiver::with(OK),
+    );
+    for receiver in sick.iter().chain([&well]) {
+        subscribe(&open, receiver);
+    }
+    // All are judged, and others are told, while none of these takes anything.
+    let (ids, beside) = timed();
+    eprintln!("judged in {alone:?} without webhooks, in {beside:?} beside failing ones");
+    has_all_in_order(&well, &ids);
+    std::thread::sleep(outage);
+    for (receiver, fault) in sick.iter().zip(faults) {
+        assert!(
+            receiver
+                .heard(fault, 1)
+                .iter()
+                .all(|it| it.line == "POST /hook HTTP/1.1" && it.body["type"] == "run.accepted")
+        );
+    }
+    sick.iter().for_each(|it| it.answers(OK));
+    sick.iter().for_each(|it| has_all_in_order(it, &ids));
+}
+
+#[test]
+fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
+    let mut open = Open::with(&["log.filter=debug"]);
+    let [sick, well] = [FAILS, OK].map(Receiver::with);
+    let made = [&sick, &well].map(|it| subscribe(&open, it));
+    let ids = open.batch("runs", vec![bash(""); 5]);
+    well.heard(OK, 10);
+    // Five tries each, in which the cursor is written.
+    sick.heard(FAILS, 25);
+    open.server.kill();
+    sick.answers(OK);
+    open.server.start_again();
+    has_all_in_order(&sick, &ids);
+    assert_eq!(well.heard(OK, 0).len(), 10);
+    let secret = &made[0]["secret"].as_str().unwrap()[6..];
+    let raw = judging::bytes::from_base64(secret).unwrap();
+    let stored = ["db", "redo.0", "redo.1"]
+        .map(|it| std::fs::read(open.server.data().join("store").join(it)).unwrap())
+        .concat();
+    let all = [
+        stored,
+        open.server.log().into(),
+        open.ask("GET /api/v1/webhooks").text.into(),
+    ]
+    .concat();
+    for form in [secret.as_bytes(), &raw] {
+        assert!(!all.windows(form.len()).any(|it| it == form));
+    }
+    assert_eq!(
+        open.ask(&format!(
+            "DELETE /api/v1/webhooks/{}",
+            made[0]["id"].as_str().unwrap()
+        ))
+        .status,
+        204
+    );
+    has(
+        &open.get("/api/v1/webhooks"),
+        &json!({"webhooks": [{"url": well.url()}]}),
+    );
+}
+
+#[test]
+fn a_dead_letter_is_listed_and_sent_again() {
+    let (open, receiver) = (
+        Open::with(&["webhooks.give_up_after=1s"]),
+        Receiver::with(FAILS),
+    );
+    let more = json!({"problem": "sum", "webhook": {"url": receiver.url(), "fields": ["verdict"]}});
+    let id = open
+        .post("/api/v1/submissions", &merged(bash(""), &more))
+        .json()["id"]
+        .take();
+    let dead = || open.get("/api/v1/webhooks/dead-letters")["deadLetters"].take();
+    until("it is given up", || dead() != json!([]));
+    has(
+        &dead(),
+        &json!([{"id": 1, "submission": id, "event": "finished", "reason": "~500"}]),
+    );
+    let resend = || {
+        open.post("/api/v1/webhooks/dead-letters/1/resend", &json!({}))
+            .json()["delivered"]
+            .take()
+    };
+    assert_eq!(resend(), false);
+    receiver.answers(OK);
+    assert_eq!((resend(), dead()), (json!(true), json!([])));
+    let [first, last] = [FAILS, OK].map(|it| receiver.heard(it, 1).remove(0));
+    assert_eq!(last.body["data"], json!({"id": id, "verdict": "WA"}));
+    assert_eq!(first.headers["webhook-id"], last.headers["webhook-id"]);
+}
+
+#[test]
+fn loopback_is_refused_unless_it_is_listed() {
+    let (open, receiver) = (Open::with(&["webhooks.allow="]), Receiver::down());
+    has(
+        &subscribe(&open, &receiver),
+        &json!({"message": "~webhooks.allow"}),
+    );
+    let body = json!({"language_id": 46, "source_code": ":", "callback_url": receiver.url()});
+    has(
+        &open.post("/judge0/submissions", &body).json(),
+        &json!({"callback_url": ["~webhooks.allow"]}),
+    );
+}
