@@ -208,12 +208,13 @@ impl Scheduler {
         }
     }
 
-    /// Whether a pool may begin no more. One more than slots: a judge that is about to end, or waits for a slot of another pool.
+    /// Whether a pool may begin no more. Two judges for each slot: one of them waits for the disk with its verdict, or for a slot of
+    /// another pool.
     fn is_full(&self, pool: &PoolHandle) -> bool {
         let (seated, waiting): (Vec<_>, Vec<_>) =
             self.running.values().partition(|one| one.seat.is_taken());
         let here = seated.iter().filter(|one| one.pool == pool.kind());
-        here.count() > pool.at_once() || waiting.len() >= MAX_WAITING
+        here.count() >= 2 * pool.at_once() || waiting.len() >= MAX_WAITING
     }
 
     fn is_running(&self, judgement: JudgementId) -> bool {

@@ -11,7 +11,7 @@ use crate::event_log::{EventLog, Piece, follow};
 
 /// How often idle clients are forgotten and gauges reported.
 const TICK: Duration = Duration::from_secs(1);
-/// How often the counts are compared with the store.
+/// How often the counts are compared with the store, at most.
 const RECONCILE: Duration = Duration::from_secs(10);
 /// Events taken over at once, so that pings are answered in between.
 const CHUNK: usize = 512;
@@ -30,6 +30,16 @@ impl Admission {
         let seq = log.last_seq();
         Self { gate, log, seq }
     }
+
+    /// It reads all that is pending while requests wait, so with a long backlog it is done less often.
+    fn reconcile(&mut self, ctx: &mut Context<Self>) {
+        let began = std::time::Instant::now();
+        self.gate.reconcile();
+        ctx.run_later(
+            (began.elapsed() * 1000).clamp(RECONCILE, RECONCILE * 30),
+            Self::reconcile,
+        );
+    }
 }
 
 impl Actor for Admission {
@@ -37,7 +47,7 @@ impl Actor for Admission {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.run_interval(TICK, |admission, _| admission.gate.tick());
-        ctx.run_interval(RECONCILE, |admission, _| admission.gate.reconcile());
+        ctx.run_later(RECONCILE, Self::reconcile);
         ctx.add_stream(follow(Arc::clone(&self.log), self.seq, CHUNK));
     }
 }

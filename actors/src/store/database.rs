@@ -29,8 +29,7 @@ const BEHIND: u64 = 4;
 /// How long the threads of a database that was closed may take to let go of its files.
 const RELEASE: Duration = Duration::from_secs(2);
 
-/// One table. All of them lie in one sled tree, each key behind the byte of its table: a batch of one tree is atomic, and cheaper
-/// than a transaction over several, which reads every key that it writes.
+/// One table. All of them lie in one sled tree, each key behind the byte of its table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub(super) enum Table {

@@ -86,12 +86,11 @@ pub(super) fn in_list(list: &[u8], seq: u64) -> Vec<u8> {
 }
 
 fn text(text: &str) -> Vec<u8> {
-    let mut key = u32::try_from(text.len())
-        .unwrap_or(u32::MAX)
-        .to_be_bytes()
-        .to_vec();
-    key.extend_from_slice(text.as_bytes());
-    key
+    [
+        &u32::try_from(text.len()).unwrap_or(u32::MAX).to_be_bytes(),
+        text.as_bytes(),
+    ]
+    .concat()
 }
 
 pub(super) fn idempotency(tenant: &TenantId, key: &str) -> Vec<u8> {

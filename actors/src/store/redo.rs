@@ -150,13 +150,17 @@ impl RedoFile {
     }
 
     fn append(&mut self, writes: &Writes) -> io::Result<()> {
-        let mut bytes = vec![0; HEADER];
+        let rows = writes
+            .iter()
+            .map(|(key, value)| 8 + key.len() + value.as_ref().map_or(0, Vec::len));
+        let mut bytes = Vec::with_capacity(HEADER + rows.sum::<usize>() + BLOCK);
+        bytes.resize(HEADER, 0);
         for (key, value) in writes {
             bytes.extend(length(key)?.to_le_bytes());
             let value_length = value.as_deref().map_or(Ok(REMOVED), length)?;
             bytes.extend(value_length.to_le_bytes());
             bytes.extend(key);
-            bytes.extend(value.iter().flatten());
+            bytes.extend(value.as_deref().unwrap_or_default());
         }
         let total = length(&bytes)?;
         bytes[4..8].copy_from_slice(&total.to_le_bytes());

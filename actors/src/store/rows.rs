@@ -87,20 +87,21 @@ impl Rows {
         flush: impl Fn() -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         let leaving = Arc::clone(&self.fresh.read().leaving);
-        let (mut batch, mut bytes) = (sled::Batch::default(), 0);
+        let mut bytes = 0;
         for (key, value) in &*leaving {
             bytes += key.len() + value.as_ref().map_or(0, |value| value.len());
-            match value {
-                Some(value) => batch.insert(key.as_slice(), value),
-                None => batch.remove(key.as_slice()),
-            }
+            // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
+            let written = match value {
+                Some(value) => self.stored.insert(key, value),
+                None => self.stored.remove(key),
+            };
+            written.map_err(StoreError::Write)?;
             if bytes >= STEP {
-                self.apply(std::mem::take(&mut batch))?;
                 flush()?;
                 bytes = 0;
             }
         }
-        self.apply(batch)
+        Ok(())
     }
 
     pub(super) fn apply(&self, batch: sled::Batch) -> Result<(), StoreError> {
