@@ -58,13 +58,34 @@ fn whole() -> Value {
 struct Document(Value);
 
 impl Document {
+    /// One object for a type that has the fields of another among its own.
+    fn flat(&self, schema: Value) -> Value {
+        let Some(parts) = schema["allOf"].as_array() else {
+            return schema;
+        };
+        let mut all = json!({"type": "object"});
+        for part in parts {
+            let part = part["$ref"]
+                .as_str()
+                .and_then(|to| self.0.pointer(&to[1..]))
+                .unwrap_or(part);
+            for (name, field) in part["properties"].as_object().into_iter().flatten() {
+                all["properties"][name] = field.clone();
+            }
+            for name in part["required"].as_array().into_iter().flatten() {
+                push(&mut all["required"], name.clone());
+            }
+        }
+        all
+    }
+
     fn add<P: ToSchema>(&mut self, kind: Kind, name: &str, summary: &str) {
         let mut named = Vec::new();
         P::schemas(&mut named);
         for (name, schema) in named {
             self.0["components"]["schemas"][name] = json!(schema);
         }
-        let mut payload = json!(P::schema());
+        let mut payload = self.flat(json!(P::schema()));
         if kind == Kind::Progress {
             require(&mut payload, "submissionId", json!({"type": "string"}));
             require(&mut payload, "generation", json!({"type": "integer"}));

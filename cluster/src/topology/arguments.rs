@@ -234,6 +234,6 @@ mod tests {
                 queue.name
             );
         }
-        assert_eq!(Topology::default().queue_names().len(), 18);
+        assert_eq!(Topology::default().queue_names().len(), 27);
     }
 }

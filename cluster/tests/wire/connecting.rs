@@ -134,11 +134,11 @@ async fn a_check_finds_the_version_and_whatever_differs() {
     let facts = bench.topology.check(&bench.broker).await.unwrap();
     let version = ctl(&["version"]).await;
     assert_eq!(facts.version, version.trim());
-    assert_eq!((facts.queues, facts.missing), (18, 0));
+    assert_eq!((facts.queues, facts.missing), (27, 0));
     // Nothing is there yet, and nothing stays.
     let fresh = Topology::new(format!("gavel.fresh.{}", uuid::Uuid::now_v7().simple()));
     let facts = fresh.check(&bench.broker).await.unwrap();
-    assert_eq!((facts.queues, facts.missing), (0, 18));
+    assert_eq!((facts.queues, facts.missing), (0, 27));
     assert!(!ctl(&["list_queues", "name"]).await.contains(fresh.prefix()));
     bench.remove().await;
 }

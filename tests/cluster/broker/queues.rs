@@ -17,7 +17,7 @@ fn row_02_no_lasting_queue_is_classic() {
     let _gateway = stand.gateway("g1");
     let listed = stand.broker.ctl(1, &LISTED);
     let names = stand.topology.queue_names();
-    assert_eq!(names.len(), 18);
+    assert_eq!(names.len(), 27);
     for name in names {
         let line = listed
             .lines()
