@@ -137,8 +137,23 @@ fn verdicts(
         assert_eq!(read["provenance"]["wall"], wall, "{name}: {read}");
         found.insert(name, (seen, read));
     }
+    runs_without_a_problem(&server);
     assert!(server.terminate().success());
     found
+}
+
+/// Input and files go in, and both streams and a file come out.
+fn runs_without_a_problem(server: &Server) {
+    let code = "open('b', 'w').write(open('d/a').read()); print(input()); exit('why')";
+    let body = json!({"language": "python", "code": code, "stdin": "x", "run_timeout": 60,
+        "files": {"d/a": "YQ=="}, "fetch_files": ["b"]});
+    let answer = post(server.url(), "/sandboxfusion/run_code", &body, &[]).json();
+    let run = &answer["run_result"];
+    assert_eq!(
+        json!([run["stdout"], run["stderr"], answer["files"]]),
+        json!(["x\n", "why\n", {"b": "YQ=="}]),
+        "{answer}"
+    );
 }
 
 /// What `options` make judges as the native back end does.
