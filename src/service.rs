@@ -14,6 +14,7 @@ mod reading;
 mod refusal;
 mod rights;
 mod running;
+mod statements;
 mod status;
 mod submitting;
 pub(crate) mod views;
@@ -39,6 +40,7 @@ pub(crate) use self::languages::{Offered, Speakers, off_here};
 pub(crate) use self::reading::submission_id;
 pub(crate) use self::refusal::Refusal;
 pub(crate) use self::running::{Ran, SnippetDraft};
+pub(crate) use self::statements::RenderedStatement;
 pub(crate) use self::status::StoreView;
 pub(crate) use self::submitting::Taken;
 pub(crate) use self::watching::Watch;
@@ -70,11 +72,15 @@ pub(crate) struct Parts {
 /// The service.
 pub(crate) struct Service {
     parts: Parts,
+    converted: statements::Converted,
 }
 
 impl Service {
     pub(crate) fn new(parts: Parts) -> Arc<Self> {
-        Arc::new(Self { parts })
+        Arc::new(Self {
+            parts,
+            converted: statements::Converted::default(),
+        })
     }
 
     /// Where callers are told apart.

@@ -7,6 +7,7 @@
 # that this one is built of. A stage that is not here always runs.
 declare -A TESTED=(
   [crate:judging]="judging: testdata/problems testdata/bad-packages testdata/generate"
+  [crate:statements]="statements: testdata/problems"
   [crate:runner]="sandboxes/runner:"
   [crate:sandboxes]="sandboxes: testdata/hostile testdata/languages testdata/problems/babel"
   [crate:actors]="actors: testdata/problems testdata/contests"
@@ -16,6 +17,7 @@ declare -A TESTED=(
   [docker]="sandboxes: actors/src/pool.rs actors/src/pool actors/src/sandbox.rs src/config/pools.rs src/system/pools.rs tests/common tests/program/walls.rs tests/program/every_wall.rs deploy/images deploy/docker"
   [hostile]="sandboxes: testdata/hostile src/cli/verify deploy/images deploy/docker"
   [whole-program]=".: tests/common tests/program testdata deploy/schemas"
+  [page]=".: web deploy/page"
   [api]=".: deploy/api-check deploy/api-check.d"
   [broker]="cluster/src/topology.rs cluster/src/topology deploy/rabbitmq deploy/rabbitmq.d"
   [cluster]=".: tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d deploy/schemas deploy/asyncapi.yaml deploy/examples"

@@ -42,8 +42,8 @@ DEEDS="c|cpp|csharp|go|haskell|java|javascript|pascal|php|pypy3|python3|ruby|rus
 
 tests_integration() {
   local targets=()
-  mapfile -t targets < <(test_files judging actors sandboxes)
-  leave_out="microvm:: docker_" chosen_of="deeds $DEEDS" run_tests_of integration judging actors sandboxes -- "${targets[@]}"
+  mapfile -t targets < <(test_files judging statements actors sandboxes)
+  leave_out="microvm:: docker_" chosen_of="deeds $DEEDS" run_tests_of integration judging statements actors sandboxes -- "${targets[@]}"
 }
 
 # The cases of the conformance suite that a wall is held to here: with --full all of them, else a choice that has one of every kind,
@@ -256,4 +256,14 @@ tests_upgrade() {
 check_api() {
   build_gavel
   as_root env PATH="$PATH" deploy/api-check "${CARGO_TARGET_DIR:-target}/debug/gavel" "$(if is_full; then echo 200; else echo 20; fi)"
+}
+
+# The page: its format, lints and types, then in a browser.
+tests_page() {
+  build_gavel
+  GAVEL=$(realpath "${CARGO_TARGET_DIR:-target}/debug/gavel")
+  export GAVEL
+  npm --prefix web run types
+  npm --prefix web run check
+  as_root env PATH="$PATH" GAVEL="$GAVEL" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web test
 }

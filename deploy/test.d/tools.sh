@@ -9,7 +9,9 @@ install_tools() {
   need cc=gcc make=make git=git python3=python3 package:python3-venv=python3-venv package:libc6-dev=libc6-dev shellcheck=shellcheck curl=curl \
     qemu-system-x86_64=qemu-system-x86 busybox=busybox-static cpio=cpio strip=binutils \
     mksquashfs=squashfs-tools debootstrap=debootstrap dockerd=docker.io docker=docker.io runsc=runsc \
-    newuidmap=uidmap setpriv=util-linux systemd-analyze=systemd mkfs.ext4=e2fsprogs openssl=openssl
+    newuidmap=uidmap setpriv=util-linux systemd-analyze=systemd mkfs.ext4=e2fsprogs openssl=openssl \
+    pandoc=pandoc pdftocairo=poppler-utils "${CHROMIUM:-/usr/bin/chromium}=chromium" tmux=tmux
+  deploy/page --tools
   require_root "the tests of the native wall"
   install_languages "$1" >"$logs/languages" 2>&1 &
   languages=$!

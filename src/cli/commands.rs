@@ -7,7 +7,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
 use super::{
-    admin, bench, cancel, judge, lint, manual, run, serve, submit, validate_output, verify, watch,
+    admin, bench, cancel, demo, judge, lint, manual, run, serve, submit, validate_output, verify,
+    watch,
 };
 use crate::system::Role;
 
@@ -51,6 +52,8 @@ enum Command {
     Watch(watch::Args),
     /// Cancels a submission that waits or runs
     Cancel(cancel::Args),
+    /// Lets teams play the demo contest of a running server
+    Demo(demo::Args),
     /// Examines this machine: what is there, what is missing, and the command that mends it
     Doctor(doctor::Args),
     /// The default output validator: compares standard input with an answer; exits with 42 or 43
@@ -77,6 +80,7 @@ pub(crate) fn run() -> ExitCode {
         Command::Run(args) => run::run(&args),
         Command::Watch(args) => watch::run(&args),
         Command::Cancel(args) => cancel::run(&args),
+        Command::Demo(args) => demo::run(&args),
         Command::Doctor(args) => doctor::run(&args),
         Command::ValidateOutput(args) => validate_output::run(&args),
         Command::Manual(args) => manual::run(&args, Gavel::command()),

@@ -60,7 +60,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
                 anstream::println!("{}: {message} [{rule}]", file.display());
             }
         }
-        say_what_is_missing_here(problem, &leniency);
+
         if deviations.is_empty() && !args.json {
             anstream::println!("{}: no deviations", problem.display());
         }
@@ -68,11 +68,17 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(u8::from(!clean)))
 }
 
-/// No deviation, but no good surprise either: a package that leans on a testlib which this machine does not have.
+/// No deviation, but no good surprise either: a statement that does not become HTML whole, a testlib which this machine does not have.
 fn say_what_is_missing_here(problem: &Path, leniency: &Leniency) {
     let Ok(package) = load_with(problem, leniency) else {
         return;
     };
+    match statements::Statements::of(&package, "") {
+        Ok(all) => all
+            .warnings()
+            .for_each(|it| anstream::eprintln!("note: {}: {it}", package.id)),
+        Err(error) => anstream::eprintln!("note: {}: {error}", package.id),
+    }
     let configured = std::env::var_os("GAVEL_JUDGING_TESTLIB").map(PathBuf::from);
     if let Some(missing) = actors::judge::misses_testlib(configured.as_deref(), &package) {
         anstream::eprintln!("note: {}: {missing}", problem.display());
@@ -82,6 +88,7 @@ fn say_what_is_missing_here(problem: &Path, leniency: &Leniency) {
 /// What is wrong with a directory or an archive. An archive that cannot be unpacked safely deviates, too.
 fn deviations(problem: &Path, leniency: &Leniency) -> anyhow::Result<Vec<Deviation>> {
     if !is_archive(problem) || problem.is_dir() {
+        say_what_is_missing_here(problem, leniency);
         return lint(problem, leniency)
             .with_context(|| format!("failed to read {}", problem.display()));
     }
@@ -89,6 +96,7 @@ fn deviations(problem: &Path, leniency: &Leniency) -> anyhow::Result<Vec<Deviati
     let scratch = tempfile::tempdir().context("failed to make a temporary directory")?;
     match unpack_file(problem, scratch.path(), Bounds::default()) {
         Ok(root) => {
+            say_what_is_missing_here(&root, leniency);
             lint(&root, leniency).with_context(|| format!("failed to read {}", problem.display()))
         }
         Err(error) => Ok(vec![Deviation {

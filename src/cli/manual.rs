@@ -1,4 +1,4 @@
-//! `gavel manual`: man pages and completions of shells, made of the command line's own definition. For packages, and for who installed
+//! `gavel manual`: man pages and completions of shells, made of the command line's own definition; the OpenAPI document. For packages, and for who installed
 //! the program by itself; hidden, because what it writes is the interface and not how.
 
 use std::fs::{self, File};
@@ -38,6 +38,13 @@ pub(crate) fn run(args: &Args, mut command: clap::Command) -> anyhow::Result<Exi
             File::create(&path).with_context(|| format!("failed to write {}", path.display()))?;
         clap_complete::generate(shell, &mut command, "gavel", &mut file);
     }
+    let described = args.directory.join("doc/gavel");
+    make(&described)?;
+    fs::write(
+        described.join("openapi.json"),
+        crate::http::openapi::whole().to_string(),
+    )
+    .context("failed to write the OpenAPI document")?;
     Ok(ExitCode::SUCCESS)
 }
 

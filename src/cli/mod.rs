@@ -7,6 +7,7 @@ mod built_in;
 mod cache;
 pub(crate) mod cancel;
 pub(crate) mod commands;
+mod demo;
 pub(crate) mod doctor;
 pub(crate) mod judge;
 pub(crate) mod lint;

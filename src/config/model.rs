@@ -129,6 +129,10 @@ pub(crate) struct Http {
     pub(crate) allowed_origins: Vec<String>,
     /// Where browsers reach this server: `https://judge.example.org`.
     pub(crate) public_url: String,
+    /// A directory with a built [page](page.md#building). Empty: the one inside the binary.
+    pub(crate) page: PathBuf,
+    /// The same as `access.public_problems`.
+    pub(crate) practice: bool,
     /// Addresses and networks whose `Forwarded` and `X-Forwarded-For` are believed.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) trusted_proxies: Vec<String>,
@@ -154,6 +158,8 @@ impl Default for Http {
             quotas: false,
             allowed_origins: Vec::new(),
             public_url: String::new(),
+            page: PathBuf::new(),
+            practice: false,
             trusted_proxies: Vec::new(),
             tls: Tls::default(),
         }
@@ -166,6 +172,9 @@ impl Default for Http {
 pub(crate) struct Languages {
     /// Directory with definitions of your own, a TOML file each; one with the id of a bundled language replaces it. Empty: none.
     pub(crate) dir: PathBuf,
+    /// The only ones that there are, also for validators. Empty: all.
+    #[serde(deserialize_with = "one_or_many")]
+    pub(crate) only: Vec<String>,
 }
 
 /// WebSocket sessions.

@@ -9,6 +9,7 @@ use utoipa::ToSchema;
 use super::requests::Payload;
 use super::session::{Complaint, Dropped, Nothing};
 use crate::service::views::feed::{Queued, Started, Verdict};
+use crate::service::views::lists::SubmissionLine;
 use crate::service::views::shapes::{CompileView, PlaceView, RunView};
 use crate::service::views::standings::ScoreboardMessage;
 
@@ -49,6 +50,7 @@ fn whole() -> Value {
     all.add::<RunView>(Progress, "run_judged", "A testcase was judged.");
     all.add::<Verdict<'_>>(Progress, "verdict", "The judgement ended.");
     all.add::<ScoreboardMessage>(Notice, "scoreboard", "A board, or its changes.");
+    all.add::<SubmissionLine>(Notice, "submission_changed", "A line of a list.");
     all.add::<Dropped>(Notice, "resync", "Events were dropped: subscribe again.");
     all.add::<Complaint<'_>>(Notice, "error", "Something was refused.");
     all.add::<Nothing>(Notice, "pong", "The answer to a ping.");

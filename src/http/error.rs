@@ -258,7 +258,9 @@ fn status_of(refusal: &Refusal) -> StatusCode {
         Refusal::InvalidId => S::BAD_REQUEST,
         Refusal::Forbidden(_) => S::FORBIDDEN,
         Refusal::Unauthorized(_) => S::UNAUTHORIZED,
-        Refusal::NoSuch(_) | Refusal::NoSubmission | Refusal::NoContest => S::NOT_FOUND,
+        Refusal::NoSuch(_) | Refusal::NoSubmission | Refusal::NoContest | Refusal::NoProblem => {
+            S::NOT_FOUND
+        }
         Refusal::AlreadyJudged | Refusal::Conflict(_) => S::CONFLICT,
         Refusal::TooManyTopics | Refusal::TooManyLogins(_) => S::TOO_MANY_REQUESTS,
         Refusal::Behind

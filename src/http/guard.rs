@@ -200,10 +200,12 @@ fn protect(headers: &mut HeaderMap) {
         header::X_FRAME_OPTIONS,
         const { HeaderValue::from_static("DENY") },
     );
-    headers.insert(
-        header::CONTENT_SECURITY_POLICY,
-        const { HeaderValue::from_static("default-src 'none'; frame-ancestors 'none'") },
-    );
+    if !headers.contains_key(header::CONTENT_SECURITY_POLICY) {
+        headers.insert(
+            header::CONTENT_SECURITY_POLICY,
+            const { HeaderValue::from_static("default-src 'none'; frame-ancestors 'none'") },
+        );
+    }
     if !headers.contains_key(header::CACHE_CONTROL) {
         headers.insert(
             header::CACHE_CONTROL,

@@ -9,7 +9,7 @@ use utoipa::OpenApi;
 
 use super::{
     admin, batches, contests, create, health, languages, metrics, problems, runs, signing_in,
-    submissions, system, uploads, verification, webhooks,
+    statements, submissions, system, uploads, verification, webhooks,
 };
 
 /// The document.
@@ -39,6 +39,8 @@ use super::{
         webhooks::remove,
         problems::list,
         problems::read,
+        statements::read,
+        statements::file,
         uploads::upload,
         uploads::versions,
         uploads::delete,
@@ -122,7 +124,7 @@ const TAGS: [(&str, &str); 9] = [
     ("webhooks", "Being told of submissions and runs."),
 ];
 
-fn whole() -> Value {
+pub(crate) fn whole() -> Value {
     let mut document = json!(Document::openapi());
     document["servers"] = json!([{"url": "/"}]);
     document["tags"] = json!(TAGS.map(|(name, text)| json!({"name": name, "description": text})));

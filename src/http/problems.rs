@@ -9,7 +9,7 @@ use judging::packages::{Format, ProblemPackage, Statement};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::error::{ApiError, Code};
+use super::error::ApiError;
 use crate::service::views::times;
 use crate::service::{Caller, Scope};
 use crate::system::System;
@@ -119,13 +119,9 @@ pub(crate) async fn read(
     caller: Caller,
     id: web::Path<String>,
 ) -> Result<web::Json<ProblemView>, ApiError> {
-    caller.needs(Scope::Read)?;
-    let id = ProblemId(id.into_inner());
     let package = system
-        .problems
-        .get(&id)
-        .filter(|_| system.service().shows(&caller, &id))
-        .ok_or_else(|| ApiError::new(Code::ProblemNotFound, "there is no problem with this id"))?;
+        .service()
+        .problem(&caller, &ProblemId(id.into_inner()))?;
     let mut problem = view(&system, &caller, &package);
     problem.statements = web::block(move || statements(&package.statements))
         .await

@@ -45,6 +45,9 @@ pub(super) struct Payload {
     since: Option<u64>,
     /// Which board of a contest: the public one unless it says `jury`.
     view: Option<View>,
+    /// With `contestId`: in place of the board, `submission_changed` for one's own submissions; for staff, for all.
+    #[serde(default)]
+    submissions: bool,
     /// Whether `queue_position` is sent while a submission waits.
     #[serde(default)]
     queue: bool,
@@ -77,6 +80,7 @@ fn topic(payload: Payload) -> Result<Topic, ApiError> {
         payload.contest_id,
     ) {
         (Some(id), None) => Ok(Topic::Submission(submission_id(&id)?)),
+        (None, Some(id)) if payload.submissions => Ok(Topic::Submissions(ContestId(id))),
         (None, Some(id)) => Ok(Topic::Board(
             ContestId(id),
             payload.view.unwrap_or(View::Public),

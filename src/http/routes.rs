@@ -6,7 +6,7 @@ use actix_web::{FromRequest, Handler, Responder, Route, web};
 use super::error::{ApiError, Code};
 use super::{
     admin, asyncapi, batches, contests, create, health, languages, metrics, openapi, problems,
-    runs, signing_in, submissions, system, uploads, verification, webhooks, websocket,
+    runs, signing_in, statements, submissions, system, uploads, verification, webhooks, websocket,
 };
 
 /// Adds them to an application. A path answers other methods with those that it has.
@@ -14,6 +14,7 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
     let mut all = Routes::default();
     of_judging(&mut all);
     of_access(&mut all);
+    super::page::add(&mut all);
     all.mount(app);
     app.default_service(web::to(nothing_here));
 }
@@ -51,6 +52,11 @@ fn of_judging(all: &mut Routes) {
     all.add("GET /api/v1/problems", problems::list);
     all.add("POST /api/v1/problems", uploads::upload);
     all.add("GET /api/v1/problems/{id}", problems::read);
+    all.add("GET /api/v1/problems/{id}/statement", statements::read);
+    all.add(
+        "GET /api/v1/problems/{id}/statement/{file}",
+        statements::file,
+    );
     all.add("DELETE /api/v1/problems/{id}", uploads::delete);
     all.add("GET /api/v1/problems/{id}/versions", uploads::versions);
     all.add(

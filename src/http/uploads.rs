@@ -145,6 +145,9 @@ pub(crate) async fn upload(
         .map_err(|error| ApiError::internal("take a package in", &error))??;
     system.problems_changed();
     let mut view = uploaded(&taken);
+    if let Ok(statements) = system.service().statements(&taken.package).await {
+        view.warnings.extend(statements.warnings());
+    }
     let called = called.filter(|called| !is_named && *called != view.id);
     if let (Some(called), Some(before)) = (called, before)
         && before.hash != taken.package.hash

@@ -35,6 +35,8 @@ pub(crate) enum Refusal {
     NoSubmission,
     #[error("there is no contest with this id")]
     NoContest,
+    #[error("there is no problem with this id")]
+    NoProblem,
     #[error("this submission has its verdict already")]
     AlreadyJudged,
     #[error("a session listens to at most {MAX_TOPICS} topics")]
@@ -65,6 +67,7 @@ impl Refusal {
             Self::Conflict(_) => "conflict",
             Self::InvalidId => "invalid_id",
             Self::NoSubmission => "submission_not_found",
+            Self::NoProblem => "problem_not_found",
             Self::NoContest => "contest_not_found",
             Self::AlreadyJudged => "already_judged",
             Self::TooManyTopics => "too_many_topics",

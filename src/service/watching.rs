@@ -10,10 +10,11 @@ use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::SubmissionId;
 use judging::judgements::VerdictReport;
+use judging::scoreboards::View;
 
 use super::rights::Sight;
 use super::views::standings::ScoreboardMessage;
-use super::views::{feed, sees, times};
+use super::views::{Seen, feed, lists, sees, times};
 use super::{Caller, Refusal, Scope, Service};
 
 /// Events of one submission that are read at once.
@@ -86,6 +87,15 @@ impl Service {
                 let snippet = matches!(one.event, Event::Judged(_)).then(head).flatten();
                 return feed::event(one, audience, self.is_replica(), snippet);
             }
+            Content::Change(found) => {
+                let line = Seen::by(audience, lists::line(found.as_ref().clone()));
+                return Some(feed::envelope(
+                    "submission_changed",
+                    frame.seq,
+                    times::now(),
+                    line,
+                ));
+            }
             Content::BoardSnapshot(snapshot) => ScoreboardMessage::Snapshot {
                 standings: self.standings(snapshot)?,
             },
@@ -115,6 +125,11 @@ impl Watch {
         self.caller.needs(Scope::Read)?;
         let id = match &topic {
             Topic::Submission(id) => *id,
+            Topic::Submissions(contest) => {
+                self.service.watched(&self.caller, contest, View::Public)?;
+                self.session.subscribe(topic, None)?;
+                return Ok(None);
+            }
             Topic::Board(contest, view) => {
                 self.service.watched(&self.caller, contest, *view)?;
                 self.session
@@ -164,6 +179,10 @@ impl Watch {
                 let sight = self.sight(one.event.submission())?;
                 let is_shown = !sight.frozen || matches!(one.event, Event::SubmissionAccepted(_));
                 is_shown.then_some(sight.audience)?
+            }
+            Content::Change(found) => {
+                let (_, sight) = self.service.seen(&self.caller, found.as_ref().clone())?;
+                Some(sight.audience).filter(|it| *it != Audience::Public)?
             }
             // Each view of a board has frames of its own.
             Content::BoardSnapshot(_) | Content::BoardDelta(_) => Audience::Public,

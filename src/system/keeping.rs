@@ -141,7 +141,7 @@ impl Half<'_> {
         let informed = informed(store, gateway).context("failed to read the store")?;
         let service = Service::new(Parts {
             access: Access::new(self.config, records.clone(), issuers, informed),
-            public_problems: self.config.access.public_problems,
+            public_problems: self.config.access.public_problems || http.practice,
             reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
             store: store.clone(),
             log: Arc::clone(log),

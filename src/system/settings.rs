@@ -89,6 +89,11 @@ pub(crate) fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
             anyhow::bail!("judging.language_factors: unknown language {language:?}");
         }
     }
+    if !config.languages.only.is_empty()
+        && let Err(name) = catalogue.keep_only(&config.languages.only)
+    {
+        anyhow::bail!("languages.only: unknown language {name:?}");
+    }
     Ok(catalogue)
 }
 

@@ -167,7 +167,11 @@ fn lib_and_mod_files_hold_no_logic() {
 }
 
 /// What each crate must not know.
-const BANNED: [(&str, &str); 6] = [
+const BANNED: [(&str, &str); 7] = [
+    (
+        "statements/Cargo.toml",
+        "actix actix-web tokio actors cluster sandboxes benches gavel",
+    ),
     (
         "judging/Cargo.toml",
         "actix actix-web actix-web-actors tokio actors cluster sandboxes runner benches gavel sled libc rustix",

@@ -362,7 +362,7 @@ impl Board {
         side.deltas.push_back(frame);
         let rows = |frame: &Arc<Frame>| match &frame.content {
             Content::BoardDelta(delta) => delta.rows.len(),
-            Content::BoardSnapshot(_) | Content::Event(_) => 0,
+            Content::BoardSnapshot(_) | Content::Event(_) | Content::Change(_) => 0,
         };
         // More rows than the board has are no better than a snapshot.
         while (side.deltas.len() > KEPT_DELTAS

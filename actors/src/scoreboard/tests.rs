@@ -98,7 +98,7 @@ fn drain(inbox: &mut Inbox) -> Vec<String> {
         Delivery::Frame(frame) => match &frame.content {
             Content::BoardSnapshot(board) => format!("s{}", board.seq),
             Content::BoardDelta(delta) => format!("d{}", delta.seq),
-            Content::Event(_) => "event".to_owned(),
+            Content::Event(_) | Content::Change(_) => "event".to_owned(),
         },
         Delivery::Resync { last_seq } => format!("resync {last_seq}"),
     };

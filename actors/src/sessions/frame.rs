@@ -13,6 +13,8 @@ use crate::scoreboard::{BoardDelta, BoardSnapshot};
 pub enum Content {
     /// Something happened to a submission.
     Event(Arc<Sequenced>),
+    /// How a submission of a contest stands after it has moved on.
+    Change(Box<crate::store::SubmissionView>),
     /// A whole scoreboard.
     BoardSnapshot(Arc<BoardSnapshot>),
     /// Rows of a scoreboard that changed.

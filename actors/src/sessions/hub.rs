@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_util::Stream;
+use judging::events::Event;
 use judging::events::Sequenced;
 use judging::ids::{ContestId, SubmissionId};
 use parking_lot::Mutex;
@@ -33,6 +34,8 @@ pub enum Topic {
     Submission(SubmissionId),
     /// The scoreboard of a contest, as one kind of viewer sees it.
     Board(ContestId, View),
+    /// The submissions of a contest, from now on.
+    Submissions(ContestId),
 }
 
 /// Why a subscription was refused.
@@ -56,6 +59,7 @@ struct Route {
 
 struct Routes {
     by_submission: HashMap<SubmissionId, Vec<Route>>,
+    by_contest: HashMap<ContestId, Vec<Route>>,
     /// The newest number that was published.
     published: u64,
 }
@@ -75,6 +79,7 @@ impl Hub {
         let published = log.last_seq();
         let routes = Mutex::new(Routes {
             by_submission: HashMap::new(),
+            by_contest: HashMap::new(),
             published,
         });
         Arc::new(Self {
@@ -124,6 +129,7 @@ impl Hub {
     pub(super) fn publish(&self, events: &[Arc<Sequenced>], through: u64) {
         let mut routes = self.routes.lock();
         for event in events {
+            self.tell_contest(&routes, event);
             let Some(listeners) = routes.by_submission.get_mut(&event.event.submission()) else {
                 continue;
             };
@@ -139,9 +145,28 @@ impl Hub {
         routes.published = routes.published.max(through);
     }
 
+    /// Hands the state of a submission to who follows its contest. The same state may come twice.
+    fn tell_contest(&self, routes: &Routes, one: &Sequenced) {
+        if routes.by_contest.is_empty()
+            || matches!(one.event, Event::Compiled { .. } | Event::RunJudged { .. })
+        {
+            return;
+        }
+        if let Ok(Some(found)) = self.store.view(one.event.submission())
+            && let Some(listeners) = found
+                .submission
+                .contest
+                .as_ref()
+                .and_then(|id| routes.by_contest.get(id))
+        {
+            let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
+            listeners.iter().for_each(|route| route.outbox.push(&frame));
+        }
+    }
+
     /// Hands progress that is not in the log to the sessions that listen, with the newest number: resuming from there misses nothing that
     /// is in the log.
-    pub fn publish_live(&self, event: judging::events::Event, at: judging::ids::Timestamp) {
+    pub fn publish_live(&self, event: Event, at: judging::ids::Timestamp) {
         let routes = self.routes.lock();
         let Some(listeners) = routes.by_submission.get(&event.submission()) else {
             return;
@@ -215,14 +240,20 @@ impl Hub {
         match topic {
             Topic::Board(contest, view) => self.boards.unsubscribe(contest, *view, session),
             Topic::Submission(submission) => {
-                let mut routes = self.routes.lock();
-                if let Some(listeners) = routes.by_submission.get_mut(submission) {
-                    listeners.retain(|route| route.session != session);
-                    if listeners.is_empty() {
-                        routes.by_submission.remove(submission);
-                    }
-                }
+                leave(&mut self.routes.lock().by_submission, submission, session)
             }
+            Topic::Submissions(contest) => {
+                leave(&mut self.routes.lock().by_contest, contest, session)
+            }
+        }
+    }
+}
+
+fn leave<K: Eq + std::hash::Hash>(routes: &mut HashMap<K, Vec<Route>>, key: &K, session: u64) {
+    if let Some(listeners) = routes.get_mut(key) {
+        listeners.retain(|route| route.session != session);
+        if listeners.is_empty() {
+            routes.remove(key);
         }
     }
 }
@@ -273,6 +304,20 @@ impl Session {
             return Err(SubscribeError::TooManyTopics);
         }
         match &topic {
+            Topic::Submissions(contest) => {
+                let route = Route {
+                    session: self.id,
+                    outbox: Arc::clone(&self.outbox),
+                    carried: 0,
+                };
+                self.hub
+                    .routes
+                    .lock()
+                    .by_contest
+                    .entry(contest.clone())
+                    .or_default()
+                    .push(route);
+            }
             Topic::Board(contest, view) => {
                 if !self
                     .hub
@@ -331,7 +376,7 @@ impl Session {
         // A board may be behind the log. The outbox is looked at last, so what is published in between is in it.
         let boards = self.topics.iter().filter_map(|topic| match topic {
             Topic::Board(contest, view) => self.hub.boards.sent(contest, *view),
-            Topic::Submission(_) => None,
+            Topic::Submission(_) | Topic::Submissions(_) => None,
         });
         let boards = boards.min().unwrap_or(u64::MAX);
         let routes = self.hub.routes.lock();

@@ -143,6 +143,21 @@ impl Catalogue {
         self.languages.get(self.names.get(&name.to_lowercase())?)
     }
 
+    /// Forgets all languages but these, by id or alias, and those that only packages use.
+    ///
+    /// # Errors
+    /// A name that is no language's.
+    pub fn keep_only<'a>(&mut self, names: &'a [String]) -> Result<(), &'a String> {
+        let ids: Vec<String> = names
+            .iter()
+            .map(|name| self.get(name).map(|it| it.id.clone()).ok_or(name))
+            .collect::<Result<_, _>>()?;
+        self.languages
+            .retain(|id, language| language.internal || ids.contains(id));
+        self.names.retain(|_, id| self.languages.contains_key(id));
+        Ok(())
+    }
+
     /// Replaces the time factor of a language, by id or alias. Says whether there is such a language.
     pub fn set_time_factor(&mut self, name: &str, factor: f64) -> bool {
         let id = self.names.get(&name.to_lowercase());

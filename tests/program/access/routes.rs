@@ -35,6 +35,8 @@ DELETE /api/v1/webhooks/{id}                         401  403  403  403  403  40
 GET /api/v1/problems                                 200  200  200  200  200  200  200  200  200
 POST /api/v1/problems                                401  403  403  403  403  403  403  403  415
 GET /api/v1/problems/{id}                            404  404  404  200  200  200  404  200  200
+GET /api/v1/problems/{id}/statement                  404  404  404  200  200  200  404  200  200
+GET /api/v1/problems/{id}/statement/{file}           404  404  404  404  404  404  404  404  404
 DELETE /api/v1/problems/{id}                         401  403  403  403  403  403  403  403  409
 GET /api/v1/problems/{id}/versions                   401  403  403  403  403  403  403  200  200
 DELETE /api/v1/problems/{id}/versions/{hash}         401  403  403  403  403  403  403  403  409
@@ -76,7 +78,12 @@ const CALLERS: [&str; 8] = [
 /// A request for a route, about something of tenant `a` that exists.
 fn request(site: &Site, route: &str, submission: &str, run: &str) -> (String, Value) {
     let name = uuid::Uuid::now_v7().simple().to_string();
-    let at = |id: &str| route.replace("{id}", id).replace("{hash}", &"0".repeat(64));
+    let at = |id: &str| {
+        route
+            .replace("{id}", id)
+            .replace("{file}", "a.png")
+            .replace("{hash}", &"0".repeat(64))
+    };
     let parts: Vec<&str> = route.split('/').skip(3).collect();
     let (line, body) = match parts[..] {
         [_, "batch"] => (format!("{route}?ids={run}"), json!({"items": [{}]})),

@@ -1,0 +1,63 @@
+//! Statements as HTML, and their pictures.
+
+use actix_web::http::header::{ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_SECURITY_POLICY};
+use actix_web::{HttpRequest, HttpResponse, web};
+use judging::ids::ProblemId;
+use serde::Deserialize;
+
+use super::error::{ApiError, ErrorBody};
+use crate::service::{Caller, RenderedStatement, Service};
+
+/// An SVG that is opened by itself is a stranger's document: it gets no origin and runs nothing.
+const OF_PICTURES: &str = "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'";
+
+#[derive(Deserialize)]
+pub(super) struct Wish {
+    language: Option<String>,
+}
+
+/// Reads the statement of a problem as HTML, with its samples.
+#[utoipa::path(get, path = "/api/v1/problems/{id}/statement", operation_id = "read_statement", tag = "problems",
+    params(("id" = String, Path, description = "a problem's id"),
+        ("language" = Option<String>, Query, description = "by default as `Accept-Language` says")),
+    responses((status = 200, body = RenderedStatement), (status = 404, body = ErrorBody)))]
+pub(super) async fn read(
+    service: web::Data<Service>,
+    caller: Caller,
+    request: HttpRequest,
+    id: web::Path<String>,
+    wish: web::Query<Wish>,
+) -> Result<web::Json<RenderedStatement>, ApiError> {
+    let accepted = request
+        .headers()
+        .get(ACCEPT_LANGUAGE)
+        .and_then(|it| it.to_str().ok());
+    let accepted = accepted.unwrap_or_default().split([',', ';', ' ']);
+    let wanted = Vec::from_iter(wish.language.as_deref().into_iter().chain(accepted));
+    Ok(web::Json(
+        service
+            .statement(&caller, &ProblemId(id.into_inner()), &wanted)
+            .await?,
+    ))
+}
+
+/// Reads a picture of a statement, or its PDF.
+#[utoipa::path(get, path = "/api/v1/problems/{id}/statement/{file}", operation_id = "read_statement_file", tag = "problems",
+    params(("id" = String, Path, description = "a problem's id"), ("file" = String, Path, description = "as the statement names it")),
+    responses((status = 200), (status = 404, body = ErrorBody)))]
+pub(super) async fn file(
+    service: web::Data<Service>,
+    caller: Caller,
+    path: web::Path<(String, String)>,
+) -> Result<HttpResponse, ApiError> {
+    let (id, name) = path.into_inner();
+    let (media_type, bytes) = service.attachment(&caller, &ProblemId(id), &name).await?;
+    let mut answer = HttpResponse::Ok();
+    if media_type.starts_with("image/svg") {
+        answer.insert_header((CONTENT_SECURITY_POLICY, OF_PICTURES));
+    }
+    Ok(answer
+        .content_type(media_type)
+        .insert_header((CACHE_CONTROL, "private, max-age=3600"))
+        .body(bytes))
+}

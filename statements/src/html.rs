@@ -1,0 +1,165 @@
+//! From what a converter wrote to what is served: cleaned, with formulas and pictures, headings from `<h2>` down, classes for styles.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use regex_lite::Captures;
+
+use crate::directory::Directory;
+use crate::formulas;
+use crate::patterns::pattern;
+
+/// Others could borrow the looks of the page around the statement.
+const CLASSES: [&str; 12] = [
+    "math",
+    "inline",
+    "display",
+    "math-inline",
+    "math-display",
+    "center",
+    "smallcaps",
+    "samplehere",
+    "samplesrest",
+    "plainfigure",
+    "sidefigure",
+    "figurecaption",
+];
+/// Before each id, for the same reason.
+const PREFIX: &str = "statement-";
+
+type Attributes = BTreeMap<String, String>;
+
+pub(crate) fn finish(html: &str, directory: &mut Directory<'_>) -> String {
+    // pandoc embeds pictures that are PDF.
+    let html = formulas::convert(&clean(&html.replace("<embed ", "<img ")), directory);
+    let levels: BTreeSet<&str> = pattern!("<h[1-6]")
+        .find_iter(&html)
+        .map(|it| &it.as_str()[1..])
+        .collect();
+    let mut divisions = Vec::new();
+    // Clean HTML has `<` only where a tag begins, and every value in double quotes.
+    let tags = pattern!(r#"<(/?)(\w+)((?:\s+[\w-]+="[^"]*")*)\s*(/?)>"#);
+    let rewritten = tags.replace_all(&html, |tag: &Captures<'_>| {
+        let pairs = pattern!(r#"([\w-]+)="([^"]*)""#).captures_iter(&tag[3]);
+        let mut attributes: Attributes = pairs
+            .map(|it| (it[1].to_owned(), it[2].to_owned()))
+            .collect();
+        let name = match &tag[2] {
+            "div" if tag[1].is_empty() => {
+                divisions.push(element_of(attributes.get("class")));
+                element_of(attributes.get("class")).to_owned()
+            }
+            "div" => divisions.pop().unwrap_or("div").to_owned(),
+            "img" if picture(&mut attributes, directory).is_none() => return String::new(),
+            name => levels
+                .iter()
+                .position(|it| *it == name)
+                .map_or(name.to_owned(), |at| format!("h{}", (at + 2).min(6))),
+        };
+        restyle(&name, &mut attributes);
+        let attributes: String = attributes
+            .iter()
+            .map(|(key, value)| format!(" {key}=\"{value}\""))
+            .collect();
+        format!("<{}{name}{attributes}{}>", &tag[1], &tag[4])
+    });
+    let rewritten = pattern!(r"<th(?: [^>]*)?></th>").replace_all(&rewritten, "<td></td>");
+    pattern!(r"<p>\s*</p>\n?")
+        .replace_all(&rewritten, "")
+        .into_owned()
+}
+
+fn clean(html: &str) -> String {
+    let mut cleaner = ammonia::Builder::default();
+    cleaner
+        .url_schemes(["http", "https", "mailto"].into())
+        .add_generic_attributes(["id", "style"])
+        .id_prefix(Some(PREFIX));
+    cleaner
+        .add_allowed_classes("div", CLASSES)
+        .add_allowed_classes("span", CLASSES)
+        .add_tag_attributes("ol", ["type"]);
+    cleaner.attribute_filter(|_, name, value| match (name, value.strip_prefix('#')) {
+        ("href", Some(id)) => Some(format!("#{PREFIX}{id}").into()),
+        ("href", None) => url::Url::parse(value).is_ok().then_some(value.into()),
+        _ => Some(value.into()),
+    });
+    cleaner.clean(html).to_string()
+}
+
+fn element_of(class: Option<&String>) -> &'static str {
+    match class.map(String::as_str) {
+        Some("plainfigure" | "sidefigure") => "figure",
+        Some("figurecaption") => "figcaption",
+        _ => "div",
+    }
+}
+
+fn picture(attributes: &mut Attributes, directory: &mut Directory<'_>) -> Option<()> {
+    let source = attributes.entry("src".to_owned()).or_default();
+    *source = directory.picture(&unescape(source))?;
+    attributes
+        .entry("alt".to_owned())
+        .or_insert_with(|| "image".to_owned());
+    Some(())
+}
+
+/// Says what matters of a `style` in ways that a strict Content-Security-Policy lets through.
+fn restyle(element: &str, attributes: &mut Attributes) {
+    let style = attributes.remove("style").unwrap_or_default();
+    let mut classes = Vec::from_iter(attributes.remove("class"));
+    for (property, value) in style.split(';').filter_map(|it| it.split_once(':')) {
+        match (property.trim(), value.trim()) {
+            (side @ ("width" | "height"), length) if element == "img" => {
+                attributes.extend(extent(length).map(|it| (side.to_owned(), it)))
+            }
+            ("color", colour) if element == "mrow" => {
+                attributes.extend([("mathcolor".to_owned(), colour.to_owned())])
+            }
+            ("text-align", side @ ("left" | "right" | "center")) => {
+                classes.push(format!("align-{side}"))
+            }
+            (side @ ("padding-left" | "padding-right"), "0") => classes.push(format!("no-{side}")),
+            (side @ ("border-left" | "border-right" | "border-top" | "border-bottom"), _) => {
+                classes.push(side.to_owned())
+            }
+            _ => {}
+        }
+    }
+    if !classes.is_empty() {
+        attributes.insert("class".to_owned(), classes.join(" "));
+    }
+}
+
+/// A length of CSS in pixels or per cent.
+fn extent(length: &str) -> Option<String> {
+    let units = [
+        ("%", 1.0, "%"),
+        ("cm", 37.8, ""),
+        ("mm", 3.78, ""),
+        ("in", 96.0, ""),
+        ("pt", 1.33, ""),
+        ("em", 16.0, ""),
+    ];
+    units.iter().find_map(|(unit, factor, sign)| {
+        Some(format!(
+            "{:.0}{sign}",
+            length.strip_suffix(unit)?.parse::<f64>().ok()? * factor
+        ))
+    })
+}
+
+/// Undoes what the cleaner escapes.
+pub(crate) fn unescape(text: &str) -> String {
+    let entities = [
+        ("&lt;", "<"),
+        ("&gt;", ">"),
+        ("&quot;", "\""),
+        ("&nbsp;", " "),
+        ("&amp;", "&"),
+    ];
+    entities
+        .iter()
+        .fold(text.to_owned(), |text, (entity, plain)| {
+            text.replace(entity, plain)
+        })
+}

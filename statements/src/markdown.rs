@@ -1,0 +1,55 @@
+//! Markdown to HTML, with formulas left as they are. HTML in it is text.
+
+use pulldown_cmark::{CowStr, Event, Options, Parser, Tag, TagEnd};
+use regex_lite::Captures;
+
+use crate::patterns::pattern;
+
+pub(crate) fn to_html(source: &str) -> String {
+    let source = tighten(source);
+    let options = Options::ENABLE_TABLES
+        | Options::ENABLE_FOOTNOTES
+        | Options::ENABLE_STRIKETHROUGH
+        | Options::ENABLE_MATH
+        | Options::ENABLE_SMART_PUNCTUATION;
+    let (mut text, mut notes, mut in_note) = (Vec::new(), Vec::new(), false);
+    for event in Parser::new_ext(&source, options) {
+        in_note |= matches!(event, Event::Start(Tag::FootnoteDefinition(_)));
+        let to = if in_note { &mut notes } else { &mut text };
+        in_note &= event != Event::End(TagEnd::FootnoteDefinition);
+        to.push(match event {
+            Event::Html(html) | Event::InlineHtml(html) => raw(html),
+            Event::Start(Tag::HtmlBlock) => Event::Start(Tag::Paragraph),
+            Event::End(TagEnd::HtmlBlock) => Event::End(TagEnd::Paragraph),
+            other => other,
+        });
+    }
+    let mut html = String::new();
+    pulldown_cmark::html::push_html(&mut html, text.into_iter().chain(notes));
+    html.replace("{{nextsample}}", r#"<div class="samplehere"></div>"#)
+        .replace("{{remainingsamples}}", r#"<div class="samplesrest"></div>"#)
+}
+
+fn raw(html: CowStr<'_>) -> Event<'_> {
+    if pattern!(r"^<br ?/?>\s*$").is_match(&html) {
+        Event::HardBreak
+    } else {
+        Event::Text(html)
+    }
+}
+
+/// Outside of code: drops comments, which may tell the solution, and makes `$ x $` the formula that authors mean by it.
+fn tighten(source: &str) -> String {
+    let pieces = pattern!(
+        r"(?s:```.*?```|~~~.*?~~~|\$\$.*?\$\$)|`[^`\n]*`|\\\$|(?s:(<!--.*?-->))|\$((?:[^$\n]|\n[^$\n])+)\$(\d?)"
+    );
+    let replace = |it: &Captures<'_>| match (it.get(1), it.get(2)) {
+        (Some(_), _) => String::new(),
+        // With a digit after it, these are two prices.
+        (_, Some(formula)) if it[3].is_empty() && !formula.as_str().trim().is_empty() => {
+            format!("${}$", formula.as_str().trim())
+        }
+        _ => it[0].to_owned(),
+    };
+    pieces.replace_all(source, replace).into_owned()
+}

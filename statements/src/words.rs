@@ -1,0 +1,22 @@
+//! The words that TeX statements leave to their document class.
+
+/// The language; then input, output, interaction, figure.
+const WORDS: [(&str, [&str; 4]); 9] = [
+    ("en", ["Input", "Output", "Interaction", "Figure"]),
+    ("da", ["Indlæsning", "Udskrift", "Interaktion", "Figur"]),
+    ("de", ["Eingabe", "Ausgabe", "Interaktion", "Abbildung"]),
+    ("es", ["Entrada", "Salida", "Interacción", "Figura"]),
+    ("fr", ["Entrée", "Sortie", "Interaction", "Figure"]),
+    ("is", ["Inntak", "Úttak", "Gagnvirkni", "Mynd"]),
+    ("nl", ["Invoer", "Uitvoer", "Interactie", "Figuur"]),
+    ("pt", ["Entrada", "Saída", "Interação", "Figura"]),
+    ("sv", ["Indata", "Utdata", "Interaktion", "Figur"]),
+];
+
+pub(crate) fn of(language: &str) -> [&'static str; 4] {
+    WORDS
+        .iter()
+        .find(|it| language.split('-').next() == Some(it.0))
+        .unwrap_or(&WORDS[0])
+        .1
+}

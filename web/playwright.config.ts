@@ -1,0 +1,25 @@
+import { defineConfig } from "@playwright/test";
+
+export default defineConfig({
+  testDir: "tests",
+  // Servers pin programs to CPUs, and do not know of each other.
+  workers: 1,
+  timeout: 180_000,
+  expect: { timeout: 20_000 },
+  forbidOnly: true,
+  reporter: "list",
+  projects: [
+    { name: "tests", testMatch: "*.test.ts" },
+    { name: "bench", testMatch: "*.bench.ts" },
+  ],
+  use: {
+    actionTimeout: 20_000,
+    viewport: { width: 1280, height: 800 },
+    permissions: ["clipboard-read", "clipboard-write", "notifications"],
+    screenshot: "only-on-failure",
+    launchOptions: {
+      executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+      chromiumSandbox: process.getuid?.() !== 0,
+    },
+  },
+});

@@ -1,0 +1,63 @@
+<!-- What is around every page. -->
+<script lang="ts">
+  import Pages from "./Pages.svelte";
+  import Failure from "./parts/Failure.svelte";
+  import { moment } from "./parts/format";
+  import SignInLink from "./parts/SignInLink.svelte";
+  import { answer, api } from "./server/api";
+  import { live } from "./server/live.svelte";
+  import { Action, Reading } from "./server/requests.svelte";
+  import { address, current } from "./state/address.svelte";
+  import { me } from "./state/me.svelte";
+  import { news } from "./state/news.svelte";
+
+  const identity = new Reading(async () => (me.identity = await answer(api.GET("/api/v1/whoami"))));
+  const leaving = new Action();
+  const links = $derived(
+    [
+      { href: "/", text: "Contests", shown: true },
+      { href: "/run", text: "Run", shown: me.may("submit") },
+      { href: "/system", text: "System", shown: me.may("admin") },
+    ].filter((link) => link.shown),
+  );
+
+  async function signOut() {
+    await answer(api.DELETE("/api/v1/session"));
+    location.assign("/");
+  }
+
+  function skip(event: Event) {
+    event.preventDefault();
+    document.querySelector("main")?.focus();
+  }
+</script>
+
+{#if !address.searchParams.has("show")}
+  <header class="top">
+    <a class="spoken" href="#main" onclick={skip}>Skip to the content</a>
+    <a class="brand" href="/">Gavel</a>
+    <nav class="tabs" aria-label="Site">
+      {#each links as { href, text } (href)}<a {href} aria-current={current(href)}>{text}</a>{/each}
+    </nav>
+    <div class="row push">
+      {#if me.isOpen}<SignInLink text={me.chosenName.value || "Choose a name"} />
+      {:else if me.name}<bdi class="clip short">{me.name}</bdi><button
+          class="small"
+          onclick={() => leaving.run(signOut)}
+        >
+          Sign out
+        </button>
+      {:else if me.identity}<SignInLink />{/if}
+    </div>
+  </header>
+{/if}
+<main id="main" class="stack" tabindex="-1">
+  <Failure of={identity} /><Failure of={leaving} />
+  {#if me.identity}{#key me.key}<Pages />{/key}{/if}
+</main>
+<div class="toasts stack" role="status" aria-label="News">
+  {#if live.behind}<p class="note warn">
+      No connection: this page is behind since {moment(live.behind)}. It catches up by itself.
+    </p>{/if}
+  {#if news.latest}<p class="note {news.latest.tone}">{news.latest.text}</p>{/if}
+</div>

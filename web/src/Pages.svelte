@@ -1,0 +1,29 @@
+<!-- Which page an address has. The server knows the same addresses: src/http/page.rs. -->
+<script lang="ts">
+  import Absent from "./parts/Absent.svelte";
+  import Loaded from "./parts/Loaded.svelte";
+  import { address } from "./state/address.svelte";
+
+  function partsOf(path: string) {
+    try {
+      return path.split("/").filter(Boolean).map(decodeURIComponent);
+    } catch {
+      return [path];
+    }
+  }
+
+  const [first, id, tab, label] = $derived(partsOf(address.pathname));
+</script>
+
+{#key id}
+  {#if !first}<Loaded page={() => import("./home/Home.svelte")} props={{}} />
+  {:else if first === "contests" && id}<Loaded
+      page={() => import("./contest/Contest.svelte")}
+      props={{ id, tab, label }}
+    />
+  {:else if first === "problems" && id}<Loaded page={() => import("./problem/Problem.svelte")} props={{ id }} />
+  {:else if first === "run"}<Loaded page={() => import("./run/Run.svelte")} props={{}} />
+  {:else if first === "system"}<Loaded page={() => import("./system/System.svelte")} props={{}} />
+  {:else if first === "sign-in"}<Loaded page={() => import("./home/SignIn.svelte")} props={{}} />
+  {:else}<Absent />{/if}
+{/key}

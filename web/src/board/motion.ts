@@ -1,0 +1,34 @@
+/** What moves on a board. Nothing here measures the page: that would lay out all rows for each verdict. */
+const calm = matchMedia("(prefers-reduced-motion: reduce)");
+
+/** Lets a row come from `rows` further down. */
+export function glide(row: Element, rows: number) {
+  if (!calm.matches)
+    row.animate({ transform: [`translateY(${100 * rows}%)`, "none"] }, { duration: 200, easing: "ease-out" });
+}
+
+const onScreen = new WeakSet<Element>();
+const watcher = new IntersectionObserver((entries) =>
+  entries.forEach((one) => onScreen[one.isIntersecting ? "add" : "delete"](one.target)),
+);
+
+export const isSeen = (row: Element) => onScreen.has(row);
+
+export function watch(row: Element) {
+  watcher.observe(row);
+  return () => watcher.unobserve(row);
+}
+
+/** For a projector: large, and a screen further every few seconds, until the returned function is called. */
+export function present() {
+  const root = document.documentElement;
+  root.style.fontSize = "max(16px, 1.6vw)";
+  const timer = setInterval(() => {
+    const isAtEnd = scrollY + innerHeight >= root.scrollHeight - 2;
+    scrollTo({ top: isAtEnd ? 0 : scrollY + 0.7 * innerHeight, behavior: calm.matches ? "instant" : "smooth" });
+  }, 6000);
+  return () => {
+    clearInterval(timer);
+    root.style.fontSize = "";
+  };
+}

@@ -1,0 +1,100 @@
+<!-- The editor with its choices, files and shortcuts. -->
+<script lang="ts">
+  import { decode, toBase64 } from "../parts/encoding";
+  import Failure from "../parts/Failure.svelte";
+  import { answer, api } from "../server/api";
+  import { Action, Reading } from "../server/requests.svelte";
+  import { Kept } from "../state/kept.svelte";
+  import Code from "./Code.svelte";
+  import { lastLanguage, type Draft } from "./draft.svelte";
+  import { KEYS } from "./setup";
+
+  interface Props {
+    draft: Draft;
+    /** What a compiler said of it. */
+    said: string;
+    takesAnswers?: boolean;
+    run: () => void;
+    submit?: () => void;
+  }
+
+  const { draft, said, takesAnswers = false, run, submit }: Props = $props();
+  const keys = new Kept("keys", "Usual");
+  const offered = new Reading(() => answer(api.GET("/api/v1/languages")));
+  const languages = $derived(
+    offered.value?.languages
+      .filter((one) => one.state !== "off" && one.extensions.length)
+      .sort((a, b) => a.name.localeCompare(b.name)) ?? [],
+  );
+  const language = $derived(languages.find((one) => one.id === draft.language.value));
+  const opening = new Action();
+  let chooser: HTMLInputElement;
+
+  async function open(files: File[]) {
+    const [first] = files;
+    const isText = files.length === 1 && !takesAnswers;
+    if (!first) return;
+    if (files.reduce((sum, file) => sum + file.size, 0) > (isText ? 1 : 12) << 20)
+      throw new Error("that is too large to hand in");
+    const bytes = async (file: File) => new Uint8Array(await file.arrayBuffer());
+    const fitting = [language, ...languages.filter((one) => one.detected)].find((one) =>
+      one?.extensions.some((ending) => files.some(({ name }) => name.endsWith(ending.replace(/^\.?/, ".")))),
+    );
+    const source = isText ? decode(await bytes(first)) : draft.source.value;
+    if (source.includes("\0")) throw new Error(`that is no text: ${first.name}`);
+    draft.write(source, fitting?.id);
+    draft.files = isText
+      ? []
+      : await Promise.all(files.map(async (file) => ({ name: file.name, contentBase64: toBase64(await bytes(file)) })));
+    chooser.value = "";
+  }
+
+  function ondropcapture(event: DragEvent) {
+    const files = [...(event.dataTransfer?.files ?? [])];
+    if (!files.length) return;
+    event.stopPropagation();
+    void opening.run(() => open(files), event);
+  }
+
+  function onkeydowncapture(event: KeyboardEvent) {
+    if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    event.stopPropagation();
+    if (!event.repeat) (event.shiftKey ? submit : run)?.();
+  }
+</script>
+
+<svelte:window {onkeydowncapture} {ondropcapture} ondragover={(event) => event.preventDefault()} />
+<div class="row">
+  {#if !takesAnswers}
+    <select
+      aria-label="Language"
+      bind:value={() => draft.language.value, (id) => (draft.language.value = lastLanguage.value = id)}
+    >
+      {#if !language}<option value={draft.language.value}>Choose a language</option>{/if}
+      {#each languages as one (one.id)}<option value={one.id}>{one.name}</option>{/each}
+    </select>
+    <select aria-label="Keys" bind:value={keys.value}>
+      {#each Object.keys(KEYS) as name (name)}<option value={name}>{name} keys</option>{/each}
+    </select>
+  {/if}
+  <button onclick={() => chooser.click()}>{takesAnswers ? "Choose your answers" : "Open"}…</button>
+  <input
+    type="file"
+    multiple
+    hidden
+    bind:this={chooser}
+    onchange={() => opening.run(() => open([...(chooser.files ?? [])]))}
+  />
+</div>
+<Failure of={offered} /><Failure of={opening} />
+{#if draft.files.length}<p class="row">
+    {draft.files.map((file) => file.name).join(", ")}
+    <button class="small" onclick={() => (draft.files = [])}>Remove</button>
+  </p>
+{:else if !takesAnswers}
+  <Code {draft} {language} keys={keys.value} {said} />
+  <small id="editor-keys">
+    Ctrl+Enter runs{submit ? " · Ctrl+Shift+Enter submits" : ""} · Esc, then Tab leaves the editor
+  </small>
+{/if}

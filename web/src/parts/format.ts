@@ -1,0 +1,53 @@
+/** Numbers, times and verdicts as people read them. */
+export const millis = (ms?: number | null) =>
+  ms == null ? "" : ms < 1000 ? `${Math.round(ms)} ms` : `${+(ms / 1000).toFixed(2)} s`;
+
+export const bytes = (count?: number | null) =>
+  count == null
+    ? ""
+    : count < 2 ** 30
+      ? `${+(count / 2 ** 20).toFixed(1)} MiB`
+      : `${+(count / 2 ** 30).toFixed(1)} GiB`;
+
+export function moment(at: string | number): string {
+  const date = new Date(at);
+  return date.toDateString() === new Date().toDateString()
+    ? date.toLocaleTimeString()
+    : date.toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+}
+
+/** `2 d 03:04:05` */
+export function span(ms: number): string {
+  const days = Math.floor(ms / 86_400_000);
+  return (days > 0 ? `${days} d ` : "") + new Date(Math.max(0, ms)).toISOString().slice(11, 19);
+}
+
+export const count = (n: number, one: string, many = `${one}s`) => `${n} ${n === 1 ? one : many}`;
+
+export const VERDICTS: Record<string, string> = {
+  AC: "Accepted",
+  WA: "Wrong answer",
+  TLE: "Time limit",
+  MLE: "Memory limit",
+  OLE: "Output limit",
+  RTE: "Run-time error",
+  CE: "Compile error",
+  JE: "Judge error",
+};
+
+export interface Judged {
+  status?: string;
+  verdict?: string | null;
+  score?: number | null;
+  cancelled?: object | null;
+}
+
+export function verdictOf({ status, verdict, score, cancelled }: Judged) {
+  if (cancelled) return { text: "Cancelled", tone: "warn" };
+  if (!verdict) return { text: status === "judging" ? "Judging…" : "Waiting…", tone: "wait" };
+  if (verdict === "OK") return { text: "✓ Finished", tone: "good" };
+  const name = (VERDICTS[verdict] ?? verdict) + (score == null ? "" : `, score ${+score.toFixed(4)}`);
+  return verdict === "AC"
+    ? { text: `✓ ${name}`, tone: "good" }
+    : { text: `✗ ${name}`, tone: ["CE", "JE"].includes(verdict) ? "warn" : "bad" };
+}

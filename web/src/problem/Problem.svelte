@@ -1,0 +1,58 @@
+<!-- The statement, and beside it the editor for who may submit. -->
+<script lang="ts">
+  import Absent from "../parts/Absent.svelte";
+  import { bytes, millis } from "../parts/format";
+  import SignInLink from "../parts/SignInLink.svelte";
+  import Title from "../parts/Title.svelte";
+  import { answer, api, byId } from "../server/api";
+  import { Reading } from "../server/requests.svelte";
+  import { Kept } from "../state/kept.svelte";
+  import { me } from "../state/me.svelte";
+  import type { Entry } from "./entry";
+  import Solving from "./Solving.svelte";
+  import Statement from "./Statement.svelte";
+
+  const props: { id: string; entry?: Entry } = $props();
+  const { id, entry } = $derived(props);
+  const language = new Kept<string | undefined>("statement", undefined);
+  const problem = new Reading(() => answer(api.GET("/api/v1/problems/{id}", byId(id))));
+  const statement = new Reading(() =>
+    answer(
+      api.GET("/api/v1/problems/{id}/statement", { params: { path: { id }, query: { language: language.value } } }),
+    ),
+  );
+
+  function nameOf(code: string) {
+    try {
+      return new Intl.DisplayNames(code, { type: "language" }).of(code);
+    } catch {
+      return code;
+    }
+  }
+</script>
+
+{#if problem.value && statement.value}
+  {const { name, languages, samples } = $derived(statement.value)}
+  {const title = $derived(entry ? `${entry.label}. ${name}` : name)}
+  <div class="halves">
+    <article class="card stack">
+      <h1><bdi>{title}</bdi></h1>
+      <div class="row">
+        {#if problem.value.timeLimitMs}<span class="badge">Time {millis(problem.value.timeLimitMs)}</span>{/if}
+        <span class="badge">Memory {bytes(problem.value.memoryLimitBytes)}</span>
+        {#if languages.length > 1}<select
+            class="push"
+            aria-label="Language of the statement"
+            value={statement.value.language}
+            onchange={(event) => (language.value = event.currentTarget.value)}
+          >
+            {#each languages as code (code)}<option value={code}>{nameOf(code)}</option>{/each}
+          </select>{/if}
+      </div>
+      <Statement statement={statement.value} />
+    </article>
+    {#if me.may("submit")}<Solving {id} {title} {entry} {samples} takesAnswers={problem.value.submitAnswer} />
+    {:else}<Title of={title} />
+      <p class="card"><SignInLink text="Sign in to solve it" /></p>{/if}
+  </div>
+{:else if problem.error || statement.error}<Absent why={problem.error || statement.error} />{/if}

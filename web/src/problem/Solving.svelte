@@ -1,0 +1,111 @@
+<!-- Writing, trying and handing in a solution. -->
+<script lang="ts">
+  import { tick, untrack } from "svelte";
+  import { Draft } from "../editor/draft.svelte";
+  import Editor from "../editor/Editor.svelte";
+  import Failure from "../parts/Failure.svelte";
+  import { verdictOf } from "../parts/format";
+  import Title from "../parts/Title.svelte";
+  import Results from "../run/Results.svelte";
+  import { Trials } from "../run/trials.svelte";
+  import { answer, api, type Schemas } from "../server/api";
+  import { Action } from "../server/requests.svelte";
+  import { Kept } from "../state/kept.svelte";
+  import { me } from "../state/me.svelte";
+  import { news } from "../state/news.svelte";
+  import Alerts from "../submissions/Alerts.svelte";
+  import { Followed } from "../submissions/followed.svelte";
+  import Judgement from "../submissions/Judgement.svelte";
+  import type { Entry } from "./entry";
+
+  const {
+    id,
+    title,
+    entry,
+    samples,
+    takesAnswers,
+  }: { id: string; title: string; entry?: Entry; samples: Schemas["Sample"][]; takesAnswers?: boolean } = $props();
+  const draft = $derived(new Draft(`problem/${id}`));
+  const practised = $derived(new Kept(`${me.key}:problem/${id}:last`, ""));
+  const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
+  const runnable = $derived(
+    samples
+      .map((one, at) => ({ ...one, name: `Sample ${at + 1}` }))
+      .filter((one) => one.input != null && !one.truncated && !one.interaction),
+  );
+  let hasOwnInput = $state(false);
+  let sent = $state<string>();
+  let results: HTMLElement;
+  const last = $derived(sent ?? (entry ? entry.own.all.find((line) => line.problem === id)?.id : practised.value));
+  const followed = new Followed(() => last);
+  const view = $derived(sent || followed.view?.status ? followed.view : undefined);
+  const said = $derived(trials.all.length || !sent ? trials.said : (view?.compile?.message ?? ""));
+  const verdict = $derived(sent && view?.id === sent ? view.verdict : undefined);
+  /** Of a request without an answer: the same program under the same key is not handed in twice. */
+  let unanswered: { text: string; key: string } | undefined;
+
+  const reveal = () => tick().then(() => results?.scrollIntoView({ block: "nearest" }));
+  const run = () =>
+    running
+      .run(() =>
+        trials.run(
+          draft,
+          hasOwnInput || !runnable.length ? [{ name: "Your input", input: draft.input.value }] : runnable,
+        ),
+      )
+      .then(reveal);
+  const submit = () => submitting.run(handIn).then(reveal);
+
+  async function handIn() {
+    if (entry && !entry.team)
+      throw new Error(me.isOpen ? "choose a team first, at “Play as” above" : "only teams of this contest submit here");
+    const body = {
+      ...draft.program(),
+      ...(takesAnswers && { language: undefined }),
+      problem: id,
+      contest: entry?.contest,
+      team: entry?.team,
+    };
+    const text = JSON.stringify(body);
+    if (unanswered?.text !== text) unanswered = { text, key: crypto.getRandomValues(new Uint32Array(4)).join("-") };
+    sent = (await answer(api.POST("/api/v1/submissions", { body, headers: { "Idempotency-Key": unanswered.key } }))).id;
+    [unanswered, trials.all, running.error] = [undefined, [], ""];
+    if (!entry) practised.value = sent;
+  }
+
+  // A contest tells of its verdicts by itself.
+  $effect(() => {
+    const { text, tone } = verdictOf({ verdict });
+    if (verdict && !entry) untrack(() => news.tell(sent ?? id, text, tone));
+  });
+</script>
+
+<Title of={view && !news.latest ? `${verdictOf(view).text} · ${title}` : title} />
+<div class="stack">
+  <section class="card stack" aria-label="Your solution">
+    <Editor {draft} {said} {takesAnswers} {run} {submit} />
+    {#if !takesAnswers && (hasOwnInput || !runnable.length)}<label class="above">
+        Input <textarea rows="3" spellcheck="false" bind:value={draft.input.value}></textarea>
+      </label>{/if}
+    <div class="row">
+      {#if !takesAnswers}
+        <button aria-disabled={running.busy} onclick={run}>
+          {hasOwnInput || !runnable.length ? "Run" : "Run samples"}
+        </button>
+        {#if runnable.length}<label><input type="checkbox" bind:checked={hasOwnInput} /> Own input</label>{/if}
+      {/if}
+      <button class="primary push" aria-disabled={submitting.busy} onclick={submit}>Submit</button>
+    </div>
+  </section>
+  <div class="stack" bind:this={results}>
+    <Failure of={running} /><Failure of={submitting} />
+    {#if trials.all.length}<section class="card stack" aria-label="Runs"><Results trials={trials.all} /></section>{/if}
+    {#if view}<section class="card stack" aria-label="Last submission">
+        <div class="row">
+          <h2>Last submission</h2>
+          <Alerts />
+        </div>
+        {#key view.id}<Judgement {view} {samples} />{/key}
+      </section>{/if}
+  </div>
+</div>

@@ -1,0 +1,29 @@
+<!-- The only HTML that the page takes from the server, which has cleaned it. Samples stand where it marks their places, else at its end. -->
+<script lang="ts">
+  import { mount, unmount } from "svelte";
+  import type { Schemas } from "../server/api";
+  import Sample from "./Sample.svelte";
+  import "./statement.css";
+
+  const { statement }: { statement: Schemas["RenderedStatement"] } = $props();
+
+  function fill(element: HTMLElement) {
+    element.innerHTML = statement.html ?? "";
+    const places = [...element.querySelectorAll(".samplehere, .samplesrest")];
+    const mounted = statement.samples.map((sample, at) => {
+      const target = (places[0]?.matches(".samplehere") ? places.shift() : places[0]) ?? element;
+      return mount(Sample, { target, props: { sample, number: at + 1 } });
+    });
+    return () => mounted.forEach((one) => unmount(one));
+  }
+</script>
+
+{#if !statement.complete}<div class="note warn">
+    {statement.html
+      ? "A part of this statement cannot be shown here."
+      : "This statement could not be typeset."}{#each statement.missing as why (why)}<p>{why}</p>{/each}
+  </div>{/if}
+{#if statement.pdf}<p><a href={statement.pdf} target="_blank">The statement as PDF</a></p>{/if}
+{#if statement.text}<pre>{statement.text}</pre>{/if}
+{#if !statement.language}<p class="muted">This problem has no statement.</p>{/if}
+<div class="statement" lang={statement.language} dir="auto" {@attach fill}></div>

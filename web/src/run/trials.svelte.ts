@@ -1,0 +1,47 @@
+/** Runs of a draft on inputs, one after the other. */
+import type { Draft } from "../editor/draft.svelte";
+import { answer, api, isPassing, type Schemas } from "../server/api";
+
+export interface Trial {
+  name: string;
+  input?: string | null;
+  output?: string | null;
+  result?: Schemas["SnippetView"];
+}
+
+async function run(body: Schemas["RunBody"]) {
+  const query = { wait: 20 };
+  let view = await answer(api.POST("/api/v1/runs", { body, params: { query } }));
+  while (view.status !== "done") {
+    try {
+      view = await answer(api.GET("/api/v1/runs/{id}", { params: { path: { id: view.id }, query } }));
+    } catch (error) {
+      if (!isPassing(error)) throw error;
+      await new Promise((done) => setTimeout(done, 1000));
+    }
+  }
+  return view;
+}
+
+export class Trials {
+  all = $state<Trial[]>([]);
+  /** What may name lines of the source. */
+  said = $derived(
+    this.all
+      .map(({ result }) => (result?.outcome === "RTE" && result.stderr) || result?.compile?.message)
+      .find(Boolean) ?? "",
+  );
+
+  async run(draft: Draft, trials: Trial[]) {
+    const program = draft.program();
+    this.all = trials.map((trial) => ({ ...trial }));
+    try {
+      for (const trial of this.all) {
+        trial.result = await run({ ...program, stdin: trial.input });
+        if (trial.result.outcome === "CE") break;
+      }
+    } finally {
+      this.all = this.all.filter((trial) => trial.result);
+    }
+  }
+}

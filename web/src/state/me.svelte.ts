@@ -1,0 +1,39 @@
+/** Who sits in front of the page. It decides what is offered; what is allowed, the server decides. */
+import { api, type Schemas } from "../server/api";
+import { Kept } from "./kept.svelte";
+
+type Contest = Schemas["ContestView"];
+
+class Me {
+  identity = $state.raw<Schemas["Identity"]>();
+  /** What somebody calls themselves where there are no accounts. */
+  chosenName = new Kept("name", "");
+  chosenTeam = new Kept("team", "");
+  isOpen = $derived(this.identity?.open ?? false);
+  name = $derived(this.isOpen ? this.chosenName.value || "guest" : (this.identity?.user ?? ""));
+  /** Drafts are kept under it, since people share machines. */
+  key = $derived(this.isOpen ? "" : `${this.identity?.tenant}/${this.name}`);
+  isOperator = $derived(this.identity?.role === "operator");
+
+  may(scope: Schemas["Scope"]) {
+    return this.identity?.scopes.includes(scope) ?? false;
+  }
+
+  teamIn(contest: Contest) {
+    const id = this.isOpen ? this.chosenTeam.value : this.identity?.tenant === contest.tenant && this.identity.team;
+    return contest.teams.find((team) => team.id === id)?.id;
+  }
+
+  isStaffOf(contest: Contest) {
+    const judges = this.identity?.role === "judge" ? this.identity.judgeOf.includes(contest.id) : this.may("judge");
+    return this.isOperator || (judges && this.identity?.tenant === contest.tenant);
+  }
+}
+
+export const me = new Me();
+
+api.use({
+  onRequest({ request }) {
+    if (request.method === "POST" && me.isOpen) request.headers.set("X-Gavel-User", me.name);
+  },
+});

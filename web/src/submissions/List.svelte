@@ -1,0 +1,66 @@
+<!-- Submissions, and beside them the one that the address names. -->
+<script lang="ts">
+  import Letter from "../contest/Letter.svelte";
+  import Failure from "../parts/Failure.svelte";
+  import { moment } from "../parts/format";
+  import Table from "../parts/Table.svelte";
+  import Verdict from "../parts/Verdict.svelte";
+  import type { Schemas } from "../server/api";
+  import { address } from "../state/address.svelte";
+  import Details from "./Details.svelte";
+  import type { Lines } from "./lines.svelte";
+
+  const {
+    contest,
+    lines,
+    isJury = false,
+  }: { contest: Schemas["ContestView"]; lines: Lines; isJury?: boolean } = $props();
+  const id = $derived(address.searchParams.get("id"));
+</script>
+
+<Failure of={lines} />
+<div class="halves">
+  <div class="card stack">
+    {#if lines.all.length}
+      <Table name="Submissions" heads={["Time", "Problem", "Verdict", isJury ? "Team" : "Language"]}>
+        {#each lines.all as line (line.id)}
+          <tr class={{ chosen: line.id === id }}>
+            <td><a href="?id={line.id}">{moment(line.receivedAt)}</a></td>
+            <td>
+              <Letter
+                of={contest.problems.find((one) => one.id === line.problem) ?? {
+                  id: line.problem,
+                  label: line.problem,
+                }}
+              />
+            </td>
+            <td><Verdict of={line} /></td>
+            <td>
+              <bdi class="clip short">
+                {isJury ? (contest.teams.find((one) => one.id === line.team)?.name ?? line.team) : line.language}
+              </bdi>
+            </td>
+          </tr>
+        {/each}
+      </Table>
+      {#if lines.hasMore}<button onclick={() => lines.more()}>Older ones</button>{/if}
+    {:else}<p class="muted">{lines.isRead ? "No submissions yet." : "Loading…"}</p>{/if}
+  </div>
+  {#if id}{#key id}<Details {id} {contest} {isJury} />{/key}{/if}
+</div>
+
+<style>
+  tr {
+    position: relative;
+  }
+  tr:hover,
+  .chosen {
+    background: var(--sunken);
+  }
+  /* The whole row is the link. */
+  a::after {
+    position: absolute;
+    inset: 0;
+    content: "";
+  }
+</style>

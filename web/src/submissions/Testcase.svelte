@@ -1,0 +1,40 @@
+<!-- One run with its evidence, as far as the server shows it to this person. -->
+<script lang="ts">
+  import { bytes, count, millis } from "../parts/format";
+  import Text from "../parts/Text.svelte";
+  import Verdict from "../parts/Verdict.svelte";
+  import type { Schemas } from "../server/api";
+  import Outputs from "./Outputs.svelte";
+
+  const { run, expected }: { run: Schemas["RunView"]; expected?: string | null } = $props();
+  const { exitCode, signal, stopped, oomKills, outputBytes } = $derived(run.evidence);
+  const facts = $derived([
+    `CPU ${millis(run.cpuMs)}`,
+    `clock ${millis(run.wallMs)}`,
+    bytes(run.memoryBytes),
+    `${count(outputBytes, "byte")} written`,
+    exitCode != null && `exit code ${exitCode}`,
+    signal && `signal ${signal}`,
+    stopped && `stopped: ${stopped}`,
+    oomKills && "killed at the memory limit",
+  ]);
+</script>
+
+<div class="row">
+  <h3>{run.testcase}</h3>
+  <Verdict of={run} /><small>{facts.filter(Boolean).join(" · ")}</small>
+</div>
+{#if run.message && run.verdict !== "AC"}<p>{run.message}</p>{/if}
+{#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}
+<Outputs of={run} expected={run.verdict === "AC" ? undefined : expected} />
+{#each run.attachments ?? [] as { name, text, base64 }, at (at)}
+  {#if text != null}<Text {name} {text} />
+  {:else if /\.(png|jpe?g|gif)$/i.test(name)}<img alt={name} src="data:image/png;base64,{base64}" />
+  {:else}<a download={name} href="data:application/octet-stream;base64,{base64}">{name}</a>{/if}
+{/each}
+
+<style>
+  img {
+    max-width: 100%;
+  }
+</style>

@@ -1,0 +1,60 @@
+/** One submission, testcase by testcase. */
+import { answer, api, byId, type Schemas } from "../server/api";
+import { live } from "../server/live.svelte";
+import type { Message } from "../server/messages";
+import { Reading } from "../server/requests.svelte";
+
+export type Progress = Partial<Schemas["SubmissionView"]>;
+
+function after(view: Progress, { type, payload }: Message): Progress {
+  switch (type) {
+    case "queue_position":
+      return { ...view, queue: payload };
+    case "judging_started":
+      return { status: "judging", testcaseCount: payload.testcaseCount, runs: [] };
+    case "compiled":
+      return { ...view, compile: payload };
+    case "run_judged":
+      return {
+        ...view,
+        runs: [...(view.runs ?? []).filter((run) => run.ordinal !== payload.ordinal), payload].sort(
+          (a, b) => a.ordinal - b.ordinal,
+        ),
+      };
+    case "verdict":
+      return { ...view, ...payload, status: "done" };
+    default:
+      return view;
+  }
+}
+
+export class Followed {
+  /** It has more than events tell: the outputs of samples. */
+  readonly stored: Reading<Progress | undefined>;
+  #heard = $state.raw<Progress>();
+
+  constructor(id: () => string | undefined) {
+    this.stored = new Reading(async () => {
+      const asked = id();
+      return asked ? answer(api.GET("/api/v1/submissions/{id}", byId(asked))) : undefined;
+    });
+    $effect(() => {
+      const submissionId = id();
+      this.#heard = submissionId ? { id: submissionId } : undefined;
+      if (!submissionId) return;
+      let seq = 0;
+      const hear = (message: Message) => {
+        if (!("submissionId" in message.payload) || message.payload.submissionId !== submissionId) return;
+        seq = Math.max(seq, message.seq);
+        this.#heard = { ...after(this.#heard ?? {}, message), id: submissionId };
+        if (message.type === "verdict") this.stored.again();
+      };
+      return live.follow({ topic: { submissionId, queue: true }, since: () => seq, hear });
+    });
+  }
+
+  get view(): Progress | undefined {
+    const stored = this.stored.value?.id === this.#heard?.id ? this.stored.value : undefined;
+    return stored?.status === "done" ? stored : this.#heard && { ...stored, ...this.#heard };
+  }
+}

@@ -1,0 +1,67 @@
+/** What every test has: a server, and a page on which an exception or a breach of the policy is a failure. */
+import { AxeBuilder } from "@axe-core/playwright";
+import { test as base, expect, type Page } from "@playwright/test";
+import { PASSWORD, Server } from "./server";
+
+export { expect };
+
+export const test = base.extend<{ server: Server }>({
+  server: async ({ page }, use) => {
+    const [server, faults] = [new Server(), [] as string[]];
+    page.on("pageerror", (error) => faults.push(error.message));
+    page.on("console", (line) => line.text().includes("Content Security Policy") && faults.push(line.text()));
+    await use(server);
+    await server.remove();
+    expect(faults).toEqual([]);
+  },
+});
+
+export const link = (page: Page, name: string) => page.getByRole("link", { name, exact: true });
+export const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+export const named = (page: Page, name: string) => page.getByLabel(name, { exact: true });
+export const cell = (page: Page, team: string) =>
+  page.locator(".board tbody tr", { hasText: team }).locator(".cell").first();
+
+export async function signIn(page: Page, name: string, password = PASSWORD) {
+  await link(page, "Sign in").first().click();
+  await named(page, "Name").fill(name);
+  await named(page, "Password").fill(password);
+  await page.keyboard.press("Enter");
+  if (password === PASSWORD) await button(page, "Sign out").waitFor();
+}
+
+export async function write(page: Page, source: string) {
+  await named(page, "Source").press("Control+a");
+  await page.keyboard.insertText(source);
+}
+
+/** Light and dark, wide and narrow: no violation, nothing sticks out, and a picture in `test-results/looks`. */
+export async function look(page: Page, name: string) {
+  for (const [width, colorScheme] of [
+    [390, "light"],
+    [390, "dark"],
+    [1280, "dark"],
+    [1280, "light"],
+  ] as const) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.emulateMedia({ colorScheme });
+    await page.evaluate(() => scrollTo(0, 0));
+    await page.screenshot({
+      path: `test-results/looks/${name}-${width}-${colorScheme}.png`,
+      fullPage: true,
+      caret: "initial",
+    });
+    const { violations } = await new AxeBuilder({ page })
+      .setLegacyMode()
+      .options({ rules: { "target-size": { enabled: true } }, resultTypes: ["violations"] })
+      .analyze();
+    expect
+      .soft(
+        violations.map(
+          ({ id, nodes }) => `${name}, ${id}: ${nodes[0]?.html.slice(0, 150)} ${nodes[0]?.failureSummary}`,
+        ),
+      )
+      .toEqual([]);
+    expect.soft(await page.evaluate(() => document.documentElement.scrollWidth), name).toBeLessThanOrEqual(width);
+  }
+}

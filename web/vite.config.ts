@@ -1,0 +1,46 @@
+import { svelte } from "@sveltejs/vite-plugin-svelte";
+import { existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { gzipSync } from "node:zlib";
+import { defineConfig, type Plugin } from "vite";
+
+/** The licence of each library that has a module in the page. */
+function notices(modules: Iterable<string>): string {
+  const roots = new Set([...modules].flatMap((id) => /node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []));
+  const texts = (root: string) =>
+    readdirSync(root)
+      .filter((name) => /^licen[cs]e/i.test(name))
+      .map((name) => readFileSync(`${root}/${name}`, "utf8"));
+  return [...roots, "node_modules/@fontsource/stix-two-math"]
+    .sort()
+    .flatMap((root) => [root.replace("node_modules/", "==== "), ...texts(root)])
+    .join("\n\n");
+}
+
+/** Leaves `dist` as the server wants it. */
+const forTheBinary: Plugin = {
+  name: "for-the-binary",
+  writeBundle() {
+    writeFileSync("dist/assets/licences.txt", notices(this.getModuleIds()));
+    for (const path of readdirSync("dist/assets").map((name) => `dist/assets/${name}`)) {
+      writeFileSync(`${path}.gz`, gzipSync(readFileSync(path), { level: 9 }));
+      rmSync(path);
+    }
+  },
+};
+
+/** cargo notices that embedded files have changed, but not that there are some now. */
+const tellCargo: Plugin = {
+  name: "tell-cargo",
+  writeBundle() {
+    utimesSync("../src/http/page.rs", new Date(), new Date());
+  },
+};
+
+const server = process.env.GAVEL_URL ?? "http://127.0.0.1:8080";
+
+export default defineConfig({
+  plugins: [svelte(), forTheBinary, !existsSync("dist/index.html") && tellCargo],
+  html: { cspNonce: "NONCE" },
+  build: { target: "es2022", reportCompressedSize: false, modulePreload: { polyfill: false } },
+  server: { proxy: { "/api": server, "/ws": { target: server, ws: true } } },
+});
