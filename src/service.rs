@@ -20,6 +20,7 @@ mod submitting;
 pub(crate) mod views;
 mod watching;
 pub(crate) mod webhooks;
+pub(crate) mod workspaces;
 
 use std::sync::Arc;
 
@@ -67,6 +68,7 @@ pub(crate) struct Parts {
     pub(crate) ceilings: judging::snippets::Ceilings,
     pub(crate) records: actors::records::Records,
     pub(crate) webhooks: webhooks::Webhooks,
+    pub(crate) workspaces: workspaces::Workspaces,
 }
 
 /// The service.

@@ -29,6 +29,7 @@ mod keeping;
 mod live;
 pub(crate) mod pools;
 mod settings;
+mod workspaces;
 
 use judging::Half;
 pub(crate) use judging::Judging;
@@ -93,6 +94,8 @@ pub(crate) struct System {
     pub(crate) websocket: WebSocket,
     /// Largest request for a run or a batch.
     pub(crate) max_run_body: usize,
+    /// The name of the cookie.
+    pub(crate) session_cookie: &'static str,
 
     /// The problems.
     pub(crate) problems: ProblemLibrary,
@@ -114,6 +117,7 @@ pub(crate) struct System {
     service: Option<Arc<Service>>,
     /// The way to its cluster.
     wire: Option<Arc<Wire>>,
+    workspaces: workspaces::Workspaces,
     stopping: watch::Sender<bool>,
     given_up: Arc<Notify>,
 }
@@ -169,19 +173,17 @@ impl System {
         let judging = walls.map(judging).transpose()?;
         let http = settings::http(config, wire.is_some());
         let service = |keeping| half.service(keeping, judging.as_ref(), &catalogue, &http);
-        let system = Self {
+        let proxies = config.http.trusted_proxies.iter();
+        let mut system = Self {
+            workspaces: workspaces::Workspaces::default(),
             service: keeping.as_ref().map(service).transpose()?,
             http,
-            proxies: config
-                .http
-                .trusted_proxies
-                .iter()
-                .filter_map(|it| network(it))
-                .collect(),
+            proxies: proxies.filter_map(|it| network(it)).collect(),
             websocket: config.websocket.clone(),
             max_run_body: config.runs.max_body.bytes(),
             catalogue,
             open_sessions: Arc::default(),
+            session_cookie: crate::http::identity::session_cookie(config),
             problems,
             testlib: settings::testlib(config),
             supervision,
@@ -192,6 +194,9 @@ impl System {
             stopping: watch::Sender::new(false),
             given_up,
         };
+        if launch.in_background {
+            system.start_workspaces(config).await?;
+        }
         if let Some(wire) = &system.wire {
             system.be_heard(wire)?;
         }
@@ -304,6 +309,7 @@ impl System {
         if let Some(gateway) = self.gateway() {
             gateway.stop_intake();
         }
+        self.stop_workspaces().await;
         if let Some(judging) = &self.judging {
             judging.stop(deadline).await;
         }

@@ -29,7 +29,7 @@ use sandboxes::sandbox::{SANDBOXES_PER_SLOT, Sandbox as Walled, Slot, Wall, Wall
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-pub use self::cpus::{allowed_cpus, slots};
+pub use self::cpus::{allowed_cpus, parse_list, slots};
 pub use self::host::{Host, MemoryLease};
 pub use self::lease::{PoolClosed, PoolHandle, SlotLease};
 pub(crate) use self::load::Load;

@@ -1,10 +1,13 @@
-//! The floors of HTTP and WebSocket: a bare actix-web server that echoes a body and broadcasts a message, nothing else.
+//! The floors of HTTP and WebSocket: a bare actix-web server that echoes a body, broadcasts a message and carries a shell, nothing else.
 
+use std::os::fd::OwnedFd;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use actix::{Actor, ActorContext, AsyncContext, Handler, Message, Recipient, StreamHandler};
 use actix_web::{App, HttpRequest, HttpResponse, HttpServer, web};
 use actix_web_actors::ws;
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
 
 /// What `gavel bench` is asked for to be this server, in a process of its own. It is not a bench.
 pub(super) const SERVER: &str = "bare-server";
@@ -16,7 +19,8 @@ type Hub = Arc<Mutex<Vec<Recipient<Broadcast>>>>;
 #[rtype(result = "()")]
 struct Broadcast(web::Bytes);
 
-struct Session(Hub);
+/// With a shell, from the first text that it is sent.
+struct Session(Hub, Option<Arc<AsyncFd<OwnedFd>>>);
 
 impl Actor for Session {
     type Context = ws::WebsocketContext<Self>;
@@ -41,9 +45,38 @@ impl StreamHandler<Result<ws::Message, ws::ProtocolError>> for Session {
     fn handle(&mut self, message: Result<ws::Message, ws::ProtocolError>, ctx: &mut Self::Context) {
         match message {
             Ok(ws::Message::Ping(bytes)) => ctx.pong(&bytes),
+            Ok(ws::Message::Text(keys)) => self.type_in(&keys, ctx).unwrap_or_else(|_| ctx.stop()),
             Ok(ws::Message::Close(_)) | Err(_) => ctx.stop(),
             _ => {}
         }
+    }
+}
+
+impl Session {
+    fn type_in(&mut self, keys: &str, ctx: &mut ws::WebsocketContext<Self>) -> std::io::Result<()> {
+        if let Some(master) = &self.1 {
+            return Ok(rustix::io::write(master, keys.as_bytes()).map(drop)?);
+        }
+        let master = self
+            .1
+            .insert(Arc::new(crate::workspaces::terminals::bare_shell()?));
+        ctx.add_message_stream(futures_util::stream::unfold(
+            Arc::clone(master),
+            |master| async {
+                let mut piece = [0; 4096];
+                let count = master
+                    .async_io(Interest::READABLE, |it| {
+                        Ok(rustix::io::read(it, &mut piece)?)
+                    })
+                    .await
+                    .ok()?;
+                Some((
+                    Broadcast(web::Bytes::copy_from_slice(&piece[..count])),
+                    master,
+                ))
+            },
+        ));
+        Ok(())
     }
 }
 
@@ -63,7 +96,7 @@ async fn socket(
     stream: web::Payload,
     hub: web::Data<Hub>,
 ) -> actix_web::Result<HttpResponse> {
-    ws::start(Session(hub.get_ref().clone()), &request, stream)
+    ws::start(Session(hub.get_ref().clone(), None), &request, stream)
 }
 
 async fn broadcast(body: web::Bytes, hub: web::Data<Hub>) -> HttpResponse {
@@ -88,6 +121,7 @@ pub(super) fn serve() -> anyhow::Result<()> {
         })
         .workers(std::thread::available_parallelism()?.get())
         .max_connections(20_000)
+        .tcp_nodelay(true)
         .backlog(8_192)
         .bind(("127.0.0.1", 0))?;
         if let Some(address) = server.addrs().first() {

@@ -27,6 +27,7 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("users", users::run),
     ("siege", siege::run),
     ("sessions", sessions::run),
+    ("workspaces", crate::workspaces::run),
     ("idle", idle::run),
     ("compare", compare::run),
     ("cluster", cluster::run),

@@ -82,7 +82,7 @@ pub(super) fn resident_mib(pid: u32) -> anyhow::Result<f64> {
 }
 
 /// CPU time of a process so far, user and system.
-fn cpu_ms(pid: u32) -> anyhow::Result<f64> {
+pub(super) fn cpu_ms(pid: u32) -> anyhow::Result<f64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
     let (_, fields) = stat.rsplit_once(") ").context("no command name")?;
     let ticks: Vec<f64> = fields

@@ -85,7 +85,7 @@ async fn spawn_all(spawners: &mut [Floor], number: usize) -> anyhow::Result<f64>
 }
 
 /// Posts `number` submissions, waits for all verdicts, returns how many per second.
-async fn judge_all(address: SocketAddr, number: usize) -> anyhow::Result<f64> {
+pub(super) async fn judge_all(address: SocketAddr, number: usize) -> anyhow::Result<f64> {
     let begin = Instant::now();
     let share = |sender: usize| number / SENDERS + usize::from(sender < number % SENDERS);
     let senders = (0..SENDERS).map(|sender| submit(address, share(sender)));

@@ -26,6 +26,7 @@ mod siege;
 mod trainers;
 mod users;
 mod walls;
+mod workspaces;
 mod ws_load;
 
 pub use command::{Options, run};

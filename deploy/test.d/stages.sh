@@ -9,7 +9,7 @@ check_typos() { "$cache/python/bin/typos"; }
 check_scripts() {
   # Every tracked file that begins with a line for a shell, and what these files source.
   git ls-files -z --cached --others --exclude-standard deploy .ci testdata ':!testdata/hostile' ':!testdata/problems' |
-    xargs -0 grep -lE -m1 '^#!.*(bash|[ /]sh)$' | xargs shellcheck --external-sources deploy/machine.sh
+    xargs -0 grep -lE -m1 '^#!.*(bash|[ /]sh)$' | xargs shellcheck --external-sources deploy/machine.sh workspaces/profiles/*.sh
   deploy/systemd/check
   deploy/kubernetes/check
 }
@@ -34,7 +34,7 @@ check_generated() {
 
 tests_tidy() { run_tests --test tidy; }
 
-tests_unit() { run_tests_of unit judging runner sandboxes actors cluster gavel -- --lib --bins; }
+tests_unit() { run_tests_of unit judging runner sandboxes actors workspaces cluster gavel -- --lib --bins; }
 
 # Of each kind of toolchain one or two languages do all their deeds here; all others are compiled and run (tests `languages`), and do them
 # with --full.
@@ -111,7 +111,7 @@ check_broker() { deploy/rabbitmq.d/check one_node without_streams definitions; }
 # replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
 # the power of, nor minutes. --failures has them all, and nothing else.
 ROWS=(row_02 row_14 row_21_a_stream row_24 row_25 row_28_a_judgehost the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: row_30_records_survive)
+  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: workspaces:: row_30_records_survive)
 tests_cluster() {
   local name=test-cluster broker leave_out='' targets=()
   # Tests run as root where the walls need it, and so must the broker that they end and start again.
@@ -225,7 +225,7 @@ check_benches() {
     trap 'deploy/rabbitmq wipe --name benches' EXIT
     broker=$(deploy/rabbitmq start --name benches)
   else
-    sed -i -E '/cluster|first|overload|runs|sessions|siege|trainers|users|walls/d' "$logs/benches.list"
+    sed -i -E '/cluster|first|overload|runs|sessions|siege|trainers|users|walls|workspaces/d' "$logs/benches.list"
   fi
   while read -r name; do
     as_root env GAVEL_BENCH_AMQP="$broker" "$gavel" bench "$name" --quick --json </dev/null

@@ -36,10 +36,13 @@ pub const DELIVERY: &str = "delivery";
 /// That a run is shown no more, under its id.
 pub const WITHDRAWN: &str = "withdrawn";
 
+/// A workspace, under its id. They change often, and nobody is told of it.
+pub const WORKSPACE: &str = "workspace";
+
 /// The kinds that this version acts on. It keeps the others.
 pub const KINDS: &[&str] = &[
     PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION, WEBHOOK, DELIVERY,
-    WITHDRAWN,
+    WITHDRAWN, WORKSPACE,
 ];
 
 /// One write of a record.

@@ -15,3 +15,4 @@ pub mod outcome;
 pub mod root;
 pub mod sandbox;
 pub mod trusted;
+pub mod workspace;

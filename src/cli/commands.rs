@@ -7,8 +7,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
 use super::{
-    admin, bench, cancel, demo, judge, lint, manual, run, serve, submit, validate_output, verify,
-    watch,
+    admin, app, bench, cancel, demo, judge, lint, manual, race, run, serve, submit,
+    validate_output, verify, watch, workspace,
 };
 use crate::system::Role;
 
@@ -54,6 +54,13 @@ enum Command {
     Cancel(cancel::Args),
     /// Lets teams play the demo contest of a running server
     Demo(demo::Args),
+    /// Sandboxes with a terminal, on a server
+    #[command(subcommand)]
+    Workspace(workspace::Args),
+    /// Lets builders race on a repository
+    Race(race::Args),
+    /// Makes an app of a prompt or a folder, and prints its address
+    App(app::Args),
     /// Examines this machine: what is there, what is missing, and the command that mends it
     Doctor(doctor::Args),
     /// The default output validator: compares standard input with an answer; exits with 42 or 43
@@ -81,6 +88,9 @@ pub(crate) fn run() -> ExitCode {
         Command::Watch(args) => watch::run(&args),
         Command::Cancel(args) => cancel::run(&args),
         Command::Demo(args) => demo::run(&args),
+        Command::Workspace(args) => workspace::run(&args),
+        Command::Race(args) => race::run(&args),
+        Command::App(args) => app::run(&args),
         Command::Doctor(args) => doctor::run(&args),
         Command::ValidateOutput(args) => validate_output::run(&args),
         Command::Manual(args) => manual::run(&args, Gavel::command()),

@@ -1,6 +1,7 @@
 //! The command line: a file per subcommand.
 
 pub(crate) mod admin;
+mod app;
 pub(crate) mod bench;
 pub(crate) mod board;
 mod built_in;
@@ -13,6 +14,7 @@ pub(crate) mod judge;
 pub(crate) mod lint;
 mod machines;
 pub(crate) mod manual;
+mod race;
 mod run;
 pub(crate) mod serve;
 pub(crate) mod submit;
@@ -20,3 +22,4 @@ pub(crate) mod table;
 pub(crate) mod validate_output;
 pub(crate) mod verify;
 pub(crate) mod watch;
+mod workspace;

@@ -14,9 +14,9 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 use super::api::Api;
 
 /// How long a server may be away before the client gives up.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 /// The server pings more often than this.
-const SILENCE: Duration = Duration::from_secs(60);
+pub(super) const SILENCE: Duration = Duration::from_secs(60);
 
 /// What is followed.
 #[derive(Clone, Debug)]
@@ -96,7 +96,7 @@ pub(crate) async fn follow(
     }
 }
 
-enum Broken {
+pub(super) enum Broken {
     Final(anyhow::Error),
     Connection(anyhow::Error),
 }
@@ -155,7 +155,9 @@ async fn once(
 }
 
 /// A key or a certificate that is refused will not be better in a moment.
-async fn connect(api: &Api) -> Result<WebSocketStream<MaybeTlsStream<TcpStream>>, Broken> {
+pub(super) async fn connect(
+    api: &Api,
+) -> Result<WebSocketStream<MaybeTlsStream<TcpStream>>, Broken> {
     let url = api.socket_url();
     let failed = |error| anyhow::Error::new(error).context(format!("failed to connect to {url}"));
     let request = url.as_str().into_client_request();
@@ -163,7 +165,7 @@ async fn connect(api: &Api) -> Result<WebSocketStream<MaybeTlsStream<TcpStream>>
     if let Some(key) = &api.key {
         request.headers_mut().insert("authorization", key.clone());
     }
-    let error = match tokio_tungstenite::connect_async(request).await {
+    let error = match tokio_tungstenite::connect_async_with_config(request, None, true).await {
         Ok((socket, _)) => return Ok(socket),
         Err(error) => error,
     };
@@ -179,7 +181,7 @@ async fn connect(api: &Api) -> Result<WebSocketStream<MaybeTlsStream<TcpStream>>
     })
 }
 
-fn refused(payload: &Value) -> anyhow::Error {
+pub(super) fn refused(payload: &Value) -> anyhow::Error {
     let text = |key: &str| payload[key].as_str().unwrap_or_default().to_owned();
     anyhow::anyhow!("{} ({})", text("message"), text("code"))
 }

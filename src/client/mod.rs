@@ -3,3 +3,4 @@
 pub(crate) mod api;
 pub(crate) mod feed;
 pub(crate) mod key;
+pub(crate) mod terminal;

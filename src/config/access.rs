@@ -1,10 +1,10 @@
 //! The keys that say how callers prove who they are, and what can be wrong with them.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+
 use std::path::PathBuf;
 
-use ipnet::IpNet;
+pub(crate) use judging::networks::network;
 use serde::{Deserialize, Serialize};
 
 use super::units::Span;
@@ -77,10 +77,4 @@ impl Issuer {
             .any(is_secret)
             .then_some("only public keys may stand here; a secret belongs into secret_file")
     }
-}
-
-/// Reads an address or a network: `10.0.0.0/8`.
-pub(crate) fn network(text: &str) -> Option<IpNet> {
-    let single = || text.parse::<IpAddr>().ok().map(IpNet::from);
-    text.parse().ok().or_else(single)
 }

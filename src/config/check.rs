@@ -14,6 +14,7 @@ pub(crate) fn problems(config: &Config, machine: &Machine) -> Vec<(String, Strin
     websocket(config, &mut found);
     admission(config, &mut found);
     super::runs::problems(config, &mut found);
+    super::workspaces::problems(config, &mut found);
     found.must(
         is_factor(config.judging.time_factor),
         "judging.time_factor",

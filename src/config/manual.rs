@@ -8,7 +8,8 @@ use super::layers::variable_of;
 use super::model::Config;
 
 /// Where the structs of the configuration are declared.
-const SOURCES: [&str; 12] = [
+const SOURCES: [&str; 13] = [
+    "src/config/workspaces.rs",
     "src/config/runs.rs",
     "src/config/access.rs",
     "src/config/model.rs",
@@ -198,7 +199,14 @@ fn the_manual_lists_every_key_as_it_is() {
     assert_eq!(silent, None, "a key needs a comment");
 
     let mut tables = tables(&keys, &defaults);
-    for page in ["configuration", "runs", "webhooks", "coming-from"] {
+    for page in [
+        "configuration",
+        "runs",
+        "webhooks",
+        "coming-from",
+        "workspaces",
+        "apps",
+    ] {
         let path = &format!("docs/{page}.md");
         let fresh = renewed(&read(path), &mut tables);
         if std::env::var_os("WRITE_MANUAL").is_some() {

@@ -19,3 +19,4 @@ pub(crate) mod runs;
 #[cfg(test)]
 mod shipped;
 pub(crate) mod units;
+pub(crate) mod workspaces;

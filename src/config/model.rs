@@ -15,6 +15,7 @@ use super::places::Places;
 use super::pools::Pools;
 use super::runs::{Dify, Judge0, Piston, Runs, SandboxFusion, Webhooks};
 use super::units::{Size, Span, socket_address};
+use super::workspaces::{Apps, Workspaces};
 
 /// The whole configuration.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -44,6 +45,10 @@ pub(crate) struct Config {
     pub(crate) sandboxfusion: SandboxFusion,
     /// The API of Dify's sandbox.
     pub(crate) dify: Dify,
+    /// Sandboxes with terminals.
+    pub(crate) workspaces: Workspaces,
+    /// Their ports.
+    pub(crate) apps: Apps,
     /// The languages.
     pub(crate) languages: Languages,
     /// The pools: back ends, slots and budgets.

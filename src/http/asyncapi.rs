@@ -6,12 +6,14 @@ use actix_web::{HttpResponse, Responder};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
-use super::requests::Payload;
+use super::requests::{Payload, Typed};
 use super::session::{Complaint, Dropped, Nothing};
 use crate::service::views::feed::{Queued, Started, Verdict};
 use crate::service::views::lists::SubmissionLine;
 use crate::service::views::shapes::{CompileView, PlaceView, RunView};
 use crate::service::views::standings::ScoreboardMessage;
+use crate::service::views::workspaces::{JobView, WorkspaceView};
+use crate::service::workspaces::following::{Build, TerminalOutput};
 
 /// Who sends a message, and what it has beside its own fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,6 +53,13 @@ fn whole() -> Value {
     all.add::<Verdict<'_>>(Progress, "verdict", "The judgement ended.");
     all.add::<ScoreboardMessage>(Notice, "scoreboard", "A board, or its changes.");
     all.add::<SubmissionLine>(Notice, "submission_changed", "A line of a list.");
+    all.add::<Typed>(Request, "terminal_input", "Types into a terminal.");
+    all.add::<Typed>(Request, "terminal_resize", "Gives it another size.");
+    all.add::<WorkspaceView>(Notice, "workspace", "How a workspace stands.");
+    all.add::<TerminalOutput<'_>>(Notice, "terminal_output", "What it wrote.");
+    all.add::<Build<'_>>(Notice, "build_bell", "Its first bell.");
+    all.add::<Build<'_>>(Notice, "build_completed", "It has ended.");
+    all.add::<JobView>(Notice, "job_completed", "All of a race have ended.");
     all.add::<Dropped>(Notice, "resync", "Events were dropped: subscribe again.");
     all.add::<Complaint<'_>>(Notice, "error", "Something was refused.");
     all.add::<Nothing>(Notice, "pong", "The answer to a ping.");

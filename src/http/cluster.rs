@@ -74,6 +74,8 @@ pub(crate) struct ClusterState {
     snapshots: Arc<dyn Snapshots>,
     /// A snapshot reads the whole store and lies on its disk until it was sent: one at a time.
     exporting: Arc<Semaphore>,
+    /// Where hosts of workspaces are taken in.
+    pub(super) directory: Option<Arc<workspaces::directory::Directory>>,
 }
 
 impl Snapshots for Store {
@@ -103,6 +105,7 @@ impl ClusterState {
             store,
             snapshots,
             exporting: Arc::new(Semaphore::new(1)),
+            directory: None,
         }
     }
 }
@@ -131,10 +134,14 @@ pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io
 
 /// The routes, behind the secret.
 pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterState>) {
+    if let Some(directory) = &state.directory {
+        app.app_data(web::Data::from(Arc::clone(directory)));
+    }
     let routes = web::scope(wire::BASE)
         .app_data(state)
         .wrap(from_fn(authorize))
         .route("/problems", web::get().to(problems))
+        .route("/workspaces", web::get().to(super::tunnels::open))
         .route("/inventory", web::get().to(inventory))
         .route("/packages/{hash}", web::get().to(package))
         .route("/artifacts/{hash}", web::get().to(artifact))

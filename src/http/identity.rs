@@ -19,6 +19,16 @@ pub(super) const SESSION: &str = "gavel_session";
 /// They say why a gateway does not get on, so they do not wait until it has read the stream.
 const DIAGNOSES: [&str; 2] = ["/api/v1/system", "/metrics"];
 
+/// An app on a sibling of the page's host could plant a session of its maker in a visitor's browser, but none with this prefix.
+pub(crate) fn session_cookie(config: &crate::config::model::Config) -> &'static str {
+    let is_secure = config.http.tls.is_on() || config.http.public_url.starts_with("https:");
+    if is_secure && !config.apps.url.is_empty() {
+        "__Host-gavel_session"
+    } else {
+        SESSION
+    }
+}
+
 impl FromRequest for Caller {
     type Error = ApiError;
     type Future = LocalBoxFuture<'static, Result<Self, ApiError>>;
@@ -50,7 +60,10 @@ pub(super) async fn identify(
         system,
         request,
         access
-            .identify(proof(headers), address(system, request))
+            .identify(
+                proof(headers, system.session_cookie),
+                address(system, request),
+            )
             .await,
     )?;
     if let Some(user) = headers.get(USER) {
@@ -85,7 +98,7 @@ pub(super) fn counted(
     identified
 }
 
-fn proof(headers: &HeaderMap) -> Proof<'_> {
+fn proof<'a>(headers: &'a HeaderMap, cookie: &str) -> Proof<'a> {
     if let Some(value) = headers.get(AUTHORIZATION) {
         return value
             .to_str()
@@ -98,7 +111,7 @@ fn proof(headers: &HeaderMap) -> Proof<'_> {
         .get_all(COOKIE)
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let mut cookies = cookies.filter_map(|one| str::from_utf8(one).ok()?.trim().split_once('='));
-    let own = cookies.find(|(name, _)| *name == SESSION);
+    let own = cookies.find(|(name, _)| *name == cookie);
     own.map_or(Proof::Nothing, |(_, value)| Proof::Cookie(value))
 }
 

@@ -6,6 +6,7 @@ use actix_web::web;
 use anyhow::Context;
 use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
+use workspaces::apps::{self, Apps};
 
 use super::address::BoundAddress;
 use super::foreign::Api;
@@ -19,6 +20,7 @@ use crate::system::{Role, System};
 /// Where it will listen.
 pub(crate) struct Addresses {
     api: Option<BoundAddress>,
+    apps: Option<BoundAddress>,
     packages: Option<BoundAddress>,
     health: Option<BoundAddress>,
     foreign: Vec<(Api, BoundAddress)>,
@@ -51,6 +53,7 @@ impl Addresses {
             foreign: foreign.collect::<Result<_, _>>()?,
             tls: tls.map(tls::open).transpose().context("http.tls")?,
             api: bind(role.keeps(), Some(config.http.listen), "--listen")?,
+            apps: bind(role.keeps(), Some(config.apps.listen), "apps.listen")?,
             packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
             health: bind(!role.keeps(), config.cluster.health, "cluster.health")?,
         })
@@ -68,6 +71,9 @@ impl Addresses {
         if self.api.is_some() {
             guard_the_door(config, system).await?;
         }
+        self.apps
+            .map(|bound| serve_apps(config, system, bound))
+            .transpose()?;
         let start = |bound: BoundAddress, only| {
             anyhow::Ok(server::start(
                 config,
@@ -165,7 +171,8 @@ fn serve_packages(
         return Ok(None);
     };
     let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
-    let state = system.for_members(secret).context("there is no store")?;
+    let mut state = system.for_members(secret).context("there is no store")?;
+    state.directory = Some(Arc::clone(system.service().directory()));
     let running = cluster::start(bound.listen()?, web::Data::new(state))?;
     let advertise = &config.cluster.advertise;
     let url = if advertise.is_empty() {
@@ -176,4 +183,28 @@ fn serve_packages(
     tracing::info!(url, "packages are served to judgehosts");
     *gateway.url.lock() = Some(url);
     Ok(Some(running))
+}
+
+fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::Result<()> {
+    let (listener, proxies) = (bound.listen()?, system.proxies.clone());
+    listener.set_nonblocking(true)?;
+    let usual = format!("http://*.localhost:{}", listener.local_addr()?.port());
+    let addresses = apps::Addresses::of(&config.apps.url)
+        .or(apps::Addresses::of(&usual))
+        .context("apps.url")?;
+    system.service().serve_apps_at(addresses.clone());
+    let apps = Arc::new(Apps {
+        directory: Arc::clone(system.service().directory()),
+        addresses,
+        is_proxy: Box::new(move |peer| proxies.iter().any(|it| it.contains(&peer))),
+    });
+    system.beside("apps", move || {
+        let (apps, listener) = (Arc::clone(&apps), listener.try_clone());
+        async {
+            match listener.and_then(tokio::net::TcpListener::from_std) {
+                Ok(listener) => apps.serve(listener).await,
+                Err(error) => tracing::error!(%error, "apps are not served"),
+            }
+        }
+    })
 }

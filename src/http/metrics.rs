@@ -18,12 +18,15 @@ const SECONDS: [f64; 14] = [
     0.000_1, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 30.0,
 ];
 
+const BUILD_SECONDS: [f64; 8] = [1.0, 5.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0];
+
 /// Installs the recorder; from then on counters count.
 ///
 /// # Errors
 /// When a recorder is installed already.
 pub(crate) fn install() -> Result<PrometheusHandle, BuildError> {
     PrometheusBuilder::new()
+        .set_buckets_for_metric(Matcher::Prefix("gavel_build_".to_owned()), &BUILD_SECONDS)?
         .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)?
         .install_recorder()
 }

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use utoipa::OpenApi;
 
 use super::{
-    admin, batches, contests, create, health, languages, metrics, problems, runs, signing_in,
-    statements, submissions, system, uploads, verification, webhooks,
+    admin, batches, contests, create, health, jobs, languages, metrics, problems, runs, signing_in,
+    statements, submissions, system, uploads, verification, webhooks, workspaces,
 };
 
 /// The document.
@@ -51,6 +51,18 @@ use super::{
         contests::read,
         contests::scoreboard,
         system::read,
+        workspaces::profiles,
+        workspaces::list,
+        workspaces::create,
+        workspaces::read,
+        workspaces::end,
+        workspaces::extend,
+        workspaces::recording,
+        workspaces::status,
+        jobs::list,
+        jobs::create,
+        jobs::read,
+        jobs::cancel,
         signing_in::sign_in,
         signing_in::sign_out,
         signing_in::whoami,
@@ -112,7 +124,7 @@ const HEADERS: [(&str, &str, &str); 5] = [
     ("RateLimit-Policy", "202 429", "the limits"),
 ];
 
-const TAGS: [(&str, &str); 9] = [
+const TAGS: [(&str, &str); 10] = [
     ("access", "Signing in and out."),
     ("admin", "Tenants, accounts and keys."),
     ("contests", "Contests and their scoreboards."),
@@ -122,6 +134,7 @@ const TAGS: [(&str, &str); 9] = [
     ("submissions", "Programs and their verdicts."),
     ("system", "The state of the server."),
     ("webhooks", "Being told of submissions and runs."),
+    ("workspaces", "Sandboxes with terminals: races and apps."),
 ];
 
 pub(crate) fn whole() -> Value {

@@ -40,6 +40,10 @@ fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> b
     {
         return true;
     }
+    // Under the name of an app, cookies are that app's on every port.
+    if workspaces::apps::is_app(origin) {
+        return false;
+    }
     if is_open {
         return is_local(origin);
     }

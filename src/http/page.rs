@@ -21,7 +21,10 @@ use crate::system::System;
 struct Built;
 
 /// Those of `web/src/Pages.svelte`.
-const ADDRESSES: [&str; 6] = [
+const ADDRESSES: [&str; 9] = [
+    "GET /apps",
+    "GET /jobs",
+    "GET /jobs/{id}",
     "GET /",
     "GET /run",
     "GET /sign-in",

@@ -6,9 +6,12 @@ use actors::scoreboard::View;
 use actors::sessions::Topic;
 use judging::ids::ContestId;
 use serde::Deserialize;
+use uuid::Uuid;
+use workspaces::link::Input;
 
 use super::error::{ApiError, Code};
 use crate::service::submission_id;
+use crate::service::workspaces::following::Form;
 
 /// One message of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,16 +23,35 @@ pub(crate) enum Request {
         queue: bool,
     },
     /// Send no more of them.
-    Unsubscribe { topic: Topic },
+    Unsubscribe {
+        topic: Topic,
+    },
     /// Say that you are there.
     Ping,
+    /// Of a workspace or a race.
+    Follow(Uuid, Form),
+    Unfollow(Uuid),
+    Type(Typed, Input),
 }
 
 #[derive(Deserialize)]
 struct Message {
     r#type: String,
     #[serde(default)]
-    payload: Payload,
+    payload: serde_json::Map<String, serde_json::Value>,
+}
+
+/// Keys or a size for a terminal that the session follows.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Typed {
+    pub(super) workspace_id: Option<String>,
+    /// With `tool`, in place of `workspaceId`.
+    pub(super) job_id: Option<String>,
+    pub(super) tool: Option<String>,
+    data: Option<String>,
+    cols: Option<u16>,
+    rows: Option<u16>,
 }
 
 #[derive(Default, Deserialize, utoipa::ToSchema)]
@@ -38,13 +60,19 @@ struct Message {
 pub(super) struct Payload {
     submission_id: Option<String>,
     contest_id: Option<String>,
-    /// A job is a submission that came another way; its id is the submission's.
+    /// A race, or else a submission.
     job_id: Option<String>,
     /// A run is followed as a submission is.
     run_id: Option<String>,
     since: Option<u64>,
     /// Which board of a contest: the public one unless it says `jury`.
     view: Option<View>,
+    workspace_id: Option<String>,
+    /// Whether the output of terminals comes as binary messages.
+    #[serde(default)]
+    binary: bool,
+    /// False for the states of workspaces alone.
+    terminals: Option<bool>,
     /// With `contestId`: in place of the board, `submission_changed` for one's own submissions; for staff, for all.
     #[serde(default)]
     submissions: bool,
@@ -57,20 +85,55 @@ pub(super) struct Payload {
 ///
 /// # Errors
 /// [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
-pub(crate) fn parse(text: &str) -> Result<Request, ApiError> {
-    let message: Message = serde_json::from_str(text)
-        .map_err(|error| ApiError::new(Code::MalformedJson, format!("not a message: {error}")))?;
-    match message.r#type.as_str() {
-        "subscribe" => Ok(Request::Subscribe {
-            since: message.payload.since,
-            queue: message.payload.queue,
-            topic: topic(message.payload)?,
+pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Request, ApiError> {
+    let malformed = |error| ApiError::new(Code::MalformedJson, format!("not a message: {error}"));
+    let Message { r#type, payload } = serde_json::from_str(text).map_err(malformed)?;
+    if ["terminal_input", "terminal_resize"].contains(&&*r#type) {
+        let mut to = Typed::deserialize(payload).map_err(malformed)?;
+        let input = to.data.take().map(Input::Text).or(to
+            .cols
+            .zip(to.rows)
+            .map(|(cols, rows)| Input::Size(cols, rows)));
+        return Ok(Request::Type(
+            to,
+            input.ok_or_else(|| invalid("input has data, a size has cols and rows"))?,
+        ));
+    }
+    let payload = Payload::deserialize(payload).map_err(malformed)?;
+    let race = payload
+        .job_id
+        .as_ref()
+        .and_then(|id| id.parse().ok())
+        .filter(|id| is_race(*id));
+    let workspace = payload
+        .workspace_id
+        .as_ref()
+        .map(|id| id.parse().unwrap_or_default());
+    match (r#type.as_str(), workspace.or(race)) {
+        ("subscribe", Some(id)) if payload.terminals == Some(false) => {
+            Ok(Request::Follow(id, Form::None))
+        }
+        ("subscribe", Some(id)) => Ok(Request::Follow(
+            id,
+            if payload.binary {
+                Form::Binary
+            } else {
+                Form::Json
+            },
+        )),
+        ("unsubscribe", Some(id)) => Ok(Request::Unfollow(id)),
+        ("subscribe", None) => Ok(Request::Subscribe {
+            since: payload.since,
+            queue: payload.queue,
+            topic: topic(payload)?,
         }),
-        "unsubscribe" => Ok(Request::Unsubscribe {
-            topic: topic(message.payload)?,
+        ("unsubscribe", None) => Ok(Request::Unsubscribe {
+            topic: topic(payload)?,
         }),
-        "ping" => Ok(Request::Ping),
-        _ => Err(invalid("the type is one of subscribe, unsubscribe, ping")),
+        ("ping", _) => Ok(Request::Ping),
+        _ => Err(invalid(
+            "the type is one of subscribe, unsubscribe, ping, terminal_input, terminal_resize",
+        )),
     }
 }
 
@@ -124,6 +187,11 @@ impl Allowance {
         }
         allowed
     }
+
+    /// Makes the last message count less.
+    pub(crate) fn give_back(&mut self, part: f64) {
+        self.left += part;
+    }
 }
 
 #[cfg(test)]
@@ -134,7 +202,7 @@ mod tests {
 
     fn check(text: &str, expected: Result<Request, &str>) {
         assert_eq!(
-            parse(text).map_err(|error| error.code()),
+            parse(text, |_| false).map_err(|error| error.code()),
             expected,
             "{text}"
         );

@@ -5,14 +5,16 @@ use actix_web::{FromRequest, Handler, Responder, Route, web};
 
 use super::error::{ApiError, Code};
 use super::{
-    admin, asyncapi, batches, contests, create, health, languages, metrics, openapi, problems,
-    runs, signing_in, statements, submissions, system, uploads, verification, webhooks, websocket,
+    admin, asyncapi, batches, contests, create, health, jobs, languages, metrics, openapi,
+    problems, runs, signing_in, statements, submissions, system, uploads, verification, webhooks,
+    websocket, workspaces,
 };
 
 /// Adds them to an application. A path answers other methods with those that it has.
 pub(super) fn configure(app: &mut web::ServiceConfig) {
     let mut all = Routes::default();
     of_judging(&mut all);
+    of_workspaces(&mut all);
     of_access(&mut all);
     super::page::add(&mut all);
     all.mount(app);
@@ -70,6 +72,24 @@ fn of_judging(all: &mut Routes) {
     all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
     all.add("GET /api/v1/system", system::read);
     all.add("POST /api/v1/system/faults", system::plant);
+}
+
+fn of_workspaces(all: &mut Routes) {
+    all.add("GET /api/v1/profiles", workspaces::profiles);
+    all.add("GET /api/v1/workspaces", workspaces::list);
+    all.add("POST /api/v1/workspaces", workspaces::create);
+    all.add("GET /api/v1/workspaces/{id}", workspaces::read);
+    all.add("DELETE /api/v1/workspaces/{id}", workspaces::end);
+    all.add("POST /api/v1/workspaces/{id}/extend", workspaces::extend);
+    all.add(
+        "GET /api/v1/workspaces/{id}/recording",
+        workspaces::recording,
+    );
+    all.add("GET /api/status/{id}", workspaces::status);
+    all.add("GET /api/jobs", jobs::list);
+    all.add("POST /api/jobs", jobs::create);
+    all.add("GET /api/jobs/{id}", jobs::read);
+    all.add("POST /api/jobs/{id}/cancel", jobs::cancel);
 }
 
 fn of_access(all: &mut Routes) {

@@ -4,6 +4,9 @@
 //! and queued events are bounded by the hub. A client that does not read freezes this actor with its timers (its future is
 //! polled by the socket), so the socket itself evicts it: see `server.rs`.
 
+mod terminals;
+
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -57,6 +60,7 @@ impl Drop for Place {
 pub(crate) struct Session {
     system: web::Data<System>,
     watch: Watch,
+    followed: HashMap<uuid::Uuid, terminals::Followed>,
     inbox: Option<Inbox>,
     /// Ends when its caller's proof does.
     lapsed: Option<LocalBoxFuture<'static, ()>>,
@@ -106,6 +110,7 @@ impl Session {
         Self {
             allowance: Allowance::new(limits.inbound_burst, limits.inbound_per_second, now),
             watch,
+            followed: HashMap::new(),
             inbox: Some(inbox),
             lapsed: Some(lapsed),
             pieces: Vec::new(),
@@ -119,7 +124,16 @@ impl Session {
     }
 
     fn obey(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
-        let done = requests::parse(text).and_then(|request| match request {
+        let request = requests::parse(text, |id| {
+            self.system.service().is_job(self.watch.caller(), id)
+        });
+        let done = request.and_then(|request| match request {
+            Request::Follow(id, form) => self.follow(id, form, ctx),
+            Request::Unfollow(id) => {
+                self.unfollow(id, ctx);
+                Ok(())
+            }
+            Request::Type(to, input) => self.type_in(&to, input),
             Request::Ping => {
                 ctx.text(feed::envelope("pong", 0, times::now(), Nothing {}));
                 Ok(())

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::error::{ApiError, ErrorBody};
-use super::identity::{SESSION, identify};
+use super::identity::identify;
 use super::{proxies, unknown_fields};
 use crate::service::access::{Grant, Secret};
 use crate::service::views::times;
@@ -120,7 +120,7 @@ fn cookie(
         || system.http.public_url.starts_with("https:")
         || proxies::client(request, &system.proxies).is_secure;
     let (seconds, secure) = (lasts.as_secs(), if is_secure { "; Secure" } else { "" });
-    let line =
-        format!("{SESSION}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}");
+    let name = system.session_cookie;
+    let line = format!("{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}");
     (SET_COOKIE, line)
 }

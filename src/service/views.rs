@@ -9,6 +9,7 @@ pub(crate) mod standings;
 #[cfg(test)]
 mod tests;
 pub(crate) mod times;
+pub(crate) mod workspaces;
 
 pub(crate) use fields::Seen;
 pub(super) use fields::sees;

@@ -115,6 +115,10 @@ impl Service {
 }
 
 impl Watch {
+    pub(crate) fn caller(&self) -> &Caller {
+        &self.caller
+    }
+
     /// Follows a submission from its beginning unless `since` says otherwise; a board begins with a snapshot. Answers with a submission
     /// that is not here, but which another gateway may have just taken in: see [`Watch::give_up`].
     pub(crate) fn subscribe(

@@ -16,6 +16,7 @@ use cluster::broker::BrokerState;
 use cluster::gateway::StreamRecords;
 use cluster::threads;
 use sandboxes::languages::Catalogue;
+use workspaces::directory::Directory;
 
 use super::judging::{self, Half, Judging};
 use super::{live, pools, settings};
@@ -23,6 +24,7 @@ use crate::amqp::{Gateway, GatewayParts, Wire};
 use crate::config::model::Http;
 use crate::contests::{self, Contests};
 use crate::service::access::{Access, Informed, Issuers};
+use crate::service::workspaces::Workspaces;
 use crate::service::{Parts, Service, Speakers};
 
 /// Messages that wait for an actor that follows the log: pings, and planted failures.
@@ -163,6 +165,13 @@ impl Half<'_> {
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
             records: records.clone(),
             webhooks: settings::webhooks(self.config)?,
+            workspaces: Workspaces {
+                directory: Directory::open(records.clone())
+                    .context("failed to read the workspaces")?,
+                config: self.config.workspaces.clone(),
+                addresses: Default::default(),
+                admitting: Default::default(),
+            },
         });
         if self.launch.in_background {
             self.deliver(keeping, Arc::clone(&service))

@@ -65,7 +65,7 @@ pub(crate) fn wall(
     };
     match settings.wall {
         WallKind::Native => {
-            let accounts: Vec<Account> = slots(kind, "")
+            let accounts: Vec<Account> = slots(kind, "", &[])
                 .iter()
                 .map(|slot| Account {
                     name: format!("gavel{}", slot.index),
@@ -235,7 +235,8 @@ pub(super) fn start(
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> anyhow::Result<Pools> {
-    let machine = Machine::new(machine::Machine::this().for_programs());
+    let machine =
+        Machine::new(machine::Machine::this().for_programs() - config.workspaces.memory.0);
     let mut pools = Vec::new();
     for ((kind, settings), standing) in config.pools.on().zip(walls) {
         pools.push(start_one(
@@ -275,7 +276,7 @@ fn start_one(
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> PoolHandle {
-    let slots = slots(kind, &config.cluster.name);
+    let slots = slots(kind, &config.cluster.name, &config.workspaces.own_cpus());
     let at_once = at_once(settings, slots.len());
     say_slots(kind, settings, at_once);
     let remembered = Remembered::new(
@@ -361,8 +362,9 @@ pub(super) fn autoscale(settings: &Autoscale) -> AutoscaleConfig {
 
 /// A slot on every CPU, so that a pool finds an idle one whatever the others use. The first slots are kept ready, and each pool has its
 /// first ones elsewhere, as have processes whose names are told apart by their numbers: they do not know of each other's programs.
-fn slots(kind: PoolKind, name: &str) -> Vec<Slot> {
+fn slots(kind: PoolKind, name: &str, of_workspaces: &[u32]) -> Vec<Slot> {
     let mut cpus = actors::pool::allowed_cpus();
+    cpus.retain(|cpu| !of_workspaces.contains(cpu));
     let half = cpus.len() / 2;
     let own = name.bytes().map(usize::from).sum::<usize>() % cpus.len().max(1);
     cpus.rotate_left(own);

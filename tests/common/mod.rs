@@ -9,3 +9,4 @@ pub(crate) mod people;
 pub(crate) mod receiver;
 pub(crate) mod server;
 pub(crate) mod walls;
+pub(crate) mod workspaces;

@@ -53,3 +53,5 @@ mod uploads;
 mod verify;
 #[cfg(test)]
 mod walls;
+#[cfg(test)]
+mod workspaces;

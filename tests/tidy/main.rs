@@ -167,7 +167,11 @@ fn lib_and_mod_files_hold_no_logic() {
 }
 
 /// What each crate must not know.
-const BANNED: [(&str, &str); 7] = [
+const BANNED: [(&str, &str); 8] = [
+    (
+        "workspaces/Cargo.toml",
+        "actix-web cluster benches clap gavel libc",
+    ),
     (
         "statements/Cargo.toml",
         "actix actix-web tokio actors cluster sandboxes benches gavel",

@@ -12,11 +12,15 @@
   import { news } from "./state/news.svelte";
 
   const identity = new Reading(async () => (me.identity = await answer(api.GET("/api/v1/whoami"))));
+  const maySubmit = $derived(me.may("submit"));
+  const offered = new Reading(async () => (maySubmit ? answer(api.GET("/api/v1/profiles")) : undefined));
   const leaving = new Action();
   const links = $derived(
     [
       { href: "/", text: "Contests", shown: true },
       { href: "/run", text: "Run", shown: me.may("submit") },
+      { href: "/jobs", text: "Races", shown: offered.value?.profiles.length },
+      { href: "/apps", text: "Apps", shown: offered.value?.profiles.length },
       { href: "/system", text: "System", shown: me.may("admin") },
     ].filter((link) => link.shown),
   );
@@ -53,7 +57,7 @@
 {/if}
 <main id="main" class="stack" tabindex="-1">
   <Failure of={identity} /><Failure of={leaving} />
-  {#if me.identity}{#key me.key}<Pages />{/key}{/if}
+  {#if me.identity}{#key me.key}<Pages offered={offered.value} />{/key}{/if}
 </main>
 <div class="toasts stack" role="status" aria-label="News">
   {#if live.behind}<p class="note warn">

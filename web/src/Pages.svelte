@@ -2,7 +2,11 @@
 <script lang="ts">
   import Absent from "./parts/Absent.svelte";
   import Loaded from "./parts/Loaded.svelte";
+  import type { Schemas } from "./server/api";
   import { address } from "./state/address.svelte";
+  import { me } from "./state/me.svelte";
+
+  const { offered }: { offered?: Schemas["Profiles"] } = $props();
 
   function partsOf(path: string) {
     try {
@@ -23,6 +27,18 @@
     />
   {:else if first === "problems" && id}<Loaded page={() => import("./problem/Problem.svelte")} props={{ id }} />
   {:else if first === "run"}<Loaded page={() => import("./run/Run.svelte")} props={{}} />
+  {:else if first === "jobs" && id}<Loaded page={() => import("./workspaces/Race.svelte")} props={{ id }} />
+  {:else if first === "jobs" && offered?.profiles.length}<Loaded
+      page={() => import("./workspaces/Races.svelte")}
+      props={{ offered }}
+    />
+  {:else if first === "apps" && offered?.profiles.length}<Loaded
+      page={() => import("./workspaces/Apps.svelte")}
+      props={{ offered }}
+    />
+  {:else if first === "jobs" || first === "apps"}{#if offered || !me.may("submit")}<Absent
+        why="There are no workspaces for you here"
+      />{/if}
   {:else if first === "system"}<Loaded page={() => import("./system/System.svelte")} props={{}} />
   {:else if first === "sign-in"}<Loaded page={() => import("./home/SignIn.svelte")} props={{}} />
   {:else}<Absent />{/if}

@@ -111,7 +111,7 @@ impl Checks {
         if self.has_broker { "broker" } else { "store" }
     }
 
-    fn check_log(&self, now: Duration) -> Option<Refusal> {
+    pub(super) fn check_log(&self, now: Duration) -> Option<Refusal> {
         let wait = self.breaker.as_ref().and_then(|breaker| breaker.wait(now));
         let mut refusal = match (&self.held, wait) {
             (None, None) => return None,

@@ -78,6 +78,22 @@ pub(super) struct Clients {
     has_quotas: bool,
 }
 
+/// Refuses one more of `what` where a quota is used up.
+pub(super) fn beyond(
+    log: &QuotaLog,
+    limits: &QuotaLimits,
+    wall: Timestamp,
+    what: &str,
+) -> Option<Refusal> {
+    let (wait, window) = log.wait(limits, wall)?;
+    let (code, many, time) = match window {
+        QuotaWindow::Minute => ("quota_minute", limits.per_minute, "minute"),
+        QuotaWindow::Day => ("quota_day", limits.per_day, "day"),
+    };
+    let message = format!("Your quota is {many} {what} per {time}.");
+    Some(Refusal::too_many(code, message, wait))
+}
+
 impl Clients {
     pub(super) fn len(&self) -> usize {
         self.known.len()
@@ -140,13 +156,7 @@ impl Clients {
     /// Refuses who has used its quota.
     pub(super) fn check_quota(&self, limits: &Limits, wall: Timestamp) -> Option<Refusal> {
         let (user, limits) = limits.quota?;
-        let (wait, window) = self.log(user)?.wait(&limits, wall)?;
-        let (code, many, time) = match window {
-            QuotaWindow::Minute => ("quota_minute", limits.per_minute, "minute"),
-            QuotaWindow::Day => ("quota_day", limits.per_day, "day"),
-        };
-        let message = format!("Your quota is {many} submissions per {time}.");
-        Some(Refusal::too_many(code, message, wait))
+        beyond(self.log(user)?, &limits, wall, "submissions")
     }
 
     /// Refuses a stranger who would need a place while there is none.

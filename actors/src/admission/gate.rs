@@ -135,6 +135,41 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         Ok(admitted)
     }
 
+    /// Admits work that is no submission. It shares the bucket with them, and has a quota of the same size, of which `earlier` is used.
+    pub fn check_other(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        client: &Client,
+        earlier: &[Timestamp],
+    ) -> Result<(), Refusal> {
+        let mut limits = Limits::of(&self.config, tenant, user, client);
+        let (at, quota) = (self.moment(&limits), limits.quota.take());
+        let id = |number: usize| SubmissionId(uuid::Uuid::from_u128(number as u128));
+        let beyond = quota.and_then(|(_, quota)| {
+            let mut log = super::quota::QuotaLog::default();
+            earlier
+                .iter()
+                .enumerate()
+                .for_each(|(number, at)| log.note(*at, id(number), quota.depth()));
+            super::clients::beyond(&log, &quota, at.wall, "workspaces")
+        });
+        let mut checks = self.checks.lock();
+        let refusal = beyond
+            .or_else(|| checks.clients.check_bucket(&limits, at.now))
+            .or_else(|| checks.check_log(at.now))
+            .or_else(|| {
+                checks
+                    .clients
+                    .check_room(&limits, self.config.remembered_clients)
+            });
+        refusal
+            .inspect(|it| it.count("workspace"))
+            .map_or(Ok(()), Err)?;
+        checks.clients.take(&limits, id(0), at);
+        Ok(())
+    }
+
     /// Only quotas need the time of day.
     fn moment(&self, limits: &Limits) -> Moment {
         Moment {

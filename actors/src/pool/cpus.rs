@@ -27,7 +27,7 @@ pub fn allowed_cpus() -> Vec<u32> {
 }
 
 /// Reads `0-3,8,10-11`.
-fn parse_list(list: &str) -> Vec<u32> {
+pub fn parse_list(list: &str) -> Vec<u32> {
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         Some(first.parse().ok()?..=last.parse().ok()?)

@@ -74,7 +74,8 @@ pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreE
         revision: set.revision,
     };
     batch.put(Table::Records, key, &row)?;
-    batch.changes_records |= row.kind != judging::records::DELIVERY;
+    batch.changes_records |=
+        ![judging::records::DELIVERY, judging::records::WORKSPACE].contains(&row.kind.as_str());
     Ok(true)
 }
 

@@ -184,7 +184,7 @@ impl Members {
     }
 
     /// Whether everybody who is there has been heard.
-    pub(super) fn are_known(&self) -> bool {
+    pub fn are_known(&self) -> bool {
         let since = *self.listening.lock();
         since.is_some_and(|since| self.now().saturating_sub(since) >= ROUND)
     }

@@ -52,7 +52,8 @@ pub fn plain_path(path: &str) -> String {
     Vec::from_iter(path.split(['/', '\\']).filter(|part| *part != ".")).join("/")
 }
 
-pub(super) fn check_path(path: &str) -> Result<(), Refusal> {
+/// Refuses a path that could lead out of a directory.
+pub fn check_path(path: &str) -> Result<(), Refusal> {
     let is_odd = |part| ["", ".", ".."].contains(&part);
     if path.len() > 255
         || path.contains(char::is_control)

@@ -3,7 +3,7 @@
 //! **Invariant:** the architecture is checked before the number, so neither 32-bit entry nor the x32 numbers can reach a call
 //! under another name; both kill the process.
 
-use crate::policy::{Action, RULES, When};
+use crate::policy::{Action, RULES, Rule, When};
 use libc::sock_filter;
 
 const LOAD: u16 = 0x20; // BPF_LD | BPF_W | BPF_ABS
@@ -95,9 +95,9 @@ fn unless_password(index: u32, password: u64, denied: sock_filter) -> [sock_filt
 }
 
 /// What decides about one call by all the rules about it.
-fn decide(call: libc::c_long, kernel: Kernel, password: u64) -> Vec<sock_filter> {
+fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let mut steps = Vec::new();
-    for rule in RULES.iter().filter(|rule| rule.call == call) {
+    for rule in rules.iter().filter(|rule| rule.call == call) {
         let denied = verdict(rule.action);
         match rule.when {
             When::OnGvisor if kernel != Kernel::Gvisor => {}
@@ -134,8 +134,8 @@ fn decide(call: libc::c_long, kernel: Kernel, password: u64) -> Vec<sock_filter>
 }
 
 /// All call numbers in order, neighbours that are decided alike in one part.
-fn parts(kernel: Kernel, password: u64, kill: u32) -> Vec<Part> {
-    let mut calls: Vec<_> = RULES.iter().map(|rule| rule.call).collect();
+fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part> {
+    let mut calls: Vec<_> = rules.iter().map(|rule| rule.call).collect();
     calls.sort_unstable();
     calls.dedup();
     let allow = || vec![step(RETURN, ALLOW)];
@@ -149,7 +149,7 @@ fn parts(kernel: Kernel, password: u64, kill: u32) -> Vec<Part> {
         parts.pop_if(|last| last.from == from);
         parts.push(Part {
             from,
-            steps: decide(call, kernel, password),
+            steps: decide(rules, call, kernel, password),
         });
         parts.push(Part {
             from: from + 1,
@@ -188,6 +188,12 @@ fn search(parts: &[Part], program: &mut Vec<sock_filter>) {
 
 /// The whole filter. The runner's own calls carry `password`.
 pub fn assemble(kernel: Kernel, password: u64) -> Vec<sock_filter> {
+    assemble_of(&Vec::from_iter(RULES), kernel, password)
+}
+
+/// The same for other rules than those of judging.
+#[must_use]
+pub fn assemble_of(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let kill = match kernel {
         Kernel::Linux => KILL,
         Kernel::Gvisor => KILL_THREAD,
@@ -198,7 +204,7 @@ pub fn assemble(kernel: Kernel, password: u64) -> Vec<sock_filter> {
         step(RETURN, kill),
         step(LOAD, NUMBER_OFFSET),
     ];
-    search(&parts(kernel, password, kill), &mut program);
+    search(&parts(rules, kernel, password, kill), &mut program);
     program
 }
 

@@ -13,3 +13,4 @@ pub mod policy;
 pub mod protocol;
 pub mod stream;
 mod user_map;
+pub mod workspace;

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `shim` | prepares the sandboxes of one slot: forks a worker for each, which forks an init, PID 1 of the sandbox |
 //! | `box` | PID 1 of a container, and the worker of the container's one sandbox |
+//! | `workspace` | PID 1 of a workspace |
 //! | `launch` | starts a virtual machine and is its parent |
 //! | `guest` | PID 1 of a virtual machine |
 //! | `trial` | finds out whether an ordinary user may make namespaces on this host |
@@ -34,6 +35,7 @@ mod look;
 mod outputs;
 mod processes;
 mod pump;
+mod resident;
 mod restraint;
 mod root;
 mod run;
@@ -66,6 +68,11 @@ fn main() {
             .and_then(|(reader, writer)| container::run(reader, writer)),
         "trial" => standard_streams().and_then(|socket| users::trial(&socket, &args[2..])),
         "floor" => standard_streams().and_then(|socket| floor::run(&socket, &args[2..])),
+        "workspace" => match args.get(2) {
+            Some(path) => std::os::unix::net::UnixStream::connect(path).map(Into::into),
+            None => standard_streams(),
+        }
+        .and_then(resident::run),
         "launch" => standard_streams().and_then(launch::run),
         "guest" => guest::run(&args[2..]),
         "calibrate" => calibrate::run(),

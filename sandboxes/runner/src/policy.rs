@@ -71,6 +71,8 @@ macro_rules! call {
     };
 }
 
+pub mod workspace;
+
 const fn rule((call, constant): Call, when: When, action: Action) -> Rule {
     Rule {
         call,

@@ -34,6 +34,12 @@ pub(crate) fn use_own_files(proc: &OwnedFd) -> Step<Option<OwnedFd>> {
 /// filter refuses. A shim does this once for the sandboxes of its slot, because the kernel compiles the filter
 /// whenever it is loaded.
 pub(crate) fn restrict_programs() -> Step<()> {
+    forbid_privileges()?;
+    seccomp::load().step("load the system call filter")
+}
+
+/// No program that this process or its children execute gets a capability.
+pub(crate) fn forbid_privileges() -> Step<()> {
     sys::prctl(libc::PR_SET_NO_NEW_PRIVS, 1).step("forbid new privileges")?;
     for capability in 0..64 {
         match sys::prctl(libc::PR_CAPBSET_DROP, capability) {
@@ -42,8 +48,7 @@ pub(crate) fn restrict_programs() -> Step<()> {
             dropped => dropped.step("drop capabilities")?,
         }
     }
-    clear_inheritable().step("clear inheritable capabilities")?;
-    seccomp::load().step("load the system call filter")
+    clear_inheritable().step("clear inheritable capabilities")
 }
 
 /// Takes from a worker, for good, what no program may have.

@@ -14,8 +14,14 @@ use crate::sys;
 /// Where the tree is inside the pivoted file system.
 pub(crate) const TREE: &str = "/r";
 
-/// Device nodes programs may use: name, major, minor.
-const DEVICES: [(&str, u32, u32); 5] = [
+/// Name, major, minor.
+type Device = (&'static str, u32, u32);
+
+/// The controlling terminal, for who has one.
+pub(crate) const TTY: Device = ("tty", 5, 0);
+
+/// Device nodes all programs may use.
+const DEVICES: [Device; 5] = [
     ("null", 1, 3),
     ("zero", 1, 5),
     ("full", 1, 7),
@@ -33,7 +39,7 @@ pub(crate) const HOST_PROC: &str = "/proc-of-host";
 pub(crate) const BOX: &str = "/box-to-fill";
 
 /// Makes a new mount namespace whose root is the tree, and moves into it.
-pub(crate) fn build(isolation: &Isolation) -> Step<()> {
+pub(crate) fn build(isolation: &Isolation, more: &[Device]) -> Step<()> {
     let Isolation::Native { root, users, .. } = isolation else {
         return Err(broken("build a root without a native wall"));
     };
@@ -54,7 +60,7 @@ pub(crate) fn build(isolation: &Isolation) -> Step<()> {
         directory(&format!("{tree}{name}"))?;
     }
     let by_root = matches!(users, Users::Host);
-    devices(&tree, by_root)?;
+    devices(&tree, more, by_root)?;
     if !by_root {
         let proc = format!("{base}{HOST_PROC}");
         directory(&proc)?;
@@ -88,8 +94,8 @@ fn link(target: &str, path: &str) -> Step<()> {
     std::os::unix::fs::symlink(target, path).step(&format!("link {path}"))
 }
 
-fn devices(tree: &str, by_root: bool) -> Step<()> {
-    for (name, major, minor) in DEVICES {
+fn devices(tree: &str, more: &[Device], by_root: bool) -> Step<()> {
+    for (name, major, minor) in DEVICES.into_iter().chain(more.iter().copied()) {
         let path = format!("{tree}/dev/{name}");
         if by_root {
             make_device(&path, major, minor).step(&format!("make device {name}"))?;

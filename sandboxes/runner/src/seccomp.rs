@@ -3,7 +3,10 @@
 use std::io::{Error, Result};
 
 use libc::sock_filter;
-use runner::filter::{Kernel, assemble};
+use runner::filter::{Kernel, assemble, assemble_of};
+
+/// Without this flag the kernel slows every filtered program down against speculative store bypass.
+const SPEC_ALLOW: libc::c_uint = 4;
 
 /// By which the filter knows the runner's own system calls: of the random bytes that the kernel gave the runner when it began. Programs get
 /// others, and cannot read ours.
@@ -16,8 +19,6 @@ pub(crate) fn password() -> u64 {
 
 /// Loads the filter for this process and all it will start. For good.
 pub(crate) fn load() -> Result<()> {
-    // Without this flag the kernel slows every filtered program down against speculative store bypass.
-    const SPEC_ALLOW: libc::c_uint = 4;
     let password = password();
     match load_with(&mut assemble(Kernel::Linux, password), SPEC_ALLOW) {
         // gVisor's kernel has no such flag, and nothing it would prevent.
@@ -26,6 +27,18 @@ pub(crate) fn load() -> Result<()> {
         }
         outcome => outcome,
     }
+}
+
+/// The same with the policy of workspaces.
+pub(crate) fn load_for_workspace() -> Result<()> {
+    load_with(
+        &mut assemble_of(
+            &runner::policy::workspace::rules(),
+            Kernel::Linux,
+            password(),
+        ),
+        SPEC_ALLOW,
+    )
 }
 
 fn load_with(filter: &mut [sock_filter], flags: libc::c_uint) -> Result<()> {

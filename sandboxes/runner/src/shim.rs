@@ -86,7 +86,7 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
                 .for_slot(group_prefix)
                 .step("make the slot's group")?;
             network = Some(empty_network(&proc).step("make a network namespace")?);
-            root::build(&setup.isolation)?;
+            root::build(&setup.isolation, &[])?;
             Some(parents)
         }
         Isolation::Trusted { .. } => None,

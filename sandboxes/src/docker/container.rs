@@ -15,7 +15,7 @@ use crate::native::SandboxGroups;
 use crate::sandbox::Slot;
 
 /// What the first process keeps of root's powers, and what for.
-const CAPABILITIES: [&str; 7] = [
+pub(super) const CAPABILITIES: [&str; 7] = [
     // Programs get a user of their own, and lose even the right to get these back.
     "SETUID",
     "SETGID",
@@ -68,7 +68,7 @@ pub(crate) enum Grouped<'a> {
     Nowhere,
 }
 
-fn bind(host: &str, inside: &str, read_only: bool) -> Mount {
+pub(super) fn bind(host: &str, inside: &str, read_only: bool) -> Mount {
     Mount {
         target: Some(inside.to_owned()),
         source: Some(host.to_owned()),
@@ -161,7 +161,7 @@ fn tmpfs(config: &DockerConfig, uid: u32) -> HashMap<String, String> {
 
 /// What the engine puts into a container and no program needs: the host's devices and settings, and its load and memory, by which
 /// submissions could feel each other. Of `/proc` processes stay, and links to what is theirs.
-fn masked() -> Vec<String> {
+pub(super) fn masked() -> Vec<String> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let of_proc = entries
         .filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))

@@ -18,6 +18,7 @@ mod instance;
 mod profile;
 mod survey;
 mod wall;
+pub(crate) mod workspaces;
 
 pub(crate) use census::census;
 pub use config::DockerConfig;

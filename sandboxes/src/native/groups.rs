@@ -3,6 +3,8 @@
 //! **Invariants:** an instance holds a lock on its directory for as long as it lives, so a directory whose lock can be taken
 //! belongs to nobody and is removed at the next start, processes included; a directory in use is never touched.
 
+pub(super) mod workspaces;
+
 use std::fs::File;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
@@ -26,6 +28,8 @@ pub(crate) struct InstanceGroups {
     hierarchy: Hierarchy,
     /// Hierarchies of version 1 in which a container engine makes groups below ours.
     elsewhere: Vec<PathBuf>,
+    /// The group that those of all instances are in.
+    parent: &'static str,
     name: String,
     /// Held, never read.
     _lock: OwnedFd,
@@ -77,8 +81,12 @@ impl InstanceGroups {
     ///
     /// Whoever ends removes the parent if nobody is in it, also under the hands of somebody who begins: then this begins again.
     pub(crate) fn make() -> Result<Self, WallError> {
+        Self::below("gavel")
+    }
+
+    fn below(top: &'static str) -> Result<Self, WallError> {
         for _ in 0..RACES {
-            match Self::try_make() {
+            match Self::try_make(top) {
                 Err(WallError::Step { source, .. })
                     if source.kind() == std::io::ErrorKind::NotFound =>
                 {
@@ -87,10 +95,10 @@ impl InstanceGroups {
                 made => return made,
             }
         }
-        Self::try_make()
+        Self::try_make(top)
     }
 
-    fn try_make() -> Result<Self, WallError> {
+    fn try_make(top: &'static str) -> Result<Self, WallError> {
         let hierarchy = Hierarchy::detect()?;
         let name = unique_name();
         let points: Vec<PathBuf> = hierarchy.points().into_iter().map(Path::to_owned).collect();
@@ -98,7 +106,7 @@ impl InstanceGroups {
         if let Hierarchy::V2 { unified } = &hierarchy {
             delegate_root(unified)?;
         }
-        let parents: Vec<PathBuf> = points.iter().map(|point| point.join("gavel")).collect();
+        let parents: Vec<PathBuf> = points.iter().map(|point| point.join(top)).collect();
         // One starter at a time, so that nobody removes what another has made but not locked yet.
         make(&parents[0]).map_err(step("make the parent control group"))?;
         let parent = open_directory(&parents[0]).map_err(step("open the parent control group"))?;
@@ -110,7 +118,7 @@ impl InstanceGroups {
                 std::io::ErrorKind::NotFound.into(),
             ));
         }
-        sweep(&points, &elsewhere);
+        sweep(top, &points, &elsewhere);
         for parent in &parents {
             make(parent).map_err(step("make the parent control group"))?;
             let directory = parent.join(&name);
@@ -129,6 +137,7 @@ impl InstanceGroups {
         Ok(Self {
             hierarchy,
             elsewhere,
+            parent: top,
             name,
             _lock: lock,
         })
@@ -138,7 +147,7 @@ impl InstanceGroups {
     pub(crate) fn for_runner(&self) -> Groups {
         let own = |point: &Path| {
             point
-                .join("gavel")
+                .join(self.parent)
                 .join(&self.name)
                 .to_string_lossy()
                 .into_owned()
@@ -232,7 +241,7 @@ impl SandboxGroups {
             } => [memory, pids, cpuacct].map(PathBuf::from).to_vec(),
             Groups::V2 { directory } => vec![PathBuf::from(directory)],
         };
-        let below = |point: &PathBuf| point.join("gavel").join(&instance.name).join(name);
+        let below = |point: &PathBuf| point.join(instance.parent).join(&instance.name).join(name);
         let made = Self {
             directories,
             elsewhere: instance.elsewhere.iter().map(below).collect(),
@@ -294,7 +303,7 @@ impl Drop for InstanceGroups {
             .points()
             .into_iter()
             .chain(elsewhere)
-            .map(|point| point.join("gavel"))
+            .map(|point| point.join(self.parent))
             .collect();
         for parent in &parents {
             remove_tree(&parent.join(&self.name));
@@ -344,8 +353,8 @@ fn delegate_root(unified: &Path) -> Result<(), WallError> {
 }
 
 /// Removes the directories of instances that no longer live.
-fn sweep(points: &[PathBuf], elsewhere: &[PathBuf]) {
-    let Ok(entries) = std::fs::read_dir(points[0].join("gavel")) else {
+fn sweep(top: &str, points: &[PathBuf], elsewhere: &[PathBuf]) {
+    let Ok(entries) = std::fs::read_dir(points[0].join(top)) else {
         return;
     };
     for entry in entries.flatten().filter(|entry| entry.path().is_dir()) {
@@ -357,16 +366,16 @@ fn sweep(points: &[PathBuf], elsewhere: &[PathBuf]) {
         }
         tracing::info!(group = %entry.path().display(), "removing the control groups of a dead instance");
         for point in points.iter().chain(elsewhere) {
-            remove_tree(&point.join("gavel").join(entry.file_name()));
+            remove_tree(&point.join(top).join(entry.file_name()));
         }
     }
     // Directories that exist in other hierarchies only: a start or an end was interrupted between them.
     for point in points[1..].iter().chain(elsewhere) {
-        let Ok(entries) = std::fs::read_dir(point.join("gavel")) else {
+        let Ok(entries) = std::fs::read_dir(point.join(top)) else {
             continue;
         };
         for entry in entries.flatten().filter(|entry| entry.path().is_dir()) {
-            if !points[0].join("gavel").join(entry.file_name()).exists() {
+            if !points[0].join(top).join(entry.file_name()).exists() {
                 remove_tree(&entry.path());
             }
         }

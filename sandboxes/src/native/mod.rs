@@ -8,8 +8,11 @@ mod probe;
 mod users;
 mod wall;
 
+pub use groups::workspaces::Usage;
+pub(crate) use groups::workspaces::WorkspaceGroups;
 pub(crate) use groups::{InstanceGroups, SandboxGroups};
 pub use privileges::{NEEDED, Needed, drop_privileges};
+pub(crate) use probe::require;
 pub use probe::{Finding, probe};
 pub use users::Mode;
 pub(crate) use wall::entries;

@@ -108,7 +108,7 @@ impl Mode {
     }
 
     /// In the runner's words; users inside begin at `inside`.
-    pub(super) fn users(&self, inside: u32) -> Users {
+    pub(crate) fn users(&self, inside: u32) -> Users {
         match self {
             Self::Root => Users::Host,
             Self::Single { .. } => Users::Single,

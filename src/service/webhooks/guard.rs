@@ -3,19 +3,11 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::LazyLock;
 
-use ipnet::IpNet;
 use ureq::unversioned::resolver::{ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::NextTimeout;
 use url::{Host, Url};
 
-use crate::config::access::network;
-
-/// What is not reached globally by IANA's registries, tunnels that carry such addresses, and Azure's host. Of IPv6 only 2000::/3 is public.
-const CLOSED: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
-    192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
-    ::/3 2001::/23 2001:db8::/32 2002::/16 3fff::/20 4000::/2 8000::/1";
 const NOT_PUBLIC: &str = "the address of a webhook is public, or listed in webhooks.allow";
 const LONGEST_URL: usize = 2000;
 
@@ -55,13 +47,7 @@ impl Guard {
     }
 
     fn admits(&self, host: &str, address: IpAddr) -> bool {
-        static NETWORKS: LazyLock<Vec<IpNet>> =
-            LazyLock::new(|| CLOSED.split(' ').filter_map(network).collect());
-        let address = address.to_canonical();
-        let names = |entry: &String| {
-            network(entry).map_or(entry.eq_ignore_ascii_case(host), |it| it.contains(&address))
-        };
-        self.0.iter().any(names) || !NETWORKS.iter().any(|it| it.contains(&address))
+        judging::networks::admits(&self.0, host, address)
     }
 }
 
@@ -118,7 +104,6 @@ mod tests {
 
     #[test]
     fn no_spelling_of_a_closed_address_passes() {
-        assert!(CLOSED.split(' ').all(|it| network(it).is_some()));
         let hosts = "127.0.0.1 127.1 2130706433 0x7f000001 0177.0.0.1 0 127.0.0.1. %31%32%37.0.0.1 １２７。０。０。１ LocalHost a.localhost. \
             public.test@10.0.0.1 172.31.0.1 192.168.0.1 169.254.169.254 0xa9fea9fe 100.100.100.200 168.63.129.16 255.255.255.255 [::] [::1] \
             [::ffff:127.0.0.1] [::ffff:a9fe:a9fe] [::10.0.0.1] [64:ff9b::a00:1] [2002:a00:1::] [2001::1] [fe80::1] [fd00:ec2::254] [ff02::1]";

@@ -23,3 +23,4 @@ mod streams;
 mod unlike;
 mod uploads;
 mod watchers;
+mod workspaces;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Site;
 use crate::common::people::Who;
 
-/// The status for each. A run is the team's. A submission is the team's, in a private contest; `stranger` is the admin of another tenant, `reader` an operator's
+/// The status for each. A run is the team's, a race the user's. A submission is the team's, in a private contest; `stranger` is the admin of another tenant, `reader` an operator's
 /// key with the scope `read`. 400, 404, 409 and 415 of those who may are answers to what they sent.
 const TABLE: &str = "
                                                   public user team judge service admin stranger reader operator
@@ -47,6 +47,18 @@ GET /api/v1/contests/{id}                            404  200  200  200  200  20
 GET /api/v1/contests/{id}/scoreboard                 404  403  403  200  200  200  404  200  200
 GET /api/v1/system                                   401  403  403  403  403  403  403  200  200
 POST /api/v1/system/faults                           401  403  403  403  403  403  403  403  200
+GET /api/v1/profiles                                 200  200  200  200  200  200  200  200  200
+GET /api/v1/workspaces                               200  200  200  200  200  200  200  200  200
+POST /api/v1/workspaces                              401  400  403  400  400  400  400  403  400
+GET /api/v1/workspaces/{id}                          404  200  404  404  200  200  404  200  200
+DELETE /api/v1/workspaces/{id}                       404  200  404  404  200  200  404  403  200
+POST /api/v1/workspaces/{id}/extend                  404  409  404  404  409  409  404  403  409
+GET /api/v1/workspaces/{id}/recording                404  200  404  404  200  200  404  200  200
+GET /api/status/{id}                                 404  200  404  404  200  200  404  200  200
+GET /api/jobs                                        200  200  200  200  200  200  200  200  200
+POST /api/jobs                                       401  400  403  400  400  400  400  403  400
+GET /api/jobs/{id}                                   404  200  404  404  200  200  404  200  200
+POST /api/jobs/{id}/cancel                           404  200  404  404  200  200  404  403  200
 POST /api/v1/session                                 200  200  200  200  200  200  200  200  200
 DELETE /api/v1/session                               204  204  204  204  204  204  204  204  204
 GET /api/v1/whoami                                   200  200  200  200  200  200  200  200  200
@@ -76,7 +88,7 @@ const CALLERS: [&str; 8] = [
 ];
 
 /// A request for a route, about something of tenant `a` that exists.
-fn request(site: &Site, route: &str, submission: &str, run: &str) -> (String, Value) {
+fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -> (String, Value) {
     let name = uuid::Uuid::now_v7().simple().to_string();
     let at = |id: &str| {
         route
@@ -86,6 +98,12 @@ fn request(site: &Site, route: &str, submission: &str, run: &str) -> (String, Va
     };
     let parts: Vec<&str> = route.split('/').skip(3).collect();
     let (line, body) = match parts[..] {
+        _ if route.contains("/jobs") => (
+            at(job["id"].as_str().unwrap()),
+            json!({"repositoryUrl": ""}),
+        ),
+        ["workspaces"] => (at(""), json!({"profile": ""})),
+        ["workspaces", ..] | ["{id}"] => (at(job["results"][0]["id"].as_str().unwrap()), json!({})),
         [_, "batch"] => (format!("{route}?ids={run}"), json!({"items": [{}]})),
         ["runs", ..] => (at(run), json!({"language": "bash", "source": ""})),
         ["webhooks", ..] => (at("1"), json!({"url": ""})),
@@ -141,7 +159,12 @@ fn each_route_says_who_may_call_it() {
         .collect();
     assert_eq!(Vec::from_iter(rows.iter().map(|row| row.0)), routes);
 
-    let site = Site::open(&["pools.judging=false", "debug.faults=true"]).closed();
+    let site = Site::open(&[
+        "pools.judging=false",
+        "debug.faults=true",
+        "workspaces.repositories=contests",
+    ])
+    .closed();
     let described = Who::default()
         .send(site.url(), "GET /api/openapi.json", &Value::Null)
         .json();
@@ -159,14 +182,31 @@ fn each_route_says_who_may_call_it() {
     let callers = [&[Who::default()][..], &CALLERS.map(|line| site.who(line))].concat();
     let submission =
         callers[2].submit(site.url(), &json!({"contest": "private", "team": "otters"}));
-    let (line, body) = request(&site, "POST /api/v1/runs", "", "");
+    let (line, body) = request(&site, "POST /api/v1/runs", "", "", &Value::Null);
     let run = callers[2].send(site.url(), &line, &body).json();
+    let made = callers[1].send(
+        site.url(),
+        "POST /api/jobs",
+        &json!({"repositoryUrl": site.dir.path().join("contests")}),
+    );
+    let job = callers[1]
+        .send(
+            site.url(),
+            &format!("GET {}", made.header("location").unwrap()),
+            &Value::Null,
+        )
+        .json();
     for (route, expected) in rows {
-        let status =
-            |who: &Who| match request(&site, route, &submission, run["id"].as_str().unwrap()) {
-                _ if route == "GET /ws" => who.feed(site.url()).map_or(0, |_| 101).to_string(),
-                (line, body) => who.send(site.url(), &line, &body).status.to_string(),
-            };
+        let status = |who: &Who| match request(
+            &site,
+            route,
+            &submission,
+            run["id"].as_str().unwrap(),
+            &job["job"],
+        ) {
+            _ if route == "GET /ws" => who.feed(site.url()).map_or(0, |_| 101).to_string(),
+            (line, body) => who.send(site.url(), &line, &body).status.to_string(),
+        };
         assert_eq!(
             Vec::from_iter(callers.iter().map(status)).join("  "),
             expected.trim(),

@@ -1,5 +1,5 @@
 /** The one WebSocket of a page. Whatever breaks it, it comes back, and every follower catches up. */
-import type { Message } from "./messages";
+import { read, type Message } from "./messages";
 
 export interface Follower {
   topic: Record<string, string | boolean>;
@@ -63,11 +63,12 @@ class Live {
   #connect() {
     this.#drop();
     const socket = (this.#socket = new WebSocket(`${location.origin.replace("http", "ws")}/ws`));
+    socket.binaryType = "arraybuffer";
     socket.onopen = () => this.#subscribe(this.#followers);
     socket.onclose = () => this.#lost();
-    socket.onmessage = ({ data }: MessageEvent<string>) => {
+    socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
       this.#silent = false;
-      this.#hear(JSON.parse(data) as Message);
+      this.#hear(read(data));
     };
   }
 

@@ -1,0 +1,29 @@
+//! `workspaces`: their terminals, their apps, and what they cost judging. `--part` picks one of the three.
+
+mod apps;
+mod judging;
+mod stand;
+pub(super) mod terminals;
+
+use self::stand::Stand;
+use crate::figures::Output;
+
+pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
+    let part = output.part.clone();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    for part in part
+        .as_deref()
+        .map_or(vec!["terminals", "apps", "judging"], |it| vec![it])
+    {
+        let stand = Stand::new()?;
+        match part {
+            "terminals" => runtime.block_on(terminals::run(&stand, output))?,
+            "apps" => runtime.block_on(apps::run(&stand, output))?,
+            "judging" => runtime.block_on(judging::run(&stand, output))?,
+            _ => anyhow::bail!("the parts are terminals, apps and judging"),
+        }
+    }
+    Ok(())
+}

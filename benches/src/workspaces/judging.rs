@@ -1,0 +1,66 @@
+//! The loads of `judge` and `sandbox` beside two workspaces that spin, against the same beside two that wait; by turns.
+
+use std::time::Duration;
+
+use anyhow::ensure;
+use sandboxes::bench::{Programs, compare};
+use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::root::RootPlan;
+use sandboxes::sandbox::Slot;
+
+use super::stand::{Stand, figure};
+use super::terminals::press;
+use crate::figures::{Output, median, micros};
+use crate::judge::judge_all;
+
+pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
+    let (programs, wall) = (
+        Programs::compile(stand.dir.path())?,
+        NativeWall::new(NativeConfig::new(RootPlan::default()))?,
+    );
+    let (mut rates, mut runs, count) = (
+        [Vec::new(), Vec::new()],
+        [Vec::new(), Vec::new()],
+        200 / output.divisor as usize,
+    );
+    judge_all(stand.gavel.address, count).await?;
+    for is_busy in (0..40 / output.divisor as usize).map(|it| it % 2) {
+        let mut shells = [stand.shell().await?, stand.shell().await?];
+        for shell in &mut shells {
+            press(shell, ["\n", "while :; do :; done\n"][is_busy]).await?;
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        rates[is_busy].push(judge_all(stand.gavel.address, count).await?);
+        runs[is_busy].extend(micros(
+            &compare(
+                &wall,
+                Slot::in_turn(0),
+                &programs.nothing,
+                count,
+                Duration::ZERO,
+            )
+            .await?
+            .figure_ns,
+        ));
+        for (_, id) in shells {
+            ensure!(
+                stand.end(&id).await?["cpuMs"].as_f64() > Some(30.0)
+                    || is_busy == 0
+                    || output.divisor > 1,
+                "a workspace was not busy"
+            );
+        }
+    }
+    output.show(&figure(
+        "judge beside two busy ones",
+        "1/s",
+        median(&mut rates[0]),
+        median(&mut rates[1]),
+    ))?;
+    output.show(&figure(
+        "a run beside two busy ones",
+        "us",
+        median(&mut runs[0]),
+        median(&mut runs[1]),
+    ))
+}

@@ -1,0 +1,187 @@
+//! Terminals against the same shell on a bare PTY behind a bare WebSocket.
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::time::{Duration, Instant};
+
+use futures_util::future::try_join_all;
+use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
+use tokio::io::unix::AsyncFd;
+use tokio::time::{sleep, timeout};
+
+use super::stand::{Stand, figure, keys, prompt, tree_mib};
+use crate::children::Server;
+use crate::figures::{Output, median, percentile};
+use crate::idle::{cpu_ms, resident_mib};
+use crate::ws_load::Socket;
+
+/// 100 kB a second, in ten writes.
+const CHATTER: &str =
+    "perl -e '$|=1; $t=(\"x\"x78 .\"\\n\")x125; print $t until select $a,$a,$a,.1'\n";
+
+/// The floor's first, then ours.
+type Shells = [Vec<(Socket, String)>; 2];
+
+/// For the bare server. The shell ends with its master.
+pub(crate) fn bare_shell() -> io::Result<AsyncFd<OwnedFd>> {
+    let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
+    let master = openpt(flags)?;
+    unlockpt(&master)?;
+    rustix::io::ioctl_fionbio(&master, true)?;
+    let side = || ioctl_tiocgptpeer(&master, flags);
+    let mut shell = std::process::Command::new("setsid");
+    shell.args(["--ctty", "bash", "--norc"]).envs([
+        ("PS1", "bare $ "),
+        ("TERM", "xterm-256color"),
+        ("LANG", "C.UTF-8"),
+        ("HISTFILE", ""),
+    ]);
+    shell
+        .stdin(side()?)
+        .stdout(side()?)
+        .stderr(side()?)
+        .spawn()?;
+    sandboxes::workspace::terminal(master)
+}
+
+pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
+    let (bare, mut shells) = (Server::bare()?, Shells::default());
+    let (pids, idle, all) = (
+        [bare.pid(), stand.gavel.pid()],
+        20 / output.divisor,
+        100 / output.divisor,
+    );
+    open(stand, &bare, &mut shells, 1).await?;
+    let before = pids.map(tree_mib);
+    let [mut floor, mut ours] = open(stand, &bare, &mut shells, idle).await?;
+    output.show(
+        &figure(
+            "create to first prompt",
+            "ms",
+            median(&mut floor),
+            median(&mut ours),
+        )
+        .with_p99(percentile(&mut ours, 0.99)),
+    )?;
+    let [floor, ours] = [0, 1].map(|at| (tree_mib(pids[at]) - before[at]) / f64::from(idle));
+    output.show(&figure(
+        format!("{idle} idle shells, memory each"),
+        "MiB",
+        floor,
+        ours,
+    ))?;
+
+    let [mut floor, mut ours] = echoes(&mut shells, 100 / output.divisor).await?;
+    for (name, part) in [("p50", 0.5), ("p99", 0.99)] {
+        output.show(&figure(
+            format!("keystroke to echo, {name}"),
+            "us",
+            percentile(&mut floor, part),
+            percentile(&mut ours, part),
+        ))?;
+    }
+
+    open(stand, &bare, &mut shells, all - idle - 1).await?;
+    let ([floor, ours], span) = (shells, Duration::from_secs(10) / output.divisor);
+    let (floor, ours) = (
+        chatter(floor, pids[0], span).await?,
+        chatter(ours, pids[1], span).await?,
+    );
+    for (at, (name, unit)) in [
+        ("each arrives", "kB/s"),
+        ("server's CPU", "%"),
+        ("server's memory", "MiB"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        output.show(&figure(
+            format!("{all} at 100 kB/s, {name}"),
+            unit,
+            floor[at],
+            ours[at],
+        ))?;
+    }
+    Ok(())
+}
+
+/// Milliseconds to each prompt.
+async fn open(
+    stand: &Stand,
+    bare: &Server,
+    shells: &mut Shells,
+    count: u32,
+) -> anyhow::Result<[Vec<f64>; 2]> {
+    let mut times = [Vec::new(), Vec::new()];
+    for _ in 0..count {
+        let (began, mut socket) = (Instant::now(), Socket::open(bare.address, None).await?);
+        socket.send("").await?;
+        prompt(&mut socket).await?;
+        times[0].push(began.elapsed().as_secs_f64() * 1e3);
+        shells[0].push((socket, String::new()));
+        let began = Instant::now();
+        shells[1].push(stand.shell().await?);
+        times[1].push(began.elapsed().as_secs_f64() * 1e3);
+        // For the next spare.
+        sleep(Duration::from_millis(120)).await;
+    }
+    Ok(times)
+}
+
+pub(super) async fn press((socket, id): &mut (Socket, String), text: &str) -> anyhow::Result<()> {
+    for piece in text.as_bytes().chunks(8).map(String::from_utf8_lossy) {
+        socket
+            .send(&if id.is_empty() {
+                piece.into_owned()
+            } else {
+                keys(id, &piece)
+            })
+            .await?;
+    }
+    Ok(())
+}
+
+/// Microseconds, by turns, in lines of fifty keys.
+async fn echoes(shells: &mut Shells, lines: u32) -> anyhow::Result<[Vec<f64>; 2]> {
+    let mut times = [Vec::new(), Vec::new()];
+    for key in 0..=lines * 50 {
+        for (shell, times) in shells.iter_mut().map(|it| &mut it[0]).zip(&mut times) {
+            if key % 50 == 0 {
+                press(shell, "a\x15").await?;
+                while let Ok(text) = timeout(Duration::from_millis(20), shell.0.text()).await {
+                    text?;
+                }
+                continue;
+            }
+            sleep(Duration::from_micros(1)).await;
+            let began = Instant::now();
+            press(shell, "a").await?;
+            shell.0.text().await?;
+            times.push(began.elapsed().as_secs_f64() * 1e6);
+        }
+    }
+    Ok(times)
+}
+
+async fn chatter(
+    mut shells: Vec<(Socket, String)>,
+    server: u32,
+    span: Duration,
+) -> anyhow::Result<[f64; 3]> {
+    try_join_all(shells.iter_mut().map(|it| press(it, CHATTER))).await?;
+    let (before, end) = (cpu_ms(server)?, tokio::time::Instant::now() + span);
+    let read = try_join_all(shells.iter_mut().map(async |(socket, _)| {
+        let mut letters = 0;
+        while let Ok(text) = tokio::time::timeout_at(end, socket.text()).await {
+            letters += text?.bytes().filter(|it| *it == b'x').count();
+        }
+        anyhow::Ok(letters as f64 * 80.0 / 78.0)
+    }))
+    .await?;
+    let millis = span.as_secs_f64() * 1e3;
+    Ok([
+        read.iter().sum::<f64>() / read.len() as f64 / millis,
+        (cpu_ms(server)? - before).max(10.0) * 100.0 / millis,
+        resident_mib(server)?,
+    ])
+}

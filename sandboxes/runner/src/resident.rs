@@ -1,0 +1,101 @@
+//! PID 1 of a workspace: starts programs, tells of their ends, and hands out sockets of its network.
+//!
+//! **Invariants:** it is in none of the programs' control groups, so it answers whatever they use up. It opens no file that they could have
+//! made. When the host's socket closes it ends, and the kernel kills everything else.
+
+mod namespaces;
+mod programs;
+
+use std::collections::HashMap;
+use std::io::{ErrorKind, Result};
+use std::os::fd::{AsRawFd, OwnedFd};
+
+use runner::workspace::{Plan, Request};
+
+use self::programs::Programs;
+use crate::channel::Channel;
+use crate::faults::{Named, Step};
+use crate::sys;
+
+pub(crate) fn run(socket: OwnedFd) -> Result<()> {
+    sys::name_process(c"gavel-workspace");
+    sys::outlive_readers()?;
+    let mut channel = Channel::new(socket);
+    let (plan, groups): (Plan, _) = loop {
+        match channel.buffered()? {
+            Some(first) => break first,
+            None if channel.fill(true)? => {}
+            None => return Ok(()),
+        }
+    };
+    match build(plan, groups) {
+        Ok((programs, master)) => {
+            answer(&mut channel, Ok(master)).and_then(|()| serve(channel, &programs))
+        }
+        Err(fault) => answer(&mut channel, Err(fault)),
+    }
+}
+
+fn build(plan: Plan, groups: Vec<OwnedFd>) -> Step<(Programs, OwnedFd)> {
+    // Programs inherit it: when the whole host runs out of memory, they are killed first.
+    std::fs::write("/proc/self/oom_score_adj", "1000").step("offer programs to the OOM killer")?;
+    let shares_user = plan.native.as_ref().is_some_and(|it| it.shares_user());
+    if let Some(isolation) = plan.native {
+        namespaces::enter(isolation, plan.uid)?;
+    }
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unreadable")?;
+    Programs::new(plan.uid, shares_user, groups)
+}
+
+fn answer(channel: &mut Channel, made: Step<OwnedFd>) -> Result<()> {
+    let descriptor = made.as_ref().ok().map(AsRawFd::as_raw_fd);
+    channel.send(&made.as_ref().map(|_| ()), descriptor.as_slice())
+}
+
+fn serve(mut channel: Channel, programs: &Programs) -> Result<()> {
+    let (deaths, mut awaited) = (sys::watch_children()?, HashMap::new());
+    loop {
+        while let Some((request, mut beside)) = channel.buffered()? {
+            let made = match request {
+                Request::Socket => tcp_socket().step("make a socket"),
+                Request::Start(command) => {
+                    sys::stream_pair()
+                        .step("make a socket")
+                        .and_then(|(ours, theirs)| {
+                            awaited.insert(programs.start(&command, beside.pop())?, ours);
+                            Ok(theirs)
+                        })
+                }
+            };
+            answer(&mut channel, made)?;
+        }
+        let mut watched = [channel.raw(), deaths.as_raw_fd()].map(|fd| libc::pollfd {
+            fd,
+            events: libc::POLLIN,
+            revents: 0,
+        });
+        sys::poll(&mut watched, None)?;
+        if !channel.fill(false)? {
+            return Err(ErrorKind::BrokenPipe.into());
+        }
+        if sys::read(deaths.as_raw_fd(), &mut [0; 1024]).is_ok() {
+            while let Ok(Some((pid, status, _))) = sys::wait(-1, libc::WNOHANG) {
+                if let Some(socket) = awaited.remove(&pid) {
+                    // The host may have stopped waiting.
+                    let _ = sys::write_all(socket.as_raw_fd(), &status.to_be_bytes());
+                }
+            }
+        }
+    }
+}
+
+fn tcp_socket() -> Result<OwnedFd> {
+    // SAFETY: no pointers.
+    sys::owned(unsafe {
+        libc::socket(
+            libc::AF_INET,
+            libc::SOCK_STREAM | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK,
+            0,
+        )
+    })
+}

@@ -1,0 +1,111 @@
+//! The namespaces and the root of a native workspace.
+
+use std::io::{Error, Result};
+use std::os::fd::AsRawFd;
+
+use runner::protocol::Isolation;
+use runner::workspace::WORK;
+
+use crate::faults::{Named, Step, broken};
+use crate::root::{self, HOST_PROC, TREE};
+use crate::{handover, sys, users};
+
+/// Returns in a new process, PID 1 of them. The one that called waits for it, and ends.
+pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<()> {
+    let Isolation::Native { users, .. } = &isolation else {
+        return Err(broken("build a workspace without a root"));
+    };
+    let is_rootless = isolation.in_user_namespace();
+    users::enter(
+        users,
+        Some(uid),
+        &sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?,
+    )?;
+    let network = if is_rootless {
+        sys::unshare(libc::CLONE_NEWNET)
+    } else {
+        owned_network()
+    };
+    network.step("make a network namespace inside a user namespace")?;
+    loopback_up().step("bring loopback up")?;
+    root::build(&isolation, &[root::TTY])?;
+    drop(isolation);
+    sys::return_memory();
+    sys::unshare(libc::CLONE_NEWPID | libc::CLONE_NEWIPC | libc::CLONE_NEWUTS)
+        .step("make namespaces")?;
+    sys::name_host(c"workspace").step("name the host")?;
+    let init = sys::fork().step("fork the init")?;
+    if init != 0 {
+        sys::exit_now(i32::from(sys::wait(init, 0).is_err()));
+    }
+    crate::restraint::tie_to_shim()?;
+    // Files are memory, which the programs' group bounds.
+    let files = format!("mode=700,uid={uid},gid={uid}");
+    for (kind, place, flags, data) in [
+        (
+            "proc",
+            "/proc",
+            libc::MS_NODEV | libc::MS_NOEXEC | libc::MS_RDONLY,
+            "hidepid=2,subset=pid",
+        ),
+        (
+            "devpts",
+            "/dev/pts",
+            libc::MS_NOEXEC,
+            "newinstance,ptmxmode=666,mode=600,max=16",
+        ),
+        ("tmpfs", "/tmp", libc::MS_NODEV, &files),
+        ("tmpfs", WORK, libc::MS_NODEV, &files),
+    ] {
+        sys::mount(
+            kind,
+            &format!("{TREE}{place}"),
+            kind,
+            flags | libc::MS_NOSUID,
+            data,
+        )
+        .step(&format!("mount {place}"))?;
+    }
+    if is_rootless {
+        sys::detach(HOST_PROC).step("leave the host's /proc")?;
+    }
+    sys::chroot(TREE)
+        .and_then(|()| sys::chdir("/"))
+        .step("enter the root")
+}
+
+/// Enters a network namespace that belongs to a user namespace of ours. Its owner may configure it, so the server needs no
+/// `CAP_NET_ADMIN`, which would reach the host's network.
+fn owned_network() -> Result<()> {
+    let (ours, theirs) = sys::packet_pair()?;
+    let child = sys::fork()?;
+    if child == 0 {
+        let made = sys::unshare(libc::CLONE_NEWUSER | libc::CLONE_NEWNET)
+            .and_then(|()| sys::open("/proc/self/ns/net", libc::O_RDONLY));
+        let sent =
+            made.and_then(|made| handover::send(theirs.as_raw_fd(), b".", Some(made.as_raw_fd())));
+        sys::exit_now(
+            sent.err()
+                .and_then(|error| error.raw_os_error())
+                .unwrap_or(0),
+        );
+    }
+    drop(theirs);
+    let (_, made) = handover::receive(ours.as_raw_fd(), &mut [0])?;
+    let errno = sys::wait(child, 0)?.map_or(0, |(_, status, _)| libc::WEXITSTATUS(status));
+    sys::setns(
+        made.ok_or(Error::from_raw_os_error(errno))?.as_raw_fd(),
+        libc::CLONE_NEWNET,
+    )
+}
+
+fn loopback_up() -> Result<()> {
+    let socket = super::tcp_socket()?;
+    // SAFETY: `ifreq` is plain data for which zero is valid.
+    let mut request: libc::ifreq = unsafe { std::mem::zeroed() };
+    request.ifr_name[..2].copy_from_slice(&b"lo".map(u8::cast_signed));
+    request.ifr_ifru.ifru_flags = libc::IFF_UP as libc::c_short;
+    // SAFETY: the pointer is to a whole `ifreq`.
+    sys::check(unsafe { libc::ioctl(socket.as_raw_fd(), libc::SIOCSIFFLAGS, &raw const request) })
+        .map(drop)
+}

@@ -1,0 +1,168 @@
+//! The control groups of workspaces. They have a tree of their own, which gives way to everything else where CPUs are shared.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Hierarchy, InstanceGroups, make, remove_tree, step};
+use crate::sandbox::WallError;
+
+/// What the programs of a workspace have used.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Usage {
+    /// Of all together.
+    pub cpu: Duration,
+    /// The peak, files included.
+    pub memory_bytes: u64,
+    /// Whether memory or processes were refused.
+    pub met_limit: bool,
+    /// Whether any of them lives.
+    pub is_alive: bool,
+}
+
+/// The group of all workspaces of this process, or of one: a directory in each hierarchy.
+pub(crate) struct WorkspaceGroups {
+    directories: Vec<PathBuf>,
+    instance: Arc<InstanceGroups>,
+}
+
+impl WorkspaceGroups {
+    /// That of all, with their memory together.
+    pub(crate) fn of_all(memory_bytes: u64, gives_way: bool) -> Result<Self, WallError> {
+        let instance = Arc::new(InstanceGroups::below(if gives_way {
+            "gavel-idle"
+        } else {
+            "gavel-workspaces"
+        })?);
+        let of_cpu = instance
+            .elsewhere
+            .iter()
+            .map(PathBuf::as_path)
+            .filter(|it| it.join("cpu.shares").exists());
+        let parents = Vec::from_iter(
+            instance
+                .hierarchy
+                .points()
+                .into_iter()
+                .chain(of_cpu)
+                .map(|it| it.join(instance.parent)),
+        );
+        let all = Self {
+            directories: parents.iter().map(|it| it.join(&instance.name)).collect(),
+            instance,
+        };
+        all.directories
+            .iter()
+            .try_for_each(std::fs::create_dir_all)
+            .map_err(step("make the control group of workspaces"))?;
+        if let Hierarchy::V2 { unified } = &all.instance.hierarchy {
+            for group in [unified, &parents[0], &all.directories[0]] {
+                // Whether it is needed is decided below.
+                let _ = std::fs::write(group.join("cgroup.subtree_control"), "+cpu");
+            }
+        }
+        if gives_way {
+            let lowered = write(&parents, &["cpu.idle", "cpu.weight", "cpu.shares"], 1);
+            lowered.map_err(|error| WallError::Missing {
+                mechanism: "cgroup cpu controller",
+                reason: format!("without it ({error}) workspaces would take CPU time from judging; give them CPUs of their own with workspaces.cpus"),
+            })?;
+        }
+        all.limit(memory_bytes, 8192)?;
+        Ok(all)
+    }
+
+    /// That of one.
+    pub(crate) fn child(&self, number: u32) -> Result<Self, WallError> {
+        let directories = self
+            .directories
+            .iter()
+            .map(|it| it.join(number.to_string()))
+            .collect();
+        let made = Self {
+            directories,
+            instance: Arc::clone(&self.instance),
+        };
+        made.directories
+            .iter()
+            .try_for_each(|it| make(it))
+            .map_err(step("make the workspace's control groups"))?;
+        Ok(made)
+    }
+
+    /// Once.
+    pub(crate) fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), WallError> {
+        write(
+            &self.directories,
+            &["memory.max", "memory.limit_in_bytes"],
+            memory_bytes,
+        )
+        .map_err(step("limit the memory"))?;
+        // Not every kernel counts swap, and only version 1 counts the buffers of sockets apart.
+        for (file, most) in [
+            ("memory.swap.max", 0),
+            ("memory.memsw.limit_in_bytes", memory_bytes),
+            ("memory.kmem.tcp.limit_in_bytes", memory_bytes / 4),
+        ] {
+            let _ = write(&self.directories, &[file], most);
+        }
+        write(&self.directories, &["pids.max"], processes.into())
+            .map_err(step("limit the processes"))
+    }
+
+    /// Who writes `0` into each of these is in the group.
+    pub(crate) fn doors(&self) -> io::Result<Vec<Arc<File>>> {
+        let open = |path| File::options().write(true).open(path);
+        self.directories
+            .iter()
+            .map(|it| {
+                open(it.join("tasks"))
+                    .or_else(|_| open(it.join("cgroup.procs")))
+                    .map(Arc::new)
+            })
+            .collect()
+    }
+
+    pub(crate) fn usage(&self) -> Usage {
+        let number = |files: &[&str], key: &str| -> Option<u64> {
+            let text = std::fs::read_to_string(find(&self.directories, files)?).ok()?;
+            text.lines()
+                .find_map(|line| line.strip_prefix(key))?
+                .parse()
+                .ok()
+        };
+        let cpu_ns = number(&["cpuacct.usage"], "")
+            .or_else(|| Some(number(&["cpu.stat"], "usage_usec ")? * 1000));
+        Usage {
+            cpu: Duration::from_nanos(cpu_ns.unwrap_or(0)),
+            memory_bytes: number(&["memory.peak", "memory.max_usage_in_bytes"], "").unwrap_or(0),
+            met_limit: number(&["memory.events", "memory.oom_control"], "oom_kill ")
+                .max(number(&["pids.events"], "max "))
+                > Some(0),
+            is_alive: number(&["pids.current"], "") != Some(0),
+        }
+    }
+}
+
+impl Drop for WorkspaceGroups {
+    fn drop(&mut self) {
+        self.directories.iter().for_each(|it| remove_tree(it));
+    }
+}
+
+/// The first of `files` that there is.
+fn find(directories: &[PathBuf], files: &[&str]) -> Option<PathBuf> {
+    files
+        .iter()
+        .flat_map(|file| directories.iter().map(move |it| Path::join(it, file)))
+        .find(|it| it.exists())
+}
+
+fn write(directories: &[PathBuf], files: &[&str], value: u64) -> io::Result<()> {
+    std::fs::write(
+        find(directories, files).ok_or(io::ErrorKind::NotFound)?,
+        value.to_string(),
+    )
+}

@@ -1,0 +1,83 @@
+//! `gavel race`: builders race on a repository while their terminals are shown, then the result as a table.
+
+mod panes;
+
+use std::process::ExitCode;
+
+use serde_json::{Value, json};
+
+use self::panes::Panes;
+use super::submit::ServerArgs;
+use crate::client::terminal;
+use crate::config::units::{Span, parse_span};
+use crate::service::views::workspaces::JobView;
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// An address with https, or a directory that the server's workspaces.repositories names
+    repository: String,
+    /// Profiles, with commas between them [default: the server's two]
+    #[arg(long, value_delimiter = ',', value_name = "PROFILES")]
+    contenders: Option<Vec<String>>,
+    /// How long they have [default: as their profiles say]
+    #[arg(long, value_parser = parse_span)]
+    timeout: Option<Span>,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+/// The exit code is 0 when there is a winner.
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    let (api, body) = (
+        args.server.api()?,
+        json!({"repositoryUrl": address(&args.repository), "contenders": args.contenders, "timeout": args.timeout}),
+    );
+    let made: Value = api.ask("POST", "/api/jobs", Some(&body), &[])?.read()?;
+    let id = made["jobId"].as_str().unwrap_or_default();
+    let read = || {
+        anyhow::Ok(serde_json::from_value::<JobView>(
+            api.ask("GET", &format!("/api/jobs/{id}"), None, &[])?
+                .read::<Value>()?["job"]
+                .take(),
+        )?)
+    };
+    anstream::println!("{}/jobs/{id}", args.server.url.trim_end_matches('/'));
+    terminal::sit(&api, &json!({"jobId": id}), &mut Panes::new(&api, read()?)?)?;
+    let job = read()?;
+    let number =
+        |value: Option<f64>, unit| value.map_or("-".to_owned(), |it| format!("{it:.2} {unit}"));
+    let line = |[a, b, c, d, e, f]: [&str; 6]| {
+        anstream::println!("{a:14} {b:>9} {c:>9} {d:>9} {e:>12}  {f}")
+    };
+    anstream::println!();
+    line(["contender", "bell", "time", "CPU", "memory", "end"]);
+    for it in &job.results {
+        let end = format!(
+            "{}: {}",
+            super::workspace::state(it),
+            it.message.as_deref().unwrap_or("it goes on")
+        );
+        line([
+            &it.profile,
+            &number(it.bell_seconds, "s"),
+            &number(it.seconds, "s"),
+            &number(it.cpu_ms.map(|it| it / 1e3), "s"),
+            &number(it.memory_bytes.map(|it| it as f64 / 1_048_576.0), "MiB"),
+            &end,
+        ]);
+    }
+    anstream::println!(
+        "{}",
+        job.winner
+            .as_ref()
+            .map_or(format!("no winner: {}", job.status), |it| format!(
+                "{it} wins"
+            ))
+    );
+    Ok(u8::from(job.winner.is_none()).into())
+}
+
+/// A path of this machine as the server wants it; anything else as it is.
+pub(super) fn address(repository: &str) -> String {
+    std::fs::canonicalize(repository).map_or(repository.to_owned(), |it| it.display().to_string())
+}

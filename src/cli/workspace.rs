@@ -1,0 +1,254 @@
+//! `gavel workspace`: makes, lists, joins and ends workspaces of a server.
+
+use std::ops::ControlFlow;
+use std::process::{Command, ExitCode, Stdio};
+
+use anyhow::{Context, bail};
+use serde_json::{Value, json};
+
+use super::submit::ServerArgs;
+use crate::client::api::Api;
+use crate::client::feed::FeedEvent;
+use crate::client::terminal::{self, Viewer};
+use crate::config::units::{Span, parse_span};
+use crate::service::views::workspaces::WorkspaceView;
+
+pub(super) const ALL: &str = "/api/v1/workspaces";
+
+#[derive(clap::Subcommand)]
+pub(crate) enum Args {
+    /// Starts one, and prints its id
+    New(New),
+    /// Lists those that live
+    List {
+        /// Also those that have ended lately
+        #[arg(long)]
+        all: bool,
+        /// Prints JSON
+        #[arg(long)]
+        json: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// Joins its terminal; Ctrl-] leaves
+    Attach(One),
+    /// Prints the address of its app, and opens it where there is a desktop
+    Open(One),
+    /// Lets it live longer
+    Extend {
+        #[command(flatten)]
+        one: One,
+        /// By how much [default: its profile's ttl]
+        #[arg(value_parser = parse_span)]
+        ttl: Option<Span>,
+    },
+    /// Ends it
+    Rm(One),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct New {
+    /// What it is made of
+    #[arg(default_value = "shell")]
+    profile: String,
+    /// A repository to start in
+    #[arg(long)]
+    repository: Option<String>,
+    /// How long it lives [default: as its profile says]
+    #[arg(long, value_parser = parse_span)]
+    ttl: Option<Span>,
+    /// Joins its terminal at once
+    #[arg(long, short)]
+    attach: bool,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct One {
+    /// The workspace's id, or its beginning
+    id: String,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    match args {
+        Args::New(new) => {
+            let (api, repository) = (
+                new.server.api()?,
+                new.repository.as_deref().map(super::race::address),
+            );
+            let made: WorkspaceView = api.ask("POST", ALL, Some(&json!({"profile": new.profile, "repositoryUrl": repository, "ttl": new.ttl})), &[])?.read()?;
+            if new.attach {
+                return attach(&api, made);
+            }
+            anstream::println!("{}", made.id);
+        }
+        Args::List { all, json, server } => {
+            let listed = Vec::from_iter(
+                list(&server.api()?)?
+                    .into_iter()
+                    .filter(|it| *all || it.reason.is_none()),
+            );
+            anstream::println!(
+                "{}",
+                if *json {
+                    json!(listed).to_string()
+                } else {
+                    table(&listed)
+                }
+            );
+        }
+        Args::Attach(one) => return attach(&one.server.api()?, one.ask("GET", "", None)?),
+        Args::Open(one) => open(&one.ask("GET", "", None)?)?,
+        Args::Extend { one, ttl } => anstream::println!(
+            "it ends at {}",
+            one.ask("POST", "/extend", Some(&json!({"ttl": ttl})))?
+                .expires_at
+                .unwrap_or_default()
+        ),
+        Args::Rm(one) => anstream::println!("{} has ended", one.ask("DELETE", "", None)?.id),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+impl One {
+    fn ask(
+        &self,
+        method: &str,
+        below: &str,
+        body: Option<&Value>,
+    ) -> anyhow::Result<WorkspaceView> {
+        let api = self.server.api()?;
+        let fitting = match self.id.parse::<uuid::Uuid>() {
+            Ok(id) => vec![id.to_string()],
+            Err(_) => list(&api)?
+                .into_iter()
+                .map(|it| it.id)
+                .filter(|it| !self.id.is_empty() && it.starts_with(&self.id))
+                .collect(),
+        };
+        let [id] = &fitting[..] else {
+            bail!(
+                "{} workspaces begin with {:?}; see gavel workspace list",
+                fitting.len(),
+                self.id
+            )
+        };
+        api.ask(method, &format!("{ALL}/{id}{below}"), body, &[])?
+            .read()
+    }
+}
+
+fn list(api: &Api) -> anyhow::Result<Vec<WorkspaceView>> {
+    Ok(serde_json::from_value(
+        api.ask("GET", ALL, None, &[])?.read::<Value>()?["workspaces"].take(),
+    )?)
+}
+
+/// Its state, or why it has ended.
+pub(super) fn state(view: &WorkspaceView) -> String {
+    view.reason
+        .map_or(format!("{:?}", view.state), |it| format!("{it:?}"))
+        .to_lowercase()
+}
+
+fn table(all: &[WorkspaceView]) -> String {
+    let line = |id: &str, profile: &str, state: &str, ends: &str, what: &str| {
+        format!("{id:36}  {profile:12}  {state:12}  {ends:24}  {what}")
+    };
+    let lines = all.iter().map(|it| {
+        line(
+            &it.id,
+            &it.profile,
+            &state(it),
+            it.expires_at
+                .as_deref()
+                .filter(|_| it.reason.is_none())
+                .unwrap_or("-"),
+            it.url.as_ref().unwrap_or(&it.title),
+        )
+    });
+    lines.fold(
+        line("id", "profile", "state", "ends", "what"),
+        |all, one| all + "\n" + one.trim_end(),
+    )
+}
+
+fn open(view: &WorkspaceView) -> anyhow::Result<()> {
+    let url = view.url.as_ref().filter(|it| it.starts_with("http"));
+    let url = url.with_context(|| {
+        if view.app {
+            format!("its app is not ready, but {}", state(view))
+        } else {
+            "it has no app".to_owned()
+        }
+    })?;
+    anstream::println!("{url}");
+    if terminal::size().is_some()
+        && ["DISPLAY", "WAYLAND_DISPLAY"]
+            .iter()
+            .any(|it| std::env::var_os(it).is_some())
+    {
+        Command::new("xdg-open")
+            .arg(url)
+            .stdout(Stdio::null())
+            .spawn()
+            .context("failed to start xdg-open")?;
+    }
+    Ok(())
+}
+
+/// The exit code is that of its command; 0 for who leaves.
+fn attach(api: &Api, view: WorkspaceView) -> anyhow::Result<ExitCode> {
+    let mut attached = Attached(view);
+    terminal::sit(api, &json!({"workspaceId": attached.0.id}), &mut attached)?;
+    let Attached(view) = attached;
+    anstream::eprintln!(
+        "\ngavel: {}",
+        view.message.unwrap_or(format!("{} goes on", view.id))
+    );
+    Ok(view
+        .exit_code
+        .map_or(view.reason.is_some().into(), |it| it as u8)
+        .into())
+}
+
+struct Attached(WorkspaceView);
+
+impl Viewer for Attached {
+    fn hear(
+        &mut self,
+        FeedEvent {
+            r#type, payload, ..
+        }: FeedEvent,
+    ) -> anyhow::Result<ControlFlow<()>> {
+        match r#type.as_str() {
+            "terminal_output" => {
+                let clear = if payload["snapshot"] == true && terminal::size().is_some() {
+                    "\x1b[?1047l\x1b[r\x1b[0m\x1b[H\x1b[2J"
+                } else {
+                    ""
+                };
+                terminal::show(&[clear, payload["data"].as_str().unwrap_or_default()].concat())?;
+            }
+            "error" if payload["code"] == "terminal_busy" => anstream::eprint!(
+                "[gavel: {}]",
+                payload["message"].as_str().unwrap_or_default()
+            ),
+            "workspace" => self.0 = serde_json::from_value(payload)?,
+            "build_completed" => return Ok(ControlFlow::Break(())),
+            _ => {}
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    fn keys(&mut self, _: &str) -> anyhow::Result<Vec<String>> {
+        Ok(vec![self.0.id.clone()])
+    }
+
+    fn fit(&mut self, size: (u16, u16)) -> (Vec<String>, (u16, u16)) {
+        (vec![self.0.id.clone()], size)
+    }
+}

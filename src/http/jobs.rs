@@ -1,0 +1,117 @@
+//! `/api/jobs`: races.
+
+use actix_web::http::header::LOCATION;
+use actix_web::{HttpRequest, HttpResponse, web};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use uuid::Uuid;
+use workspaces::link::Wish;
+
+use super::create::idempotency_key;
+use super::error::{ApiError, ErrorBody};
+use super::workspaces::{Lifetime, body, duration};
+use crate::service::views::workspaces::JobView;
+use crate::service::workspaces::making::Asked;
+use crate::service::{Caller, Service};
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct NewJob {
+    repository_url: String,
+    /// Profiles.
+    contenders: Option<Vec<String>>,
+    timeout: Option<Lifetime>,
+    /// Whether several may type at once.
+    shared_input: Option<bool>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct JobCreated {
+    job_id: String,
+    message: &'static str,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct OneJob {
+    job: JobView,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct JobList {
+    jobs: Vec<JobView>,
+}
+
+/// Starts a race of builders on a repository.
+#[utoipa::path(post, path = "/api/jobs", operation_id = "create_job", tag = "workspaces", request_body = NewJob,
+    responses((status = 201, body = JobCreated), (status = 409, body = ErrorBody)))]
+pub(super) async fn create(
+    service: web::Data<Service>,
+    caller: Caller,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let new: NewJob = body(&request, payload, 8 << 10).await?;
+    let wish = Wish {
+        repository: Some(new.repository_url.trim().to_owned()),
+        ttl: duration(new.timeout)?,
+        shared_input: new.shared_input == Some(true),
+        ..Wish::default()
+    };
+    let asked = Asked {
+        profiles: new.contenders,
+        is_race: true,
+        wish,
+        idempotency_key: idempotency_key(request.headers())?,
+    };
+    let job_id = service
+        .make_workspaces(&caller, asked)
+        .await?
+        .job_id
+        .unwrap_or_default();
+    Ok(HttpResponse::Created()
+        .insert_header((LOCATION, format!("/api/jobs/{job_id}")))
+        .json(JobCreated {
+            job_id,
+            message: "Job created successfully",
+        }))
+}
+
+/// Lists the latest races.
+#[utoipa::path(get, path = "/api/jobs", operation_id = "list_jobs", tag = "workspaces", responses((status = 200, body = JobList)))]
+pub(super) async fn list(
+    service: web::Data<Service>,
+    caller: Caller,
+) -> Result<web::Json<JobList>, ApiError> {
+    Ok(web::Json(JobList {
+        jobs: service.jobs(&caller)?,
+    }))
+}
+
+/// Reads a race.
+#[utoipa::path(get, path = "/api/jobs/{id}", operation_id = "read_job", tag = "workspaces",
+    params(("id" = String, Path, description = "a race's id")),
+    responses((status = 200, body = OneJob), (status = 404, body = ErrorBody)))]
+pub(super) async fn read(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<OneJob>, ApiError> {
+    Ok(web::Json(OneJob {
+        job: service.job(&caller, *id)?,
+    }))
+}
+
+/// Ends all contenders, and answers when they are gone.
+#[utoipa::path(post, path = "/api/jobs/{id}/cancel", operation_id = "cancel_job", tag = "workspaces",
+    params(("id" = String, Path, description = "a race's id")),
+    responses((status = 200, body = OneJob), (status = 404, body = ErrorBody)))]
+pub(super) async fn cancel(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<OneJob>, ApiError> {
+    Ok(web::Json(OneJob {
+        job: service.cancel_job(&caller, *id).await?,
+    }))
+}

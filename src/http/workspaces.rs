@@ -1,0 +1,282 @@
+//! `/api/v1/workspaces`, their profiles, and the short status of an app.
+
+use std::time::Duration;
+
+use actix_web::error::JsonPayloadError;
+use actix_web::http::header::LOCATION;
+use actix_web::{HttpRequest, HttpResponse, web};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use uuid::Uuid;
+use workspaces::link::Wish;
+use workspaces::profiles::Offer;
+use workspaces::state::State;
+
+use super::bodies;
+use super::create::idempotency_key;
+use super::error::{ApiError, Code, ErrorBody};
+use crate::config::units::parse_span;
+use crate::service::views::workspaces::WorkspaceView;
+use crate::service::workspaces::making::Asked;
+use crate::service::{Caller, Service};
+
+/// The largest files fit, in base64.
+const MOST_BODY: usize = 16 << 20;
+
+/// Seconds, or a text with a unit: `10m`.
+#[derive(Deserialize, ToSchema)]
+#[serde(
+    untagged,
+    expecting = "a time is a number of seconds, or a text like 10m"
+)]
+pub(super) enum Lifetime {
+    Seconds(f64),
+    Text(String),
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct NewWorkspace {
+    /// By default `static-site` where there is a prompt or a file, else `shell`.
+    profile: Option<String>,
+    prompt: Option<String>,
+    files: Option<Vec<WorkspaceFile>>,
+    repository_url: Option<String>,
+    ttl: Option<Lifetime>,
+    /// Whether several may type at once.
+    shared_input: Option<bool>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct WorkspaceFile {
+    /// A path below the work directory.
+    #[serde(alias = "path")]
+    name: String,
+    content: Option<String>,
+    content_base64: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Extension {
+    /// By default the profile's.
+    ttl: Option<Lifetime>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct WorkspaceList {
+    workspaces: Vec<WorkspaceView>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Profiles {
+    profiles: Vec<Offer>,
+    /// Of a race that names none.
+    contenders: Vec<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct AppStatus {
+    status: State,
+    progress: u8,
+    ready: bool,
+    url: Option<String>,
+    logs: Vec<String>,
+    expires_at: Option<String>,
+    reason: Option<workspaces::state::Reason>,
+    message: Option<String>,
+}
+
+pub(super) fn duration(given: Option<Lifetime>) -> Result<Option<Duration>, ApiError> {
+    let read = match given {
+        None => return Ok(None),
+        Some(Lifetime::Seconds(seconds)) => Duration::try_from_secs_f64(seconds).ok(),
+        Some(Lifetime::Text(text)) => parse_span(&text).ok().map(|it| it.0),
+    };
+    read.filter(|it| it.as_secs() > 0).map(Some).ok_or_else(|| {
+        ApiError::new(
+            Code::InvalidRequest,
+            "a time is at least a second: 90, \"10m\", \"2d\"",
+        )
+    })
+}
+
+/// No body is an empty object.
+pub(super) async fn body<T: DeserializeOwned>(
+    request: &HttpRequest,
+    payload: web::Payload,
+    most: usize,
+) -> Result<T, ApiError> {
+    let json = match &bodies::read(request, payload, most).await?[..] {
+        [] => serde_json::json!({}),
+        bytes if bodies::is_of_type(request, "application/json") => bodies::json(bytes)?,
+        _ => return Err(ApiError::wrong_media_type()),
+    };
+    serde_json::from_value(json)
+        .map_err(|error| ApiError::from(&JsonPayloadError::Deserialize(error)))
+}
+
+/// Starts a workspace.
+#[utoipa::path(post, path = "/api/v1/workspaces", operation_id = "create_workspace", tag = "workspaces", request_body = NewWorkspace,
+    responses((status = 202, body = WorkspaceView, description = "it is on disk and will start"), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(super) async fn create(
+    service: web::Data<Service>,
+    caller: Caller,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    service.may_make_workspaces(&caller)?;
+    let new: NewWorkspace = body(&request, payload, MOST_BODY).await?;
+    let file = |it: WorkspaceFile| {
+        let content = it
+            .content
+            .map(|text| BASE64_STANDARD.encode(text))
+            .xor(it.content_base64);
+        Ok((
+            judging::snippets::plain_path(&it.name),
+            content.ok_or_else(|| {
+                ApiError::new(Code::InvalidRequest, "a file has content or contentBase64")
+            })?,
+        ))
+    };
+    let files = new
+        .files
+        .into_iter()
+        .flatten()
+        .map(file)
+        .collect::<Result<_, ApiError>>()?;
+    let wish = Wish {
+        prompt: new.prompt,
+        files,
+        repository: new.repository_url,
+        ttl: duration(new.ttl)?,
+        shared_input: new.shared_input == Some(true),
+    };
+    let asked = Asked {
+        profiles: new.profile.map(|it| vec![it]),
+        is_race: false,
+        wish,
+        idempotency_key: idempotency_key(request.headers())?,
+    };
+    let made = service.make_workspaces(&caller, asked).await?;
+    Ok(HttpResponse::Accepted()
+        .insert_header((LOCATION, format!("/api/v1/workspaces/{}", made.id)))
+        .json(made))
+}
+
+/// Lists the workspaces that live, and the last hundred that have ended.
+#[utoipa::path(get, path = "/api/v1/workspaces", operation_id = "list_workspaces", tag = "workspaces", responses((status = 200, body = WorkspaceList)))]
+pub(super) async fn list(
+    service: web::Data<Service>,
+    caller: Caller,
+) -> Result<web::Json<WorkspaceList>, ApiError> {
+    Ok(web::Json(WorkspaceList {
+        workspaces: service.workspaces(&caller)?,
+    }))
+}
+
+/// Lists what the caller can make workspaces of.
+#[utoipa::path(get, path = "/api/v1/profiles", operation_id = "list_profiles", tag = "workspaces", responses((status = 200, body = Profiles)))]
+pub(super) async fn profiles(service: web::Data<Service>, caller: Caller) -> web::Json<Profiles> {
+    let (profiles, contenders) = service.profiles(&caller);
+    web::Json(Profiles {
+        profiles,
+        contenders,
+    })
+}
+
+/// Reads a workspace.
+#[utoipa::path(get, path = "/api/v1/workspaces/{id}", operation_id = "read_workspace", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
+pub(super) async fn read(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<WorkspaceView>, ApiError> {
+    Ok(web::Json(service.workspace(&caller, *id)?))
+}
+
+/// Says how far an app is.
+#[utoipa::path(get, path = "/api/status/{id}", operation_id = "app_status", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200, body = AppStatus), (status = 404, body = ErrorBody)))]
+pub(super) async fn status(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<AppStatus>, ApiError> {
+    let WorkspaceView {
+        state,
+        progress,
+        url,
+        logs,
+        expires_at,
+        reason,
+        message,
+        ..
+    } = service.workspace(&caller, *id)?;
+    Ok(web::Json(AppStatus {
+        status: state,
+        progress,
+        ready: state == State::Ready,
+        url,
+        logs,
+        expires_at,
+        reason,
+        message,
+    }))
+}
+
+/// Ends a workspace; its result and its recording stay.
+#[utoipa::path(delete, path = "/api/v1/workspaces/{id}", operation_id = "end_workspace", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
+pub(super) async fn end(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<WorkspaceView>, ApiError> {
+    Ok(web::Json(service.cancel_workspace(&caller, *id).await?))
+}
+
+/// Lets a workspace live longer, as far as its profile allows.
+#[utoipa::path(post, path = "/api/v1/workspaces/{id}/extend", operation_id = "extend_workspace", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")), request_body = Extension,
+    responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(super) async fn extend(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<web::Json<WorkspaceView>, ApiError> {
+    let Extension { ttl } = body(&request, payload, 1024).await?;
+    Ok(web::Json(
+        service
+            .extend_workspace(&caller, *id, duration(ttl)?)
+            .await?,
+    ))
+}
+
+/// Reads the recording of its terminal so far, as asciicast v3.
+#[utoipa::path(get, path = "/api/v1/workspaces/{id}/recording", operation_id = "read_recording", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200), (status = 404, body = ErrorBody)))]
+pub(super) async fn recording(
+    service: web::Data<Service>,
+    caller: Caller,
+    id: web::Path<Uuid>,
+) -> Result<HttpResponse, ApiError> {
+    let pieces = tokio_util::io::ReaderStream::with_capacity(
+        service.recording(&caller, *id).await?,
+        64 << 10,
+    );
+    Ok(HttpResponse::Ok()
+        .content_type("application/x-asciicast")
+        .streaming(pieces))
+}

@@ -1,0 +1,140 @@
+//! What workspaces and races look like on the wire.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use workspaces::apps::Addresses;
+use workspaces::state::{Reason, State, Workspace};
+
+use super::times;
+
+/// A workspace; in a race, the result of one contender.
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct WorkspaceView {
+    pub(crate) id: String,
+    pub(crate) profile: String,
+    /// The beginning of its prompt, or its repository.
+    pub(crate) title: String,
+    user: String,
+    host: String,
+    pub(crate) job_id: Option<String>,
+    pub(crate) state: State,
+    /// Per cent.
+    pub(crate) progress: u8,
+    /// What its generator reported last.
+    pub(crate) logs: Vec<String>,
+    /// Whether it has a port.
+    pub(crate) app: bool,
+    /// Of its app, while that is ready.
+    pub(crate) url: Option<String>,
+    /// Whether its files are those of an earlier generation.
+    reused: bool,
+    commit: Option<String>,
+    created_at: String,
+    started_at: Option<String>,
+    pub(crate) expires_at: Option<String>,
+    ended_at: Option<String>,
+    pub(crate) reason: Option<Reason>,
+    pub(crate) message: Option<String>,
+    pub(crate) exit_code: Option<i32>,
+    /// From its start to its first bell.
+    pub(crate) bell_seconds: Option<f64>,
+    /// From its start to its end.
+    pub(crate) seconds: Option<f64>,
+    pub(crate) cpu_ms: Option<f64>,
+    /// The peak, files included.
+    pub(crate) memory_bytes: Option<u64>,
+    /// Where its asciicast is.
+    recording: String,
+}
+
+/// A race.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct JobView {
+    pub(crate) id: String,
+    repository_url: String,
+    /// `queued`, `running`, `completed`, `cancelled`, or `failed` where no contender succeeded.
+    pub(crate) status: String,
+    created_at: String,
+    /// Who rang first and succeeded, as soon as that is certain.
+    pub(crate) winner: Option<String>,
+    /// Each also stands beside this list, as `PROFILEResult`.
+    pub(crate) results: Vec<WorkspaceView>,
+    #[serde(flatten)]
+    #[schema(ignore)]
+    named: serde_json::Value,
+}
+
+impl WorkspaceView {
+    pub(in crate::service) fn of(
+        Workspace { head, status }: Workspace,
+        addresses: Option<&Addresses>,
+    ) -> Self {
+        Self {
+            url: addresses
+                .filter(|_| head.is_app && status.state == State::Ready)
+                .map(|it| it.url(&head)),
+            seconds: status.seconds(),
+            id: head.id.to_string(),
+            profile: head.profile,
+            title: head.title,
+            user: head.user.0,
+            host: head.host,
+            job_id: head.job.map(String::from),
+            app: head.is_app,
+            state: status.state,
+            progress: status.progress,
+            logs: status.logs,
+            reused: status.reused,
+            commit: status.commit,
+            created_at: times::iso(head.created_at),
+            started_at: status.started_at.map(times::iso),
+            expires_at: status.expires_at.map(times::iso),
+            ended_at: status.ended_at.map(times::iso),
+            reason: status.reason,
+            message: status.message,
+            exit_code: status.exit_code,
+            bell_seconds: status.bell.map(|it| it.as_micros() as f64 / 1e6),
+            cpu_ms: status.cpu.map(times::millis),
+            memory_bytes: status.memory_bytes,
+            recording: format!("/api/v1/workspaces/{}/recording", head.id),
+        }
+    }
+}
+
+impl JobView {
+    /// `None` without contenders.
+    pub(in crate::service) fn of(all: Vec<Workspace>) -> Option<Self> {
+        let any = |reason| all.iter().any(|it| it.status.reason == reason);
+        let status = match () {
+            () if all.iter().all(|it| it.status.state == State::Queued) => "queued",
+            () if any(None) => "running",
+            () if any(Some(Reason::Cancelled)) => "cancelled",
+            () if any(Some(Reason::Completed)) => "completed",
+            () => "failed",
+        };
+        let may_win = all.iter().filter(|it| {
+            it.status.bell.is_some() && matches!(it.status.reason, None | Some(Reason::Completed))
+        });
+        let winner = may_win
+            .min_by_key(|it| it.status.bell)
+            .filter(|it| it.status.has_ended())
+            .map(|it| it.head.profile.clone());
+        let results = Vec::from_iter(all.into_iter().map(|it| WorkspaceView::of(it, None)));
+        let first = results.first()?.clone();
+        let named = results
+            .iter()
+            .map(|it| (format!("{}Result", it.profile), serde_json::json!(it)))
+            .collect();
+        Some(Self {
+            id: first.job_id?,
+            repository_url: first.title,
+            status: status.to_owned(),
+            created_at: first.created_at,
+            winner,
+            results,
+            named,
+        })
+    }
+}

@@ -1,0 +1,205 @@
+//! A workspace or a race as messages of `/ws`, and their keyboards.
+
+use std::sync::Arc;
+
+use futures_util::stream::{self, BoxStream, StreamExt};
+use serde::Serialize;
+use serde_json::json;
+use utoipa::ToSchema;
+use uuid::Uuid;
+use workspaces::directory::News;
+use workspaces::link::{Frame, Keyboard};
+use workspaces::state::{Head, Reason, Workspace};
+
+use crate::service::views::workspaces::WorkspaceView;
+use crate::service::views::{feed, times};
+use crate::service::{Caller, Refusal, Scope, Service};
+
+/// How a follower wants terminals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Form {
+    None,
+    Json,
+    Binary,
+}
+
+pub(crate) enum Told {
+    Text(String),
+    Binary(Vec<u8>),
+}
+
+pub(crate) struct Following {
+    /// Ends after the last of them has ended.
+    pub(crate) messages: BoxStream<'static, Told>,
+    /// None for who may only read.
+    pub(crate) keyboards: Vec<(Source, Keyboard)>,
+}
+
+/// Which terminal.
+#[derive(Clone, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Source {
+    pub(crate) workspace_id: String,
+    pub(crate) job_id: Option<String>,
+    /// Its profile.
+    pub(crate) tool: String,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct TerminalOutput<'a> {
+    #[serde(flatten)]
+    source: &'a Source,
+    data: &'a str,
+    /// Whether `data` is the whole screen, for an empty terminal of `cols` and `rows`.
+    snapshot: bool,
+    cols: Option<u16>,
+    rows: Option<u16>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Build<'a> {
+    #[serde(flatten)]
+    source: &'a Source,
+    /// To the bell, or to the end.
+    seconds: Option<f64>,
+    result: &'a WorkspaceView,
+}
+
+struct Teller {
+    service: Arc<Service>,
+    id: Uuid,
+    source: Source,
+    form: Form,
+    has_rung: bool,
+}
+
+impl Service {
+    pub(crate) fn is_job(&self, caller: &Caller, id: Uuid) -> bool {
+        !self.contenders(caller, id).is_empty()
+    }
+
+    /// `id` is a race's or a workspace's. All begins with how it stands, so following again misses nothing that lasts.
+    pub(crate) fn follow_workspaces(
+        self: &Arc<Self>,
+        caller: &Caller,
+        id: Uuid,
+        form: Form,
+    ) -> Result<Following, Refusal> {
+        caller.needs(Scope::Read)?;
+        let all = Some(self.contenders(caller, id)).filter(|it| !it.is_empty());
+        let (mut streams, mut keyboards) = (Vec::new(), Vec::new());
+        for one in all.map_or_else(|| self.own(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
+            let Head {
+                id, job, profile, ..
+            } = one.head;
+            let (news, keyboard) = self
+                .directory()
+                .follow(id, form != Form::None)
+                .ok_or(Refusal::NoSuch("workspace"))?;
+            let source = Source {
+                workspace_id: id.to_string(),
+                job_id: job.map(String::from),
+                tool: profile,
+            };
+            if form != Form::None && caller.needs(Scope::Submit).is_ok() {
+                keyboards.push((source.clone(), keyboard));
+            }
+            let mut teller = Teller {
+                service: Arc::clone(self),
+                id,
+                source,
+                form,
+                has_rung: false,
+            };
+            streams.push(news.flat_map(move |news| {
+                stream::iter(match news {
+                    News::State(it) => teller.state(*it),
+                    News::Frame(it) => vec![teller.frame(it)],
+                })
+            }));
+        }
+        let (service, caller) = (Arc::clone(self), caller.clone());
+        let last = stream::once(async move {
+            service
+                .job(&caller, id)
+                .map(|it| told("job_completed", 0, it))
+        });
+        Ok(Following {
+            messages: stream::select_all(streams)
+                .chain(last.flat_map(stream::iter))
+                .boxed(),
+            keyboards,
+        })
+    }
+}
+
+impl Teller {
+    fn state(&mut self, workspace: Workspace) -> Vec<Told> {
+        let view = self.service.workspace_view(workspace);
+        let build = |seconds| Build {
+            source: &self.source,
+            seconds,
+            result: &view,
+        };
+        let mut all = vec![told("workspace", 0, &view)];
+        if view.bell_seconds.is_some() && !std::mem::replace(&mut self.has_rung, true) {
+            all.push(told("build_bell", 0, build(view.bell_seconds)));
+        }
+        if view.reason == Some(Reason::Failed) && view.exit_code.is_none() {
+            all.push(self.error(
+                "workspace_failed",
+                view.message.as_deref().unwrap_or_default(),
+            ));
+        }
+        all.extend(
+            view.reason
+                .map(|_| told("build_completed", 0, build(view.seconds))),
+        );
+        all
+    }
+
+    fn frame(&self, frame: Frame) -> Told {
+        match frame {
+            Frame::Refused(why) => self.error("terminal_busy", &why),
+            Frame::Output { seq, text, screen } if self.form == Form::Binary => {
+                let (cols, rows) = screen.unwrap_or_default();
+                Told::Binary(
+                    [
+                        &self.id.as_bytes()[..],
+                        &seq.to_be_bytes(),
+                        &cols.to_be_bytes(),
+                        &rows.to_be_bytes(),
+                        text.as_bytes(),
+                    ]
+                    .concat(),
+                )
+            }
+            Frame::Output { seq, text, screen } => {
+                let (cols, rows) = screen.unzip();
+                told(
+                    "terminal_output",
+                    seq,
+                    TerminalOutput {
+                        source: &self.source,
+                        data: &text,
+                        snapshot: screen.is_some(),
+                        cols,
+                        rows,
+                    },
+                )
+            }
+        }
+    }
+
+    fn error(&self, code: &str, message: &str) -> Told {
+        told(
+            "error",
+            0,
+            json!({"code": code, "message": message, "workspaceId": self.id, "jobId": self.source.job_id}),
+        )
+    }
+}
+
+fn told(kind: &'static str, seq: u64, payload: impl Serialize) -> Told {
+    Told::Text(feed::envelope(kind, seq, times::now(), payload))
+}

@@ -1,0 +1,98 @@
+//! Workspaces on judgehosts, reached through any gateway.
+
+use serde_json::{Value, json};
+
+use crate::common::http::{delete, get, post};
+use crate::common::workspaces::{ALL, Seat, make, visit, when};
+use crate::stand::member::Member;
+use crate::stand::{PATIENCE, Stand, until};
+
+#[test]
+fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
+    let stand = Stand::new();
+    let mut gateways = ["g1", "g2"].map(|name| stand.gateway(name));
+    post(gateways[0].url(), ALL, &json!({}), &[]).refused(503, "workspaces_unavailable");
+    let mut hosts = ["j1", "j2"].map(|name| {
+        let mut start = stand.member("judgehost", name);
+        start.arguments.extend(
+            [
+                "--set",
+                "workspaces.host=true",
+                "--set",
+                "languages.only=bash",
+            ]
+            .map(str::to_owned),
+        );
+        stand.start(start)
+    });
+    until("all tunnels stand", PATIENCE, || {
+        gateways
+            .iter()
+            .all(|it| it.log().matches("a host of workspaces is there").count() == 2)
+    });
+    let large = "0123456789".repeat(300_000);
+    let apps = gateways.each_ref().map(|it| {
+        make(
+            it.url(),
+            &json!({"files": [{"name": "index.html", "content": large}]}),
+        )
+    });
+    let shell = make(gateways[0].url(), &json!({"sharedInput": true}));
+    for (gateway, count) in gateways.iter().zip(["1", "2"]) {
+        for app in &apps {
+            assert!(
+                visit(
+                    &when(gateway.url(), app, "ready"),
+                    "GET /",
+                    &[],
+                    &Value::Null
+                )
+                .text
+                    == large
+            );
+        }
+        let mut seat = Seat::at(gateway.url(), &shell);
+        seat.sees("$");
+        assert_eq!(seat.runs("echo $((++n))"), count);
+        assert!(
+            get(gateway.url(), &format!("{ALL}/{shell}/recording"))
+                .text
+                .contains("BEGIN")
+        );
+    }
+    assert_eq!(
+        delete(gateways[1].url(), &format!("{ALL}/{shell}")).json()["reason"],
+        "cancelled"
+    );
+
+    a_judgehost_dies(&mut gateways, &mut hosts, &apps);
+}
+
+fn a_judgehost_dies(gateways: &mut [Member], hosts: &mut [Member], apps: &[String; 2]) {
+    let [doomed, spared] = apps
+        .each_ref()
+        .map(|it| when(gateways[1].url(), it, "ready"));
+    assert_ne!(doomed["host"], spared["host"]);
+    let mut seat = Seat::at(gateways[1].url(), &apps[0]);
+    hosts[usize::from(doomed["host"] == "j2")].kill();
+    gateways[0].kill();
+    gateways[0].start_again();
+    assert_eq!(
+        seat.feed.until("error").pop().unwrap()["payload"]["message"],
+        "its host was lost"
+    );
+    assert_eq!(visit(&doomed, "GET /", &[], &Value::Null).status, 410);
+    for gateway in gateways {
+        assert_eq!(when(gateway.url(), &apps[0], "ended")["reason"], "failed");
+        assert_eq!(
+            visit(
+                &when(gateway.url(), &apps[1], "ready"),
+                "GET /",
+                &[],
+                &Value::Null
+            )
+            .status,
+            200
+        );
+    }
+}

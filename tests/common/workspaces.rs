@@ -1,0 +1,94 @@
+//! Workspaces as their clients use them.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+
+use super::feed::Feed;
+use super::http::{Answer, ask, get, post};
+
+pub(crate) const ALL: &str = "/api/v1/workspaces";
+
+pub(crate) fn make(base: &str, body: &Value) -> String {
+    let made = post(base, ALL, body, &[]);
+    assert_eq!(made.status, 202, "{made:?}");
+    made.json()["id"].as_str().unwrap().to_owned()
+}
+
+/// The workspace, once it has this state.
+pub(crate) fn when(base: &str, id: &str, state: &str) -> Value {
+    let began = Instant::now();
+    loop {
+        let view = get(base, &format!("{ALL}/{id}")).json();
+        if view["state"] == state {
+            return view;
+        }
+        assert!(
+            view["state"] != "ended" && began.elapsed().as_secs() < 90,
+            "not {state}: {view}\n{:.3000}",
+            get(base, &format!("{ALL}/{id}/recording")).text
+        );
+        std::thread::sleep(Duration::from_millis(30));
+    }
+}
+
+/// A request to the app of a view, as a browser makes it that resolves `*.localhost`.
+pub(crate) fn visit(view: &Value, line: &str, headers: &[(&str, &str)], body: &Value) -> Answer {
+    let host = view["url"].as_str().unwrap().split('/').nth(2).unwrap();
+    ask(
+        &format!("http://127.0.0.1:{}", host.split_once(':').unwrap().1),
+        line,
+        &[&[("host", host)], headers].concat(),
+        body,
+    )
+}
+
+/// Somebody at a terminal.
+pub(crate) struct Seat {
+    pub(crate) feed: Feed,
+    pub(crate) id: String,
+}
+
+impl Seat {
+    pub(crate) fn at(base: &str, id: &str) -> Self {
+        let mut feed = Feed::connect(base);
+        feed.send(&json!({"type": "subscribe", "payload": {"workspaceId": id}}));
+        Self {
+            feed,
+            id: id.to_owned(),
+        }
+    }
+
+    pub(crate) fn types(&mut self, data: &str) {
+        self.feed.send(
+            &json!({"type": "terminal_input", "payload": {"workspaceId": self.id, "data": data}}),
+        );
+    }
+
+    /// All output up to this.
+    pub(crate) fn sees(&mut self, wanted: &str) -> String {
+        let mut all = String::new();
+        while !all.contains(wanted) {
+            let next = self
+                .feed
+                .next_within(Duration::from_secs(40))
+                .flatten()
+                .unwrap_or_default();
+            assert!(
+                !next.is_null() && next["type"] != "build_completed",
+                "no {wanted:?} in {all:.3000?}, but {next}"
+            );
+            all += next["payload"]["data"].as_str().unwrap_or_default();
+        }
+        all
+    }
+
+    /// What a shell's command writes.
+    pub(crate) fn runs(&mut self, command: &str) -> String {
+        self.types(&format!("echo BEG''IN; {command}; echo DO''NE.\n"));
+        let all = self.sees("DONE.");
+        all[all.rfind("BEGIN").unwrap() + 5..all.find("DONE.").unwrap()]
+            .trim()
+            .replace('\r', "")
+    }
+}

@@ -1,0 +1,106 @@
+//! `gavel workspace`, `race` and `app`, in pipes and in a terminal, which is tmux's.
+
+use super::{Yard, shell};
+use crate::common::server::GAVEL;
+
+struct Window<'a>(&'a Yard);
+
+impl<'a> Window<'a> {
+    fn of(yard: &'a Yard, line: &str) -> Self {
+        let window = Self(yard);
+        window.tmux(&format!("new -d -x 120 -y 30 '{GAVEL} {line} --url {}; echo code $? $(stty -a | grep -o .icanon); sleep 60'", yard.url()));
+        window
+    }
+
+    fn tmux(&self, line: &str) -> String {
+        shell(
+            self.0.dir.path(),
+            &format!("tmux -u -f /dev/null -S ./tmux {line}"),
+        )
+    }
+
+    fn shows(&self, parts: &[&str]) {
+        crate::access::until(&parts.join(" … "), || {
+            self.tmux("capture-pane -p")
+                .lines()
+                .any(|line| parts.iter().all(|it| line.contains(it)))
+        });
+    }
+}
+
+impl Drop for Window<'_> {
+    fn drop(&mut self) {
+        println!("{}", self.tmux("capture-pane -p \\; kill-server || true"));
+    }
+}
+
+fn gavel(yard: &Yard, line: &str) -> String {
+    shell(
+        yard.dir.path(),
+        &format!("GAVEL_URL={} {GAVEL} {line}", yard.url()),
+    )
+}
+
+#[test]
+fn attach_is_a_real_terminal_that_can_be_left() {
+    let yard = Yard::with(&[], &[]);
+    let id = gavel(&yard, "workspace new");
+    let window = Window::of(&yard, &format!("workspace attach {id:.6}"));
+    window.shows(&["/work $"]);
+    window.tmux("send 'while sleep 0.2; do stty size; done' Enter");
+    window.shows(&["30 120"]);
+    window.tmux("resize-window -x 100 -y 20");
+    window.shows(&["20 100"]);
+    window.tmux("send C-c");
+    window.shows(&["^C"]);
+    window.tmux("send C-]");
+    window.shows(&["code 0 icanon"]);
+    assert!(gavel(&yard, "workspace list").contains(&id));
+    gavel(&yard, &format!("workspace rm {id}"));
+    assert!(!gavel(&yard, "workspace list").contains(&id));
+}
+
+#[test]
+fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
+    let yard = Yard::with(
+        &[(
+            "repo/build.sh",
+            "echo Who?; read -r name; make; echo \"by $name\"",
+        )],
+        &[],
+    );
+    let window = Window::of(&yard, "race repo");
+    window.shows(&["Who?  ", "│"]);
+    window.shows(&["│Who?"]);
+    for (tool, end) in [
+        ("elide", "elide: completed, bell"),
+        ("standard", "elide wins"),
+    ] {
+        window.tmux("send C-o");
+        window.shows(&["Keys go to", tool]);
+        window.tmux("send Ada Enter");
+        window.shows(&[end]);
+    }
+    window.shows(&["code 0 icanon"]);
+    let piped = gavel(&yard, "race repo <<END\nBob\nEND");
+    assert!(
+        ["elide | by Bob", "standard | by Bob", " wins"]
+            .iter()
+            .all(|it| piped.contains(it)),
+        "{piped}"
+    );
+}
+
+#[test]
+fn a_prompt_and_a_folder_become_apps() {
+    let yard = Yard::with(&[], &[]);
+    let fetch = |url: &str| shell(yard.dir.path(), &format!("curl --noproxy '*' -s {url}"));
+    assert!(fetch(&gavel(&yard, "app 'a chess club'")).contains("A chess club"));
+    let url = gavel(&yard, "app ./repo");
+    assert_eq!(fetch(&format!("{url}a.c")), "int main() {}");
+    assert!(fetch(&format!("{url}.git/HEAD")).contains("404"));
+    assert_eq!(
+        gavel(&yard, &format!("workspace open {}", &url[7..15])),
+        url
+    );
+}

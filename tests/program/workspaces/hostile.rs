@@ -1,0 +1,143 @@
+//! Programs and repositories that mean harm.
+
+use serde_json::json;
+
+use super::{SHELL, Yard, races, shell};
+use crate::common::http::{delete, get, post};
+use crate::common::workspaces::{ALL, Seat, when};
+
+#[test]
+fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
+    let yard = Yard::with(&[], &[]);
+    yard.shell("shell").runs("echo mine | tee /tmp/kept >kept");
+    let mut seat = yard.shell("shell");
+    let (data, port) = (
+        format!("ls {}", yard.server.data().display()),
+        format!(
+            "echo >/dev/tcp/127.0.0.1/{}",
+            yard.url().rsplit(':').next().unwrap()
+        ),
+    );
+    let python = |code| format!("python3 -c 'import ctypes, fcntl, socket, termios; {code}'");
+    let calls = [
+        "fcntl.ioctl(0, termios.TIOCSTI, b\"x\")",
+        "socket.socket(socket.AF_VSOCK)",
+        "socket.socket(socket.AF_NETLINK, 2)",
+        "assert ctypes.CDLL(None).inotify_init() > 0",
+    ]
+    .map(python);
+    let tries = [
+        &data,
+        &port,
+        "cat kept || cat /tmp/kept",
+        "cat /etc/shadow",
+        "ls /proc/1",
+        "ls /sys/fs",
+        "touch /usr/bin/a",
+        "touch /opt/tools/0/a",
+        "unshare -r true",
+        "taskset 1 true",
+        "kill -0 1",
+        "ls /proc/$$/fd/[3-9]",
+    ];
+    assert_eq!(seat.runs(&python("print(socket.socket().fileno())")), "3");
+    for crime in tries.into_iter().chain(calls.iter().map(String::as_str)) {
+        assert_eq!(
+            seat.runs(&format!("({crime}) >/dev/null 2>&1 || echo refused")),
+            "refused",
+            "{crime}"
+        );
+    }
+    assert_eq!(
+        seat.runs(r"printf 'a\e]52;c;aGk=\a\e]0;t\a\e[21t\eP$qm\e\\\e[31mb'"),
+        "a\x1b[31mb"
+    );
+    assert!(
+        !get(yard.url(), &format!("{ALL}/{}/recording", seat.id))
+            .text
+            .contains("u001b]")
+    );
+    assert!(when(yard.url(), &seat.id, "ready")["bellSeconds"].is_null());
+}
+
+#[test]
+fn a_flood_and_a_fork_bomb_hold_up_nobody() {
+    let yard = Yard::with(
+        &[("profiles/shell.toml", &format!("{SHELL}processes = 64"))],
+        &[],
+    );
+    let resident = || {
+        shell(
+            "/".as_ref(),
+            &format!(
+                "awk '/RssAnon/ {{print $2}}' /proc/{}/status",
+                yard.server.pid()
+            ),
+        )
+        .parse::<u64>()
+        .unwrap()
+    };
+    let (mut honest, before) = (yard.shell("shell"), resident());
+    // None of their viewers reads on.
+    let hostile = [
+        "yes",
+        r"yes $'\e[2Jx\e[9999b\e[6n'",
+        r"printf '\e]'; cat /dev/zero",
+        ":(){ :|:& };:",
+    ]
+    .map(|crime| {
+        let mut seat = yard.shell("shell");
+        seat.types(&format!("{crime}\n"));
+        seat
+    });
+    Seat::at(yard.url(), &hostile[3].id).sees("fork:");
+    assert_eq!(honest.runs("sleep 3; seq 20000").lines().count(), 20_000);
+    assert!(
+        resident() < before + 40_000,
+        "from {before} to {} kB",
+        resident()
+    );
+    for seat in hostile.iter().chain([&honest]) {
+        assert_eq!(
+            delete(yard.url(), &format!("{ALL}/{}", seat.id)).json()["state"],
+            "ended"
+        );
+    }
+    assert_eq!(yard.processes(), [0; 0]);
+}
+
+#[test]
+fn hooks_submodules_and_links_of_a_repository_lead_nowhere() {
+    let build = "set -ex; test -L out; test ! -e out/secret; test ! -e hooked; test ! -e .git/hooks/post-checkout; test -d sub; test ! -e sub/secret; test ! -e /repository";
+    let yard = Yard::with(&[("repo/build.sh", build)], &[]);
+    shell(
+        yard.dir.path(),
+        r#"top=$PWD; git init -q other; cd other; echo x >secret; git add .; git commit -qm one; cd ../repo
+        ln -s $top/other out; git -c protocol.file.allow=always submodule -q add $top/other sub; git add .; git commit -qm two
+        printf '#!/bin/sh\ntouch hooked %s/hooked\n' $top >.git/hooks/post-checkout; chmod +x .git/hooks/post-checkout
+        for key in core.fsmonitor uploadpack.packObjectsHook; do git config $key $PWD/.git/hooks/post-checkout; done"#,
+    );
+    let job = races::result(&mut races::start(&yard, &["standard"]).1);
+    assert!(
+        job["winner"] == "standard" && !yard.dir.path().join("hooked").exists(),
+        "{job}"
+    );
+    let own = yard.repository();
+    for address in [
+        &format!("{own}/out"),
+        &format!("{own}/../other"),
+        &format!("file://{own}/%2e%2e/other"),
+        "ext::true",
+        "--upload-pack=true",
+        "ssh://a.invalid/b",
+        "https://a.invalid/b",
+    ] {
+        post(
+            yard.url(),
+            "/api/jobs",
+            &json!({"repositoryUrl": address}),
+            &[],
+        )
+        .refused(400, "invalid_request");
+    }
+}

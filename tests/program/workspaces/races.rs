@@ -1,0 +1,225 @@
+//! Races over `/api/jobs` and `/ws`.
+
+use serde_json::{Value, json};
+
+use super::{SHELL, Yard, groups, shell};
+use crate::access::until;
+use crate::common::feed::{Feed, types};
+use crate::common::http::{ask, get, post};
+use crate::common::workspaces::{Seat, when};
+
+/// Its path, and a feed that follows it.
+pub(super) fn start(yard: &Yard, contenders: &[&str]) -> (String, Feed) {
+    let made = post(
+        yard.url(),
+        "/api/jobs",
+        &json!({"repositoryUrl": yard.repository(), "contenders": contenders}),
+        &[],
+    );
+    assert_eq!(made.status, 201, "{made:?}");
+    let mut feed = Feed::connect(yard.url());
+    feed.send(&json!({"type": "subscribe", "payload": {"jobId": made.json()["jobId"]}}));
+    (made.header("location").unwrap().to_owned(), feed)
+}
+
+pub(super) fn result(feed: &mut Feed) -> Value {
+    feed.until("job_completed").pop().unwrap()["payload"].take()
+}
+
+#[test]
+fn requests_answers_and_events_field_by_field() {
+    let yard = Yard::with(
+        &[("repo/build.sh", "make; read -r line; echo \"got $line\"")],
+        &[],
+    );
+    let made = post(
+        yard.url(),
+        "/api/jobs",
+        &json!({"repositoryUrl": yard.repository()}),
+        &[],
+    )
+    .json();
+    let id: uuid::Uuid = made["jobId"].as_str().unwrap().parse().unwrap();
+    assert_eq!(
+        made,
+        json!({"jobId": id, "message": "Job created successfully"})
+    );
+    let read = || get(yard.url(), &format!("/api/jobs/{id}")).json()["job"].take();
+    until("it runs", || read()["status"] == "running");
+    let mut feed = Feed::connect(yard.url());
+    feed.send(&json!({"type": "subscribe", "payload": {"jobId": id}}));
+    for tool in ["standard", "elide"] {
+        feed.send(&json!({"type": "terminal_input", "payload": {"jobId": id, "tool": tool, "data": format!("{tool}\n")}}));
+        let own = Vec::from_iter(
+            feed.until("build_completed")
+                .into_iter()
+                .filter(|it| it["payload"]["tool"] == tool && it["payload"]["jobId"] == json!(id)),
+        );
+        assert!(
+            String::from_iter(own.iter().filter_map(|it| it["payload"]["data"].as_str()))
+                .contains(&format!("got {tool}")),
+            "{own:?}"
+        );
+        assert_eq!(
+            Vec::from_iter(
+                types(&own)
+                    .into_iter()
+                    .filter(|it| *it != "terminal_output")
+            ),
+            ["build_bell", "build_completed"]
+        );
+    }
+    let job = read();
+    assert_eq!(result(&mut feed), job);
+    assert_eq!(
+        json!([
+            job["id"],
+            job["repositoryUrl"],
+            job["status"],
+            job["winner"]
+        ]),
+        json!([id, yard.repository(), "completed", "standard"])
+    );
+
+    assert_eq!(
+        ask(
+            yard.url(),
+            &format!("POST /api/jobs/{id}/cancel"),
+            &[],
+            &Value::Null
+        )
+        .json()["job"],
+        job
+    );
+
+    both_have_succeeded(&yard, &job);
+    shell(yard.dir.path(), "rm -r repo/.git");
+    let error = start(&yard, &["elide"]).1.until("error").pop().unwrap();
+    assert!(
+        error["payload"]["message"]
+            .as_str()
+            .unwrap()
+            .contains("does not appear to be a git repository"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_title_is_no_bell_and_who_rings_and_fails_does_not_win() {
+    let files = [
+        (
+            "profiles/title.toml",
+            r"command = ['printf', '\e]0;done\a']",
+        ),
+        (
+            "profiles/fails.toml",
+            r#"command = ['sh', '-c', 'printf "\a"; exit 1']"#,
+        ),
+        (
+            "profiles/stays.toml",
+            "command = ['sh', '-c', 'sleep 1; printf \"\\a\"; sleep 100']\nafter_bell = '1s'",
+        ),
+    ];
+    let yard = Yard::with(&files, &[]);
+    let job = result(&mut start(&yard, &["title", "fails", "stays"]).1);
+    assert!(
+        job["winner"] == "stays"
+            && job["titleResult"]["bellSeconds"].is_null()
+            && job["failsResult"]["bellSeconds"].is_number(),
+        "{job}"
+    );
+}
+
+#[test]
+fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
+    let mut yard = Yard::with(
+        &[("profiles/a.toml", SHELL), ("profiles/b.toml", SHELL)],
+        &[],
+    );
+    let running = |yard: &Yard| {
+        let (path, _) = start(yard, &["a", "b"]);
+        let mut seats = ["aResult", "bResult"].map(|it| {
+            Seat::at(
+                yard.url(),
+                get(yard.url(), &path).json()["job"][it]["id"]
+                    .as_str()
+                    .unwrap(),
+            )
+        });
+        let cpus = seats.each_mut().map(|it| {
+            it.sees("$");
+            it.runs("setsid -f sleep 999; grep Cpus_allowed_list /proc/self/status")
+        });
+        assert_ne!(cpus[0], cpus[1]);
+        (path, seats.map(|it| it.id))
+    };
+    let (path, _) = running(&yard);
+    assert_eq!(
+        ask(
+            yard.url(),
+            &format!("POST {path}/cancel"),
+            &[],
+            &Value::Null
+        )
+        .json()["job"]["status"],
+        "cancelled"
+    );
+    assert_eq!(yard.processes(), [0; 0]);
+
+    let ((_, ids), processes, dead) = (running(&yard), yard.processes(), yard.server.pid());
+    assert!(processes.len() >= 8);
+    yard.server.kill();
+    until("all are dead", || {
+        processes
+            .iter()
+            .all(|it| std::fs::read_link(format!("/proc/{it}/exe")).is_err())
+    });
+    yard.server.start_again();
+    for id in ids {
+        assert_eq!(
+            when(yard.url(), &id, "ended")["message"],
+            "its server was restarted"
+        );
+    }
+    assert_eq!(get(yard.url(), &path).json()["job"]["status"], "cancelled");
+    until("its groups are gone", || groups(dead).is_empty());
+}
+
+fn both_have_succeeded(yard: &Yard, job: &Value) {
+    assert_eq!(
+        job["results"],
+        json!([job["elideResult"], job["standardResult"]])
+    );
+    for it in job["results"].as_array().unwrap() {
+        assert_eq!(
+            json!([it["state"], it["reason"], it["exitCode"], it["commit"]]),
+            json!([
+                "ended",
+                "completed",
+                0,
+                shell(yard.dir.path(), "git -C repo rev-parse HEAD")
+            ])
+        );
+        assert!(
+            ["bellSeconds", "seconds", "cpuMs", "memoryBytes"]
+                .iter()
+                .all(|name| it[name].as_f64() > Some(0.0)),
+            "{it}"
+        );
+        assert!(
+            get(yard.url(), it["recording"].as_str().unwrap())
+                .text
+                .contains(r#""m","bell""#)
+        );
+    }
+    let counters = get(yard.url(), "/metrics").text;
+    assert!(
+        [
+            r#"gavel_build_bell_seconds_count{profile="elide"} 1"#,
+            r#"{profile="standard",reason="completed"} 1"#
+        ]
+        .iter()
+        .all(|it| counters.contains(it)),
+        "{counters}"
+    );
+}

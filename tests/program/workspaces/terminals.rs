@@ -1,0 +1,207 @@
+//! Shells: their terminals, their ends, and how many there may be.
+
+use serde_json::{Value, json};
+
+use super::{SHELL, Yard, groups};
+use crate::access::until;
+use crate::common::http::{delete, get, post};
+use crate::common::workspaces::{ALL, Seat, make, when};
+
+fn is_a_real_terminal(yard: &Yard, profile: &str) {
+    let mut seat = yard.shell(profile);
+    seat.feed.send(&json!({"type": "terminal_resize", "payload": {"workspaceId": seat.id, "cols": 132, "rows": 40}}));
+    assert_eq!(seat.runs("tty; stty size </dev/tty; flock lock pwd; grep -c 'CapEff.*0000000000000000\\|Seccomp:.2' /proc/self/status"), "/dev/pts/0\n40 132\n/work\n2");
+    assert_eq!(
+        seat.runs("(exec 3<>/dev/tcp/127.0.0.1/3128 && echo open)"),
+        "open"
+    );
+    seat.types("sh -c 'echo $((6 * 7))nd; exec sleep 100'\n");
+    seat.sees("42nd");
+    seat.types("\x1a");
+    seat.sees("Stopped");
+    let mut late = Seat::at(yard.url(), &seat.id);
+    let screen = late.feed.until("terminal_output").pop().unwrap()["payload"].take();
+    assert!(
+        screen["snapshot"] == true
+            && screen["cols"] == 132
+            && screen["data"].as_str().unwrap().contains("42nd"),
+        "{screen}"
+    );
+    seat.runs("kill -9 %1");
+    late.types("x");
+    assert_eq!(
+        late.feed.until("error").pop().unwrap()["payload"]["code"],
+        "terminal_busy"
+    );
+    seat.types("exec sh -c 'exit 3'\n");
+    let end = when(yard.url(), &seat.id, "ended");
+    assert!(
+        end["exitCode"] == 3 && end["reason"] == "failed" && end["memoryBytes"].as_u64() > Some(0),
+        "{end}"
+    );
+    let cast = get(yard.url(), end["recording"].as_str().unwrap()).text;
+    let lines = Vec::from_iter(
+        cast.lines()
+            .map(|it| serde_json::from_str::<Value>(it).unwrap()),
+    );
+    let others = Vec::from_iter(
+        lines[1..]
+            .iter()
+            .filter(|it| it[1] != "o")
+            .map(|it| [&it[1], &it[2]]),
+    );
+    assert_eq!(
+        json!([lines[0]["version"], others]),
+        json!([3, [["r", "132x40"], ["x", "3"]]])
+    );
+}
+
+#[test]
+fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
+    let yard = Yard::with(&[], &[]);
+    is_a_real_terminal(&yard, "shell");
+    let mut seat = yard.shell("shell");
+    assert_eq!(seat.runs("whoami; git init -q && echo {} >package.json && npm install --offline --silent && ls -1").lines().last(), Some("package.json"));
+    // Faster than other messages may come.
+    (0..300).for_each(|_| seat.types(" "));
+    seat.types("tmux new 'echo in$((1 + 1))mux; sleep 9'\n");
+    seat.sees("in2mux");
+}
+
+#[test]
+fn docker_workspaces_are_the_same_and_end_with_their_server() {
+    let mut yard = Yard::with(
+        &[(
+            "profiles/boxed.toml",
+            &format!("{SHELL}image = 'gavel/languages:latest'"),
+        )],
+        &[],
+    );
+    is_a_real_terminal(&yard, "boxed");
+    let (pid, id) = (
+        yard.server.pid(),
+        make(
+            yard.url(),
+            &json!({"profile": "boxed", "repositoryUrl": yard.repository()}),
+        ),
+    );
+
+    let mut seat = Seat::at(yard.url(), &id);
+    seat.sees("$");
+    assert_eq!(
+        seat.runs("cat a.c; ls /gavel/listing"),
+        "int main() {}\n/gavel/listing"
+    );
+    let containers = || {
+        crate::common::walls::docker(&["ps", "--all", "--format", "{{.Labels}}"])
+            .matches(&format!("instance={pid}-"))
+            .count()
+    };
+    until("only one is left", || containers() == 1);
+    yard.server.kill();
+    until("it is removed", || containers() == 0);
+}
+
+#[test]
+fn each_ends_with_its_reason_and_leaves_nothing() {
+    let idle = format!("{SHELL}idle = '1s'");
+    let files = [
+        ("profiles/shell.toml", SHELL),
+        ("profiles/idle.toml", &idle),
+        ("profiles/absent.toml", "command = ['absent']"),
+        (
+            "profiles/hog.toml",
+            "command = ['tail', '/dev/zero']\nmemory = '32MiB'",
+        ),
+    ];
+    let yard = Yard::with(&files, &["debug.faults=true"]);
+    let ends = |id: &str, expected: &str| {
+        let end = when(yard.url(), id, "ended");
+        assert!(
+            format!("{}: {}", end["reason"], end["message"])
+                .replace('"', "")
+                .contains(expected),
+            "{end}"
+        );
+        assert_eq!(
+            (yard.processes(), groups(yard.server.pid())),
+            (vec![], String::new())
+        );
+    };
+    let id = yard.shell("shell").id;
+    assert!(!groups(yard.server.pid()).is_empty());
+    for actor in ["workspaces", "workspace"] {
+        assert_eq!(
+            post(
+                yard.url(),
+                "/api/v1/system/faults",
+                &json!({"actor": actor, "place": "handler"}),
+                &[]
+            )
+            .json()["hit"],
+            true
+        );
+    }
+    ends(&id, "failed: the server failed");
+    for (body, expected) in [
+        (json!({"ttl": 1}), "expired"),
+        (json!({"profile": "idle"}), "idle"),
+        (json!({"profile": "hog"}), "limit"),
+        (json!({"profile": "absent"}), "start absent: No such file"),
+    ] {
+        ends(&make(yard.url(), &body), expected);
+    }
+    let id = yard.shell("shell").id;
+    crate::common::left::kill(yard.processes()[0]);
+    ends(&id, "failed");
+}
+
+#[test]
+fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
+    let mut yard = Yard::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
+    let ask = |body: Value| post(yard.url(), ALL, &body, &[("idempotency-key", "k")]);
+    for wrong in [
+        json!({"profile": "clone"}),
+        json!({"profile": "claude-code"}),
+        json!({"ttl": "8d"}),
+        json!({"ttl": -1}),
+        json!({"prompt": " "}),
+        json!({"wish": "x"}),
+        json!({"files": [{"name": "a", "contentBase64": "?"}]}),
+    ] {
+        ask(wrong).refused(400, "invalid_request");
+    }
+    ask(json!({"files": [{"name": "../a", "content": ""}]})).refused(422, "invalid_file_name");
+    let first = ask(json!({})).json()["id"].as_str().unwrap().to_owned();
+    assert_eq!(ask(json!({})).json()["id"], first);
+    ask(json!({"ttl": 5})).refused(409, "idempotency_conflict");
+    let second = make(yard.url(), &json!({}));
+    post(yard.url(), ALL, &json!({}), &[]).refused(429, "too_many_workspaces");
+    when(yard.url(), &first, "ready");
+    assert_eq!(when(yard.url(), &second, "queued")["progress"], 10);
+    assert_eq!(
+        delete(yard.url(), &format!("{ALL}/{first}")).json()["reason"],
+        "cancelled"
+    );
+    when(yard.url(), &second, "ready");
+    assert!(yard.server.terminate().success());
+    assert_eq!(groups(yard.server.pid()), "");
+    yard.server.start_again();
+    assert_eq!(
+        when(yard.url(), &second, "ended")["message"],
+        "its server was stopped"
+    );
+
+    let admin = |line| crate::common::people::admin(&yard.server.data(), line);
+    admin("init");
+    let key = crate::common::people::Who::of(&admin("key add --per-day 1"));
+    assert_eq!(
+        key.send(yard.url(), &format!("POST {ALL}"), &json!({}))
+            .status,
+        202
+    );
+    yard.server.kill();
+    yard.server.start_again();
+    key.send(yard.url(), &format!("POST {ALL}"), &json!({}))
+        .refused(429, "quota_day");
+}

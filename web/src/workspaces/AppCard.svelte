@@ -1,0 +1,67 @@
+<!-- An app from its wish to its end. It is a stranger's page, so it opens apart, and learns nothing of this one. -->
+<script lang="ts">
+  import Failure from "../parts/Failure.svelte";
+  import { span } from "../parts/format";
+  import { answer, api, byId, sentence, type Schemas } from "../server/api";
+  import { live } from "../server/live.svelte";
+  import { Action } from "../server/requests.svelte";
+  import State from "./State.svelte";
+
+  const { listed }: { listed: Schemas["WorkspaceView"] } = $props();
+  let heard = $state.raw<typeof listed>();
+  const view = $derived(heard ?? listed);
+  const id = $derived(listed.id);
+  const hasEnded = $derived(Boolean(view.reason));
+  const action = new Action();
+  const change = (ask: () => Promise<typeof listed>) => action.run(async () => (heard = await ask()));
+
+  $effect(() =>
+    hasEnded
+      ? undefined
+      : live.follow({
+          topic: { workspaceId: id, terminals: false },
+          hear: ({ type, payload }) => type === "workspace" && payload.id === id && (heard = payload),
+        }),
+  );
+</script>
+
+<article class="card stack">
+  <div class="row">
+    <h2 class="clip" title={view.title}><bdi>{view.title || "A folder"}</bdi></h2>
+    <span role="status"><State of={view} /></span>
+  </div>
+  {#if hasEnded}<p class="muted">{sentence(view.message)}.</p>
+  {:else}
+    <progress max="100" value={view.progress} aria-label="Progress"></progress>
+    {#if view.url}<a href={view.url} target="_blank" rel="noopener noreferrer">{view.url}</a>{:else}<small>
+        {view.progress} % {view.logs.at(-1)}
+      </small>{/if}
+    <div class="row">
+      {#if view.url}<span class="badge" role="timer">{span(Date.parse(view.expiresAt ?? "") - live.now)} left</span>
+        <button
+          class="small"
+          onclick={() => change(() => answer(api.POST("/api/v1/workspaces/{id}/extend", { ...byId(id), body: {} })))}
+        >
+          Extend
+        </button>{/if}
+      <button
+        class="small push"
+        onclick={() =>
+          confirm("Destroy this app and its files?") &&
+          change(() => answer(api.DELETE("/api/v1/workspaces/{id}", byId(id))))}
+      >
+        Destroy
+      </button>
+    </div>
+  {/if}
+  <Failure of={action} />
+</article>
+
+<style>
+  progress {
+    width: 100%;
+  }
+  h2 {
+    flex: 1;
+  }
+</style>

@@ -1,0 +1,61 @@
+/** xterm.js under the page's policy. */
+import { Terminal } from "@xterm/xterm";
+import "@xterm/xterm/css/xterm.css";
+import { nonce } from "../parts/nonce";
+
+function createElement(name: string) {
+  const element = document.createElement(name);
+  element.nonce = nonce;
+  if (name === "span")
+    element.setAttribute = (key, value) =>
+      key === "style" ? (element.style.cssText = value) : Element.prototype.setAttribute.call(element, key, value);
+  return element;
+}
+
+/** It has no option for a nonce, and colours cells by the attribute `style`; but it takes the document that it makes elements with. */
+const documentOverride = new Proxy(document, {
+  get(target, key) {
+    const value: unknown = key === "createElement" ? createElement : Reflect.get(target, key);
+    return typeof value === "function" ? value.bind(target) : value;
+  },
+});
+
+export function openScreen(parent: HTMLElement): Terminal {
+  const fontFamily = getComputedStyle(parent).getPropertyValue("--mono");
+  const screen = new Terminal({
+    documentOverride,
+    fontFamily,
+    fontSize: 13,
+    minimumContrastRatio: 4.5,
+    theme: { background: "#0d0f14" },
+  });
+  screen.open(parent);
+  screen.attachCustomKeyEventHandler(
+    (event) => !(event.key === "Tab" && (event.shiftKey || screen.options.disableStdin)),
+  );
+  return screen;
+}
+
+/** Begins anew in this size, after what was written before. */
+export function renew(screen: Terminal, cols: number, rows: number) {
+  screen.write("", () => {
+    screen.reset();
+    screen.resize(cols, rows);
+  });
+}
+
+/** Plays an asciicast, with pauses of at most two seconds or without any, for as long as it `isWanted`. */
+export async function play(screen: Terminal, cast: string, withPauses: boolean, isWanted: () => boolean) {
+  // The last line is empty, or was being written.
+  const [head, ...events] = cast.split("\n").slice(0, -1);
+  if (!head) return;
+  const { term } = JSON.parse(head) as { term: { cols: number; rows: number } };
+  renew(screen, term.cols, term.rows);
+  for (const line of events) {
+    const [pause, code, data] = JSON.parse(line) as [number, string, string];
+    if (withPauses && pause) await new Promise((done) => setTimeout(done, 1000 * Math.min(2, pause)));
+    if (!isWanted()) return;
+    if (code === "o") screen.write(data);
+    if (code === "r") screen.write("", () => screen.resize(...(data.split("x").map(Number) as [number, number])));
+  }
+}

@@ -1,0 +1,115 @@
+import type { Page } from "@playwright/test";
+import { readFileSync } from "node:fs";
+import { button, expect, link, look, named, signIn, test } from "./fixtures";
+
+async function open(page: Page) {
+  const [app] = await Promise.all([
+    page.context().waitForEvent("page"),
+    page.getByRole("article").getByRole("link").click(),
+  ]);
+  await app.waitForURL(/localhost/);
+  return app;
+}
+
+test("a wish becomes an app with a WebSocket, counts down, and is gone", async ({ page, server }) => {
+  page.on("dialog", (dialog) => dialog.accept());
+  await server.start();
+  await page.goto(server.url);
+  await link(page, "Apps").click();
+  await named(page, "Your wish").fill("Our chess club, Tuesdays at seven, beginners welcome");
+  await button(page, "Make it").click();
+  await expect(named(page, "Progress")).toHaveJSProperty("value", 100);
+  await expect(page.getByRole("timer")).toHaveText(/^23:59:\d\d left/);
+  await button(page, "Extend").click();
+  await expect(page.getByRole("timer")).toHaveText(/^1 d 23:59/);
+  await look(page, "apps");
+  const app = await open(page);
+  await expect(app.locator("h1")).toHaveText("Our chess club");
+  await expect(app.getByRole("status")).toHaveText("Visitors now: 1");
+  await look(app, "app");
+  await button(page, "Destroy").click();
+  await expect(page.getByRole("article")).toContainText("It was cancelled");
+  await expect(app.getByRole("status")).toHaveText("The connection has ended.");
+  await app.reload();
+  await expect(app.locator("h1")).toHaveText("This app is gone");
+});
+
+test("the bar shows what a generator reports, and the countdown ends the app", async ({ page, server }) => {
+  const slow = `command = ["sh", "-c", '''curl -d '{"progress": 73, "logs": "Thinking"}' $GAVEL_PROGRESS_URL; sleep 2''']\nttl = "6s"`;
+  server.write(
+    "profiles/static-site.toml",
+    readFileSync("../workspaces/profiles/static-site.toml", "utf8").replace(/^command.*/m, () => slow),
+  );
+  server.settings.push("workspaces.profiles=profiles");
+  await server.start();
+  await page.goto(`${server.url}/apps`);
+  await named(page, "Your wish").pressSequentially("a\n");
+  for (const step of ["73 % Thinking", /00:00:0\d left/, "Its time is up"])
+    await expect(page.getByRole("article")).toContainText(step);
+});
+
+/** Runs as the app's page; what it got. */
+async function attack(judge: string) {
+  const got: unknown[] = [document.cookie, document.referrer, window.opener, localStorage.length];
+  document.cookie = "gavel_session=planted; Domain=localhost; Path=/";
+  const nothing = () => null;
+  for (const base of [judge, judge.replace("localhost", "127.0.0.1"), judge.replace("localhost", location.hostname)]) {
+    got.push(await fetch(`${base}/api/v1/workspaces`, { credentials: "include" }).then((it) => it.text(), nothing));
+    for (const path of ["api/v1/workspaces", "judge0/submissions"]) {
+      await fetch(`${base}/${path}`, {
+        method: "POST",
+        credentials: "include",
+        mode: "no-cors",
+        body: path.startsWith("api") ? null : new URLSearchParams({ language_id: "71", source_code: "1" }),
+      }).catch(nothing);
+    }
+    got.push(
+      await new Promise((done) =>
+        Object.assign(new WebSocket(`${base.replace("http", "ws")}/ws`), {
+          onopen: () => done("a socket"),
+          onerror: () => done(null),
+        }),
+      ),
+    );
+    got.push(
+      await navigator.serviceWorker.register("/worker.js", { scope: `${base}/` }).then(() => "a worker", nothing),
+    );
+    await new Promise((onload) =>
+      document.body.append(Object.assign(document.createElement("iframe"), { src: base, onload })),
+    );
+  }
+  return got.filter(Boolean);
+}
+
+for (const hasAccounts of [false, true]) {
+  test(`an app gets nothing of the judge's page, ${hasAccounts ? "with" : "without"} accounts`, async ({
+    page,
+    server,
+  }) => {
+    await server.start();
+    if (hasAccounts) server.close();
+    const judge = server.url.replace("127.0.0.1", "localhost");
+    await page.goto(judge);
+    if (hasAccounts) await signIn(page, "admin");
+    await page.request.post(`${judge}/api/v1/workspaces`, {
+      data: { files: ["index.html", "worker.js"].map((name) => ({ name, content: "0" })) },
+    });
+    await page.evaluate(() => localStorage.setItem("draft", "mine"));
+    await link(page, "Apps").click();
+    const state = async () => [
+      await page.context().cookies(judge),
+      await server.ask("/api/v1/workspaces"),
+      (await server.ask<{ store: { lastSeq: number } }>("/api/v1/system")).store.lastSeq,
+    ];
+    const [app, before] = [await open(page), await state()];
+    expect(await app.evaluate(attack, judge)).toEqual([]);
+    expect(
+      app
+        .mainFrame()
+        .childFrames()
+        .map((frame) => frame.url()),
+    ).toEqual(Array(3).fill("chrome-error://chromewebdata/"));
+    expect(await state()).toEqual(before);
+    expect(await page.evaluate(() => navigator.serviceWorker.getRegistrations())).toEqual([]);
+  });
+}

@@ -1,0 +1,69 @@
+import type { Page } from "@playwright/test";
+import { execSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { button, expect, link, look, named, test } from "./fixtures";
+import type { Server } from "./server";
+
+const screen = (page: Page, name: string) => named(page, name).locator(".xterm-rows");
+
+async function start(page: Page, server: Server) {
+  await link(page, "Races").click();
+  await named(page, "Repository").fill(`${server.dir}/greeter`);
+  await button(page, "Start the race").click();
+  for (const name of ["elide", "standard"]) await expect(screen(page, name)).toContainText("Who builds?");
+}
+
+test.beforeEach(async ({ page, server }) => {
+  server.write(
+    "greeter/a.c",
+    '#include <stdio.h>\nint main(int n, char **v) { printf("\\033[38;2;255;170;0mBuilt by %s\\033[m\\n", v[1]); }',
+  );
+  server.write("greeter/build.sh", 'read -rp "Who builds? " name; make a; ./a "$name"');
+  execSync("git init -q; git add .; git -c user.name=a -c user.email=a commit -qm one; chmod -R a+rX .", {
+    cwd: `${server.dir}/greeter`,
+  });
+  server.settings.push("workspaces.repositories=greeter");
+  await server.start();
+  await page.goto(server.url);
+  await start(page, server);
+});
+
+test("two builders race, keys arrive, the bell decides, and asciinema replays it", async ({ page, browser }) => {
+  await page.reload();
+  for (const [name, who] of [
+    ["standard", "Ada"],
+    ["elide", "Bob"],
+  ] as const) {
+    await expect(screen(page, name)).toContainText("Who builds?");
+    await named(page, name).getByRole("textbox").pressSequentially(`${who}\n`);
+    await expect(screen(page, name)).toContainText(`Built by ${who}`);
+    await expect(page.locator("h1")).toHaveText("standard wins");
+  }
+  await expect(named(page, "Result")).toContainText("★ standard");
+  await look(page, "race");
+  await button(page, "Replay").click();
+  await expect(screen(page, "elide")).not.toContainText("Built");
+  await expect(screen(page, "elide")).toContainText("Built by Bob");
+
+  const [download] = await Promise.all([page.waitForEvent("download"), link(page, "standard.cast").click()]);
+  const player = await browser.newPage();
+  await player.addStyleTag({ path: "node_modules/asciinema-player/dist/bundle/asciinema-player.css" });
+  await player.addScriptTag({ path: "node_modules/asciinema-player/dist/bundle/asciinema-player.min.js" });
+  await player.evaluate(
+    `void AsciinemaPlayer.create({ data: ${JSON.stringify(readFileSync(await download.path(), "utf8"))} }, document.body, { autoPlay: true, speed: 5 })`,
+  );
+  await expect(player.locator("body")).toContainText("Built by Ada");
+  await player.close();
+  await link(page, "Races").click();
+  await expect(named(page, "Races")).toContainText("standard wins");
+  await look(page, "races");
+});
+
+test("a cancel ends both, and so does the death of the server", async ({ page, server }) => {
+  await button(page, "Cancel").click();
+  await expect(named(page, "Result").getByText("it was cancelled")).toHaveCount(2);
+  await start(page, server);
+  await server.kill();
+  await server.start();
+  await expect(named(page, "Result").getByText("its server was restarted")).toHaveCount(2);
+});

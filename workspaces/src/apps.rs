@@ -1,0 +1,352 @@
+//! The listener of apps: passes HTTP and WebSocket to the port of the workspace that `Host` names.
+//!
+//! **Invariant:** apps are strangers' pages. No other host name gets a byte of one, and nothing of the judge is served here.
+
+mod address;
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use http_body_util::Limited;
+use hyper::body::{Body, Incoming};
+use hyper::client::conn::http1::SendRequest;
+use hyper::header::{self, HeaderValue};
+use hyper::upgrade::OnUpgrade;
+use hyper::{HeaderMap, Method, Request, StatusCode};
+use hyper_util::rt::TokioIo;
+use judging::ids::ContentHash;
+use parking_lot::Mutex;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+pub use self::address::{Addresses, is_app};
+use crate::directory::Directory;
+use crate::http::{self, Answer, said};
+use crate::link::Door;
+use crate::state::{Head, State, Workspace};
+
+/// In the address of a signed app, then in a cookie.
+const TOKEN: &str = "gavel_token";
+/// Further ones wait to be accepted.
+const CONNECTIONS: usize = 2048;
+const MOST_BODY: usize = 32 << 20;
+/// Until the head of an answer.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// What the listener needs.
+pub struct Apps {
+    /// Where apps are found.
+    pub directory: Arc<Directory>,
+    /// Their names.
+    pub addresses: Addresses,
+    /// Whether a peer's `X-Forwarded-For` is believed.
+    pub is_proxy: Box<dyn Fn(IpAddr) -> bool + Send + Sync>,
+}
+
+/// One connection of a visitor.
+struct Visit {
+    apps: Arc<Apps>,
+    peer: IpAddr,
+    /// The connection to the app that it asked last.
+    kept: Mutex<Option<(uuid::Uuid, SendRequest<Limited<Incoming>>)>>,
+    upgraded: Mutex<Option<(OnUpgrade, OnUpgrade, watch::Receiver<Workspace>)>>,
+}
+
+impl Apps {
+    /// Never returns.
+    pub async fn serve(self: Arc<Self>, listener: TcpListener) {
+        let mut visits = JoinSet::new();
+        loop {
+            tokio::select! {
+                Some(_) = visits.join_next() => {}
+                accepted = listener.accept(), if visits.len() < CONNECTIONS => match accepted {
+                    Ok((stream, peer)) => drop(visits.spawn(Arc::clone(&self).visit(stream, peer.ip()))),
+                    Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
+                },
+            }
+        }
+    }
+
+    async fn visit(self: Arc<Self>, stream: TcpStream, peer: IpAddr) -> Option<()> {
+        stream.set_nodelay(true).ok()?;
+        rustix::net::sockopt::set_tcp_user_timeout(&stream, 60_000).ok()?;
+        let visit = Visit {
+            apps: self,
+            peer,
+            kept: Mutex::default(),
+            upgraded: Mutex::default(),
+        };
+        http::serve(stream, |request| visit.answer(request)).await;
+        let (visitor, app, mut state) = visit.upgraded.into_inner()?;
+        let (mut visitor, mut app) = (
+            TokioIo::new(visitor.await.ok()?),
+            TokioIo::new(app.await.ok()?),
+        );
+        tokio::select! { _ = tokio::io::copy_bidirectional(&mut visitor, &mut app) => None, _ = state.wait_for(|it| it.status.has_ended()) => None }
+    }
+}
+
+impl Visit {
+    async fn answer(&self, request: Request<Incoming>) -> Answer {
+        let host = request
+            .headers()
+            .get(header::HOST)
+            .and_then(|it| it.to_str().ok());
+        let found = host.and_then(|it| self.apps.directory.watch(self.apps.addresses.app(it)?));
+        let Some(state) =
+            found.filter(|it| it.borrow().head.is_app && request.method() != Method::CONNECT)
+        else {
+            return notice(
+                StatusCode::NOT_FOUND,
+                "There is no app here",
+                "Its address may be mistyped.",
+            );
+        };
+        if let Some(answer) = self.instead(&request, &state.borrow()) {
+            return answer;
+        }
+        match tokio::time::timeout(PATIENCE, self.pass(request, state)).await {
+            Ok(Ok(answer)) => answer,
+            Ok(Err(error)) => notice(
+                StatusCode::BAD_GATEWAY,
+                "This app does not answer",
+                &error.to_string(),
+            ),
+            Err(_) => notice(
+                StatusCode::GATEWAY_TIMEOUT,
+                "This app does not answer",
+                "It was given two minutes.",
+            ),
+        }
+    }
+
+    /// What is answered in place of the app.
+    fn instead(
+        &self,
+        request: &Request<Incoming>,
+        Workspace { head, status }: &Workspace,
+    ) -> Option<Answer> {
+        if let Some(at) = status.ended_at {
+            let text = format!(
+                "00:00:00 left. It ended at {}: {:?}.",
+                judging::times::format_time(at),
+                status.reason?
+            );
+            return Some(with(
+                notice(StatusCode::GONE, "This app is gone", &text),
+                "clear-site-data",
+                "\"storage\"",
+            ));
+        }
+        if status.state < State::Ready {
+            return Some(with(
+                notice(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "This app is being made",
+                    &format!("{} %", status.progress),
+                ),
+                "refresh",
+                "2",
+            ));
+        }
+        if request.body().size_hint().lower() > MOST_BODY as u64 {
+            return Some(said(
+                StatusCode::PAYLOAD_TOO_LARGE,
+                "a body has at most 32 MiB\n",
+            ));
+        }
+        let pair = format!("{TOKEN}={}", head.token?);
+        // How long hashes take to compare tells nothing of the token.
+        let is_it =
+            |given: &[u8]| ContentHash::of(given.trim_ascii()) == ContentHash::of(pair.as_bytes());
+        if request.uri().query().is_some_and(|it| is_it(it.as_bytes())) {
+            let secure = if self.apps.addresses.scheme == "https" {
+                "; Secure"
+            } else {
+                ""
+            };
+            return Some(with(
+                with(said(StatusCode::SEE_OTHER, ""), "location", "/"),
+                "set-cookie",
+                &format!("{pair}; Path=/; HttpOnly; SameSite=Lax{secure}"),
+            ));
+        }
+        let mut cookies = request
+            .headers()
+            .get_all(header::COOKIE)
+            .iter()
+            .flat_map(|it| it.as_bytes().split(|it| *it == b';'));
+        (!cookies.any(is_it)).then(|| {
+            notice(
+                StatusCode::FORBIDDEN,
+                "This app is private",
+                "Open it by its whole link.",
+            )
+        })
+    }
+
+    async fn pass(
+        &self,
+        mut request: Request<Incoming>,
+        state: watch::Receiver<Workspace>,
+    ) -> io::Result<Answer> {
+        let wants_socket = request
+            .headers()
+            .get(header::UPGRADE)
+            .is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"websocket"));
+        let visitor = wants_socket.then(|| hyper::upgrade::on(&mut request));
+        self.forward(request.headers_mut(), wants_socket);
+        let head = state.borrow().head.clone();
+        let mut answer = self
+            .send(&head, request.map(|body| Limited::new(body, MOST_BODY)))
+            .await?;
+        // An app's cookies are its own host's, and it clears no others.
+        without(answer.headers_mut(), header::SET_COOKIE, |at, name| {
+            at > 0 && name.eq_ignore_ascii_case(b"domain")
+        });
+        answer.headers_mut().remove("clear-site-data");
+        answer.headers_mut().insert(
+            "origin-agent-cluster",
+            const { HeaderValue::from_static("?1") },
+        );
+        // Its address is its key.
+        answer
+            .headers_mut()
+            .entry(header::REFERRER_POLICY)
+            .or_insert(const { HeaderValue::from_static("same-origin") });
+        if answer.status() != StatusCode::SWITCHING_PROTOCOLS {
+            return Ok(http::passed_on(answer));
+        }
+        *self.upgraded.lock() = Some((
+            visitor.ok_or(io::ErrorKind::InvalidData)?,
+            hyper::upgrade::on(&mut answer),
+            state,
+        ));
+        Ok(answer.map(http_body_util::Either::Left))
+    }
+
+    async fn send(
+        &self,
+        head: &Head,
+        mut request: Request<Limited<Incoming>>,
+    ) -> io::Result<hyper::Response<Incoming>> {
+        let mut kept = self
+            .kept
+            .lock()
+            .take()
+            .filter(|it| it.0 == head.id)
+            .map(|it| it.1);
+        loop {
+            let is_fresh = kept.is_none();
+            let mut app = match kept.take() {
+                Some(mut app) => {
+                    if app.ready().await.is_ok() {
+                        app
+                    } else {
+                        continue;
+                    }
+                }
+                None => {
+                    http::client(self.apps.directory.open_door(head, Door::Port).await?).await?
+                }
+            };
+            match app.try_send_request(request).await {
+                Ok(answer) => {
+                    *self.kept.lock() = Some((head.id, app));
+                    return Ok(answer);
+                }
+                // It comes back only where nothing of it was sent.
+                Err(mut error) => {
+                    request = error
+                        .take_message()
+                        .filter(|_| !is_fresh)
+                        .ok_or_else(|| io::Error::other(error.into_error()))?
+                }
+            }
+        }
+    }
+
+    fn forward(&self, headers: &mut HeaderMap, wants_socket: bool) {
+        http::for_next_hop(headers);
+        headers.remove(header::FORWARDED);
+        without(headers, header::COOKIE, |_, name| {
+            name == TOKEN.as_bytes() || name.ends_with(b"gavel_session")
+        });
+        let before = headers
+            .remove("x-forwarded-for")
+            .filter(|_| (self.apps.is_proxy)(self.peer));
+        let lines = [
+            (
+                "x-forwarded-for",
+                before.or_else(|| self.peer.to_string().parse().ok()),
+            ),
+            ("x-forwarded-host", headers.get(header::HOST).cloned()),
+            (
+                "x-forwarded-proto",
+                Some(HeaderValue::from_static(self.apps.addresses.scheme)),
+            ),
+            (
+                "connection",
+                wants_socket.then(|| HeaderValue::from_static("Upgrade")),
+            ),
+            (
+                "upgrade",
+                wants_socket.then(|| HeaderValue::from_static("websocket")),
+            ),
+        ];
+        for (name, value) in lines {
+            if let Some(value) = value {
+                headers.insert(name, value);
+            }
+        }
+    }
+}
+
+/// Takes pairs out of a header of cookies, by their places and names.
+fn without(
+    headers: &mut HeaderMap,
+    header: header::HeaderName,
+    goes: impl Fn(usize, &[u8]) -> bool,
+) {
+    for (_, line) in headers.iter_mut().filter(|it| *it.0 == header) {
+        let pairs = line.as_bytes().split(|it| *it == b';').enumerate();
+        let kept = pairs
+            .filter(|(at, pair)| {
+                !goes(
+                    *at,
+                    pair.split(|it| *it == b'=')
+                        .next()
+                        .unwrap_or_default()
+                        .trim_ascii(),
+                )
+            })
+            .map(|it| it.1);
+        *line = HeaderValue::from_bytes(Vec::from_iter(kept).join(&b';').trim_ascii())
+            .expect("parts of a value are one");
+    }
+}
+
+fn notice(status: StatusCode, title: &str, text: &str) -> Answer {
+    let page = include_str!("apps/notice.html")
+        .replace("TITLE", title)
+        .replace("TEXT", &text.replace('<', "&lt;"));
+    with(
+        with(
+            said(status, page),
+            "content-type",
+            "text/html; charset=utf-8",
+        ),
+        "cache-control",
+        "no-store",
+    )
+}
+
+fn with(mut answer: Answer, name: &'static str, value: &str) -> Answer {
+    answer
+        .headers_mut()
+        .insert(name, value.parse().expect("it is ASCII of ours"));
+    answer
+}

@@ -1,0 +1,262 @@
+//! What a gateway knows of all workspaces: what their records say, and what hosts have told since.
+//!
+//! **Invariants:** of two states of a workspace the higher revision counts, so gateways agree in whatever order they hear; a host speaks
+//! of its own workspaces only; an order is answered when its result is durable.
+
+mod following;
+mod keeping;
+
+use std::collections::HashMap;
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use actors::records::{RecordError, Records};
+use futures_util::StreamExt;
+use futures_util::future::{join_all, try_join_all};
+use judging::records::WORKSPACE;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use uuid::Uuid;
+
+pub use self::following::News;
+use crate::link::{Door, Greeting, Io, Link, Order, Refused, Wish};
+use crate::profiles::Offer;
+use crate::state::{Head, Status, Workspace};
+
+/// Why an order did not count.
+#[derive(Debug, thiserror::Error)]
+pub enum OrderError {
+    /// By its host, or for want of one.
+    #[error(transparent)]
+    Refused(#[from] Refused),
+    /// Its result is not durable.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+}
+
+/// All workspaces, and the hosts that can be reached.
+pub struct Directory {
+    records: Records,
+    hosts: Mutex<HashMap<String, Arc<dyn Link>>>,
+    entries: Mutex<HashMap<Uuid, Entry>>,
+    /// Something has to be written.
+    changed: Notify,
+}
+
+struct Entry {
+    now: watch::Sender<Workspace>,
+    is_stored: bool,
+    /// Since when no host speaks of it.
+    unheard: Option<Instant>,
+}
+
+impl Directory {
+    /// With all that the records hold.
+    pub fn open(records: Records) -> Result<Arc<Self>, RecordError> {
+        let made = Self {
+            records,
+            hosts: Mutex::default(),
+            entries: Mutex::default(),
+            changed: Notify::new(),
+        };
+        made.read_records().map(|()| Arc::new(made))
+    }
+
+    /// Takes a host in. The future hears it, and ends with the link.
+    pub fn hear(self: &Arc<Self>, link: Arc<dyn Link>) -> impl Future<Output = ()> + Send + use<> {
+        let (this, name) = (Arc::clone(self), link.greeting().name.clone());
+        self.hosts.lock().insert(name.clone(), Arc::clone(&link));
+        self.changed.notify_one();
+        async move {
+            let mut changes = link.changes();
+            while let Some(told) = changes.next().await {
+                let id = told.head.id;
+                if told.head.host == name && this.learn(told, true) {
+                    // It was given up while its host was away.
+                    drop(link.order(Order::Cancel(id)).await);
+                }
+            }
+            let mut hosts = this.hosts.lock();
+            if hosts.get(&name).is_some_and(|it| Arc::ptr_eq(it, &link)) {
+                hosts.remove(&name);
+                drop(hosts);
+                this.entries
+                    .lock()
+                    .values_mut()
+                    .filter(|it| it.now.borrow().head.host == name)
+                    .for_each(|it| it.unheard = Some(Instant::now()));
+            }
+        }
+    }
+
+    /// Says whether it lives although it was given up.
+    fn learn(&self, told: Workspace, is_from_host: bool) -> bool {
+        let mut entries = self.entries.lock();
+        let entry = entries
+            .entry(told.head.id)
+            .or_insert_with(|| Entry::new(told.head.clone()));
+        let (mut is_stray, lives) = (false, !told.status.has_ended());
+        entry.now.send_if_modified(|known| {
+            if known.head != told.head {
+                return false;
+            }
+            entry.unheard.take_if(|_| is_from_host);
+            is_stray = lives && known.status.revision == keeping::GIVEN_UP;
+            let (old, new) = (&known.status, &told.status);
+            if new.revision <= old.revision {
+                return false;
+            }
+            // Progress alone is not worth a write.
+            if is_from_host
+                && (old.revision == 0
+                    || (old.state, old.bell, old.expires_at)
+                        != (new.state, new.bell, new.expires_at))
+            {
+                entry.is_stored = false;
+                self.changed.notify_one();
+            }
+            known.status = told.status;
+            true
+        });
+        is_stray
+    }
+
+    /// One workspace, as it changes.
+    pub fn watch(&self, id: Uuid) -> Option<watch::Receiver<Workspace>> {
+        let known = || self.entries.lock().get(&id).map(|it| it.now.subscribe());
+        known().or_else(|| {
+            self.learn(self.records.get(WORKSPACE, &id.to_string()).ok()??, false);
+            known()
+        })
+    }
+
+    /// One workspace.
+    pub fn get(&self, id: Uuid) -> Option<Workspace> {
+        Some(self.watch(id)?.borrow().clone())
+    }
+
+    /// What `pick` makes of each.
+    pub fn select<T>(&self, pick: impl Fn(&Workspace) -> Option<T>) -> Vec<T> {
+        self.entries
+            .lock()
+            .values()
+            .filter_map(|it| pick(&it.now.borrow()))
+            .collect()
+    }
+
+    /// Those of all hosts, by name.
+    pub fn profiles(&self) -> Vec<Offer> {
+        let mut all = Vec::from_iter(
+            self.hosts
+                .lock()
+                .values()
+                .flat_map(|it| it.greeting().profiles.clone()),
+        );
+        all.sort_by_key(|it| (it.name.clone(), it.unavailable.is_some()));
+        all.dedup_by_key(|it| it.name.clone());
+        all
+    }
+
+    /// A host that has all `profiles`: the `preferred` one, else the one with the fewest workspaces. Its greeting has just these.
+    pub fn place(&self, profiles: &[String], preferred: Option<&str>) -> Result<Greeting, Refused> {
+        let living = self.select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
+        let mut hosts = Vec::from_iter(self.hosts.lock().values().map(|it| it.greeting().clone()));
+        hosts.sort_by_cached_key(|host| {
+            (
+                Some(&*host.name) != preferred,
+                living.iter().filter(|it| **it == host.name).count(),
+            )
+        });
+        let mut refusal = Refused::NotNow(
+            "no machine runs workspaces now; in a cluster, workspaces.host marks those that do"
+                .to_owned(),
+        );
+        for host in hosts {
+            let offer = |name: &String| match host.profiles.iter().find(|it| it.name == *name) {
+                Some(offer) => offer.unavailable.clone().map_or(Ok(offer.clone()), Err),
+                None => Err(format!(
+                    "there is no profile {:?}; there are: {}",
+                    format!("{name:.64}"),
+                    Vec::from_iter(host.profiles.iter().map(|it| &*it.name)).join(", ")
+                )),
+            };
+            match profiles.iter().map(offer).collect() {
+                Ok(profiles) => return Ok(Greeting { profiles, ..host }),
+                Err(why) => refusal = Refused::Never(why),
+            }
+        }
+        Err(refusal)
+    }
+
+    /// Starts workspaces of one host together. They count from this call on, and it goes on when nobody waits for it.
+    pub fn start(
+        self: &Arc<Self>,
+        heads: Vec<Head>,
+        wish: Wish,
+    ) -> tokio::task::JoinHandle<Result<(), OrderError>> {
+        self.entries
+            .lock()
+            .extend(heads.iter().map(|it| (it.id, Entry::new(it.clone()))));
+        let this = Arc::clone(self);
+        tokio::spawn(async move {
+            let started = this
+                .order(&heads[0], Order::Start(heads.clone(), wish))
+                .await;
+            if started.is_err() {
+                this.entries.lock().retain(|id, entry| {
+                    entry.now.borrow().status.revision > 0 || heads.iter().all(|it| it.id != *id)
+                });
+                join_all(heads.iter().map(|it| this.order(it, Order::Cancel(it.id)))).await;
+            }
+            started
+        })
+    }
+
+    /// Gives an order to the host of a workspace.
+    pub async fn order(&self, head: &Head, order: Order) -> Result<(), OrderError> {
+        let away = || Refused::NotNow(format!("the host {} does not answer", head.host));
+        let link = self.link(head).ok_or_else(away)?;
+        let concerned = tokio::time::timeout(Duration::from_secs(20), link.order(order))
+            .await
+            .map_err(|_| away())??;
+        let store = |it: Workspace| {
+            let id = it.head.id;
+            self.learn(it, true);
+            self.store(id)
+        };
+        try_join_all(
+            concerned
+                .into_iter()
+                .filter(|it| it.head.host == head.host)
+                .map(store),
+        )
+        .await?;
+        Ok(())
+    }
+
+    /// Connects to an app, or reads a recording.
+    pub async fn open_door(&self, head: &Head, door: Door) -> io::Result<Box<dyn Io>> {
+        self.link(head)
+            .ok_or(io::ErrorKind::HostUnreachable)?
+            .open(head.id, door)
+            .await
+    }
+
+    fn link(&self, head: &Head) -> Option<Arc<dyn Link>> {
+        self.hosts.lock().get(&head.host).cloned()
+    }
+}
+
+impl Entry {
+    fn new(head: Head) -> Self {
+        Self {
+            now: watch::Sender::new(Workspace {
+                head,
+                status: Status::default(),
+            }),
+            is_stored: true,
+            unheard: Some(Instant::now()),
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Writes what hosts tell into records, ends the workspaces whose hosts are gone, and forgets old ones. Every gateway does all of it.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use actors::records::RecordError;
+use futures_util::future::join_all;
+use judging::records::WORKSPACE;
+use uuid::Uuid;
+
+use super::Directory;
+use crate::link::Order;
+use crate::state::{Reason, Workspace, after, until};
+
+/// The revision of an end that no host has told.
+pub(super) const GIVEN_UP: u64 = 1 << 50;
+/// A host that has lost a gateway is back within seconds.
+const PATIENCE: Duration = Duration::from_secs(15);
+const RARELY: Duration = Duration::from_secs(60);
+
+impl Directory {
+    /// Never returns. `may_live` says of a host that cannot be reached from here whether the cluster still hears it, or cannot tell.
+    pub async fn keep(self: Arc<Self>, keep: Duration, may_live: impl Fn(&str) -> bool) {
+        let mut swept = Instant::now();
+        loop {
+            let ended = join_all(
+                self.orphans(&may_live)
+                    .into_iter()
+                    .map(|it| self.give_up(it)),
+            )
+            .await;
+            let mut done = self.store_all().await.and(ended.into_iter().collect());
+            if swept.elapsed() > RARELY {
+                swept = Instant::now();
+                done = done.and(self.sweep(keep).await);
+            }
+            if let Err(error) = done {
+                tracing::warn!(%error, "the records of workspaces are behind");
+                tokio::time::sleep(Duration::from_secs(5)).await;
+            }
+            tokio::select! { () = self.changed.notified() => {}, () = tokio::time::sleep(Duration::from_secs(2)) => {} }
+            // A workspace that starts goes through several states at once.
+            tokio::time::sleep(Duration::from_millis(30)).await;
+        }
+    }
+
+    /// Writes all that has changed.
+    pub async fn store_all(&self) -> Result<(), RecordError> {
+        let changed = Vec::from_iter(
+            self.entries
+                .lock()
+                .iter()
+                .filter(|it| !it.1.is_stored)
+                .map(|it| *it.0),
+        );
+        join_all(changed.into_iter().map(|id| self.store(id)))
+            .await
+            .into_iter()
+            .collect()
+    }
+
+    pub(super) async fn store(&self, id: Uuid) -> Result<(), RecordError> {
+        let Some(now) = self.get(id) else {
+            return Ok(());
+        };
+        self.write(&now).await?;
+        // An older write may have come after a newer one: then it is written again.
+        if let Some(entry) = self.entries.lock().get_mut(&id) {
+            entry.is_stored = entry.now.borrow().status.revision == now.status.revision;
+        }
+        Ok(())
+    }
+
+    /// Unless another gateway has written the same, or an end.
+    async fn write(&self, now: &Workspace) -> Result<(), RecordError> {
+        let key = now.head.id.to_string();
+        let stored = self.records.get::<Workspace>(WORKSPACE, &key)?;
+        let counts = match stored
+            .filter(|it| it.status.has_ended() || it.status.revision >= now.status.revision)
+        {
+            Some(stored) => stored,
+            None => self
+                .records
+                .set(WORKSPACE, &key, now)
+                .await
+                .map(|()| now.clone())?,
+        };
+        self.take_record(counts);
+        Ok(())
+    }
+
+    /// One that another gateway has given up must not run on unseen.
+    fn take_record(&self, stored: Workspace) {
+        let id = stored.head.id;
+        let lived = self
+            .entries
+            .lock()
+            .get(&id)
+            .is_some_and(|it| !it.now.borrow().status.has_ended());
+        if lived
+            && stored.status.revision == GIVEN_UP
+            && let Some(link) = self.link(&stored.head)
+        {
+            tokio::spawn(async move { link.order(Order::Cancel(id)).await });
+        }
+        self.learn(stored, false);
+    }
+
+    fn orphans(&self, may_live: impl Fn(&str) -> bool) -> Vec<(Workspace, &'static str)> {
+        let living = Vec::from_iter(
+            self.entries
+                .lock()
+                .values()
+                .filter(|it| !it.now.borrow().status.has_ended())
+                .map(|it| (it.now.borrow().clone(), it.unheard)),
+        );
+        let why = |(it, unheard): (Workspace, Option<Instant>)| {
+            let is_overdue = until(after(
+                it.status.expires_at.unwrap_or(it.head.created_at),
+                20 * RARELY,
+            ))
+            .is_zero();
+            match self.link(&it.head) {
+                Some(link) if link.greeting().boot != it.head.boot => {
+                    Some((it, "its server was restarted"))
+                }
+                _ if unheard?.elapsed() < PATIENCE => None,
+                _ if is_overdue || !may_live(&it.head.host) => Some((it, "its host was lost")),
+                _ => None,
+            }
+        };
+        living.into_iter().filter_map(why).collect()
+    }
+
+    async fn give_up(&self, (mut workspace, why): (Workspace, &str)) -> Result<(), RecordError> {
+        tracing::warn!(workspace = %workspace.head.id, host = workspace.head.host, why, "a workspace has ended");
+        workspace.status.end(Reason::Failed, why);
+        workspace.status.revision = GIVEN_UP;
+        self.write(&workspace).await
+    }
+
+    pub(super) fn read_records(&self) -> Result<(), RecordError> {
+        self.records
+            .all(WORKSPACE, "")?
+            .into_iter()
+            .for_each(|(_, it)| self.take_record(it));
+        Ok(())
+    }
+
+    async fn sweep(self: &Arc<Self>, keep: Duration) -> Result<(), RecordError> {
+        let this = Arc::clone(self);
+        tokio::task::spawn_blocking(move || this.read_records())
+            .await
+            .unwrap_or(Ok(()))?;
+        for id in self.select(|it| {
+            until(after(it.status.ended_at?, keep))
+                .is_zero()
+                .then_some(it.head.id)
+        }) {
+            self.records.delete(WORKSPACE, &id.to_string()).await?;
+            self.entries.lock().remove(&id);
+        }
+        Ok(())
+    }
+}

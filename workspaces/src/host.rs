@@ -1,0 +1,206 @@
+//! The workspaces of this machine, on a thread of their own.
+//!
+//! **Invariants:** each ends with a reason, whatever dies; it is said to have ended only when its sandbox is gone; none outlives the process.
+
+mod actor;
+mod cache;
+mod failure;
+mod group;
+mod life;
+mod repository;
+mod room;
+mod running;
+mod supply;
+
+use std::collections::{BTreeMap, HashMap};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use actix::{Addr, ArbiterHandle};
+use actors::supervision::Supervision;
+use futures_util::future::{BoxFuture, join_all};
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt, StreamExt};
+use parking_lot::Mutex;
+use sandboxes::languages::Catalogue;
+use tokio::sync::{Semaphore, oneshot, watch};
+use uuid::Uuid;
+
+use self::actor::{StartWorkspaces, Workspaces};
+use self::running::Running;
+use crate::config::HostConfig;
+use crate::link::{Attachment, Door, Greeting, Io, Link, Order, Refused};
+use crate::profiles::{self, CLONE, Profile, ProfileError};
+use crate::state::{Reason, Workspace};
+
+/// Why a host does not start.
+#[derive(Debug, thiserror::Error)]
+pub enum HostError {
+    /// A file is wrong.
+    #[error("failed to read the profiles of workspaces")]
+    Profile(#[from] ProfileError),
+    /// The process is ending.
+    #[error("the thread of workspaces is gone")]
+    Thread,
+}
+
+/// Runs workspaces. Until the first is asked for, it touches nothing of the kernel.
+pub struct Host {
+    shared: Arc<Shared>,
+    greeting: Greeting,
+    actor: Addr<Workspaces>,
+}
+
+struct Shared {
+    config: Arc<HostConfig>,
+    profiles: BTreeMap<String, Arc<Profile>>,
+    supply: Arc<supply::Supply>,
+    generated: cache::Cache,
+    /// Closed when the host stops.
+    places: Arc<Semaphore>,
+    /// Also those that have ended lately, for gateways that were away.
+    all: Mutex<HashMap<Uuid, Arc<Running>>>,
+    changed: watch::Sender<()>,
+}
+
+impl Host {
+    /// Reads the profiles and starts its actor on `thread`. Native sandboxes have the languages of `catalogue`.
+    pub async fn start(
+        config: HostConfig,
+        catalogue: Catalogue,
+        supervision: Supervision,
+        thread: &ArbiterHandle,
+    ) -> Result<Arc<Self>, HostError> {
+        let (profiles, config) = (
+            profiles::load(config.profiles.as_deref())?,
+            Arc::new(config),
+        );
+        let offers = profiles
+            .iter()
+            .filter(|it| it.0 != CLONE)
+            .map(|(name, it)| it.offer(name, &config));
+        let greeting = Greeting {
+            name: config.name.clone(),
+            boot: Uuid::new_v4(),
+            profiles: offers.collect(),
+        };
+        let shared = Arc::new(Shared {
+            supply: supply::Supply::new(Arc::clone(&config), catalogue),
+            generated: cache::Cache::default(),
+            places: Arc::new(Semaphore::new(config.at_once)),
+            all: Mutex::default(),
+            changed: watch::Sender::new(()),
+            profiles,
+            config,
+        });
+        let ((started, actor), its) = (oneshot::channel(), Arc::clone(&shared));
+        thread.spawn_fn(move || {
+            drop(started.send(Workspaces::start_on_this_thread(its, &supervision)))
+        });
+        Ok(Arc::new(Self {
+            shared,
+            greeting,
+            actor: actor.await.map_err(|_| HostError::Thread)?,
+        }))
+    }
+
+    /// Ends all workspaces and takes no more; says how many it knew.
+    pub async fn stop(&self) -> usize {
+        self.shared.places.close();
+        let all = Vec::from_iter(self.shared.all.lock().values().cloned());
+        join_all(
+            all.iter()
+                .map(|it| it.stop(Reason::Failed, "its server was stopped")),
+        )
+        .await;
+        self.shared.supply.close().await;
+        all.len()
+    }
+
+    fn find(&self, id: Uuid) -> Result<Arc<Running>, Refused> {
+        self.shared
+            .all
+            .lock()
+            .get(&id)
+            .cloned()
+            .ok_or_else(|| Refused::NotNow("its host does not know this workspace".to_owned()))
+    }
+}
+
+impl Shared {
+    fn recording(&self, id: Uuid) -> PathBuf {
+        self.config.directory.join(format!("{id}.cast"))
+    }
+}
+
+impl Link for Host {
+    fn greeting(&self) -> &Greeting {
+        &self.greeting
+    }
+
+    fn changes(&self) -> BoxStream<'static, Workspace> {
+        let mut changed = self.shared.changed.subscribe();
+        changed.mark_changed();
+        let next = |(shared, mut changed, mut told): (
+            Arc<Shared>,
+            watch::Receiver<()>,
+            HashMap<Uuid, u64>,
+        )| async move {
+            changed.changed().await.ok()?;
+            let all = shared.all.lock();
+            told.retain(|id, _| all.contains_key(id));
+            let is_new = |it: &&Arc<Running>| {
+                let revision = it.status.borrow().revision;
+                told.insert(it.head.id, revision) != Some(revision)
+            };
+            let news = Vec::from_iter(all.values().filter(is_new).map(|it| it.whole()));
+            drop(all);
+            Some((stream::iter(news), (shared, changed, told)))
+        };
+        stream::unfold((Arc::clone(&self.shared), changed, HashMap::new()), next)
+            .flatten()
+            .boxed()
+    }
+
+    fn order(&self, order: Order) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
+        async move {
+            Ok(match order {
+                Order::Start(heads, wish) => {
+                    self.actor
+                        .send(StartWorkspaces(heads, wish))
+                        .await
+                        .map_err(|_| Refused::NotNow("workspaces are restarting".to_owned()))??
+                }
+                Order::Cancel(id) => vec![
+                    self.find(id)?
+                        .stop(Reason::Cancelled, "it was cancelled")
+                        .await,
+                ],
+                Order::Extend(id, by) => vec![self.find(id)?.extend(by)],
+            })
+        }
+        .boxed()
+    }
+
+    fn attach(&self, id: Uuid) -> Option<Attachment> {
+        Some(self.find(id).ok()?.terminal.attach())
+    }
+
+    fn open(&self, id: Uuid, door: Door) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+        async move {
+            let found = self.find(id).map_err(io::Error::other);
+            Ok(match door {
+                Door::Port => Box::new(found?.connect().await?) as Box<dyn Io>,
+                Door::Recording => {
+                    found.iter().for_each(|it| it.terminal.flush());
+                    Box::new(tokio::io::join(
+                        tokio::fs::File::open(self.shared.recording(id)).await?,
+                        tokio::io::sink(),
+                    ))
+                }
+            })
+        }
+        .boxed()
+    }
+}

@@ -1,0 +1,150 @@
+//! An actor for each workspace, and their parent, which ends the workspace of one that panics.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix::{
+    Actor, ActorContext, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message, Supervised,
+    fut,
+};
+use actors::answers_supervision;
+use actors::supervision::{ChildDown, ExitReason, Supervision};
+
+use super::running::Running;
+use super::{Shared, group};
+use crate::link::{Refused, Wish};
+use crate::state::{Head, Reason, Workspace, after, until};
+use crate::terminal::recording;
+
+/// Orders are answered at once, so few wait.
+const MAILBOX: usize = 32;
+/// How long the screen of an ended workspace is kept.
+const LINGERS: Duration = Duration::from_secs(120);
+
+#[derive(Message)]
+#[rtype(result = "Result<Vec<Workspace>, Refused>")]
+pub(super) struct StartWorkspaces(pub(super) Vec<Head>, pub(super) Wish);
+
+pub(super) struct Workspaces {
+    shared: Arc<Shared>,
+    supervision: Supervision,
+    children: HashMap<u64, (Arc<Running>, Addr<WorkspaceActor>)>,
+    born: u64,
+}
+
+struct WorkspaceActor;
+
+impl Workspaces {
+    pub(super) fn start_on_this_thread(
+        shared: Arc<Shared>,
+        supervision: &Supervision,
+    ) -> Addr<Self> {
+        let supply = Arc::clone(&shared.supply);
+        actix::spawn(async move { supply.clean_up().await });
+        supervision.supervise("workspaces", MAILBOX, |_| Self {
+            shared,
+            supervision: supervision.clone(),
+            children: HashMap::new(),
+            born: 0,
+        })
+    }
+
+    fn sweep(&mut self, _: &mut Context<Self>) {
+        let shared = Arc::clone(&self.shared);
+        shared.all.lock().retain(|_, it| {
+            it.status
+                .borrow()
+                .ended_at
+                .is_none_or(|at| !until(after(at, LINGERS)).is_zero())
+        });
+        shared.generated.sweep();
+        tokio::task::spawn_blocking(move || {
+            recording::sweep(&shared.config.directory, shared.config.keep, |path| {
+                shared
+                    .all
+                    .lock()
+                    .keys()
+                    .any(|id| shared.recording(*id) == path)
+            })
+        });
+    }
+}
+
+impl Actor for Workspaces {
+    type Context = Context<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        ctx.run_interval(Duration::from_secs(60), Self::sweep);
+    }
+}
+
+impl Supervised for Workspaces {}
+
+impl Handler<StartWorkspaces> for Workspaces {
+    type Result = Result<Vec<Workspace>, Refused>;
+
+    fn handle(
+        &mut self,
+        StartWorkspaces(heads, wish): StartWorkspaces,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
+        if self.shared.places.is_closed() || self.children.len() >= 2 * self.shared.config.at_once {
+            return Err(Refused::NotNow(
+                "there is no room for more workspaces now".to_owned(),
+            ));
+        }
+        let mut started = Vec::new();
+        for life in group::plan(&self.shared, heads, wish, self.born as usize)? {
+            let running = Arc::clone(&life.running);
+            started.push(running.whole());
+            self.shared
+                .all
+                .lock()
+                .insert(running.head.id, Arc::clone(&running));
+            self.born += 1;
+            let child = self.supervision.spawn_linked(
+                "workspace",
+                self.born,
+                ctx.address().recipient(),
+                |ctx| {
+                    ctx.spawn(
+                        fut::wrap_future::<_, WorkspaceActor>(life.live())
+                            .map(|(), _, ctx| ctx.stop()),
+                    );
+                    WorkspaceActor
+                },
+            );
+            self.children.insert(self.born, (running, child));
+        }
+        self.shared.changed.send_replace(());
+        Ok(started)
+    }
+}
+
+impl Handler<ChildDown> for Workspaces {
+    type Result = ();
+
+    fn handle(&mut self, down: ChildDown, _: &mut Self::Context) {
+        if let Some((running, _)) = self.children.remove(&down.id)
+            && down.reason != ExitReason::Normal
+        {
+            actix::spawn(async move {
+                running
+                    .end(
+                        Reason::Failed,
+                        "the server failed; its log says why",
+                        async {},
+                    )
+                    .await
+            });
+        }
+    }
+}
+
+impl Actor for WorkspaceActor {
+    type Context = Context<Self>;
+}
+
+answers_supervision!(Workspaces);
+answers_supervision!(WorkspaceActor);

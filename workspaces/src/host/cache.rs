@@ -1,0 +1,43 @@
+//! What generators have made, for the same prompt within an hour. Tenants share nothing.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use hyper::body::Bytes;
+use judging::ids::{ContentHash, TenantId};
+use parking_lot::Mutex;
+
+pub(super) const MOST_EACH: usize = 64 << 20;
+const MOST: usize = 256 << 20;
+const LASTS: Duration = Duration::from_secs(3600);
+
+/// With the profile, and the hash of prompt and files.
+pub(super) type Key = (TenantId, String, ContentHash);
+
+/// The newest first.
+#[derive(Default)]
+pub(super) struct Cache(Mutex<VecDeque<(Key, Instant, Bytes)>>);
+
+impl Cache {
+    pub(super) fn get(&self, key: &Key) -> Option<Bytes> {
+        self.sweep();
+        self.0
+            .lock()
+            .iter()
+            .find(|it| it.0 == *key)
+            .map(|it| it.2.clone())
+    }
+
+    pub(super) fn keep(&self, key: Key, archive: Bytes) {
+        self.0.lock().push_front((key, Instant::now(), archive));
+        self.sweep();
+    }
+
+    pub(super) fn sweep(&self) {
+        let mut bytes = 0;
+        self.0.lock().retain(|(_, at, archive)| {
+            bytes += archive.len();
+            bytes <= MOST && at.elapsed() < LASTS
+        });
+    }
+}

@@ -1,0 +1,31 @@
+//! Why a workspace could not go on.
+
+use std::error::Error;
+use std::io;
+
+use sandboxes::sandbox::WallError;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    #[error(transparent)]
+    Sandbox(#[from] WallError),
+    #[error("failed to {0}")]
+    Step(&'static str, #[source] io::Error),
+    #[error("{0}")]
+    Said(String),
+}
+
+impl Failure {
+    pub(super) fn step(name: &'static str) -> impl FnOnce(io::Error) -> Self {
+        move |source| Self::Step(name, source)
+    }
+
+    /// With its causes.
+    pub(super) fn sentence(&self) -> String {
+        Vec::from_iter(
+            std::iter::successors(Some(self as &dyn Error), |it| (*it).source())
+                .map(ToString::to_string),
+        )
+        .join(": ")
+    }
+}

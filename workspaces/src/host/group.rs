@@ -1,0 +1,196 @@
+//! Workspaces that start together, one or the contenders of a race: the same limits, the same commit, the same moment, and CPUs of their own.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use futures_util::FutureExt;
+use judging::ids::ContentHash;
+use tokio::sync::watch;
+
+use super::Shared;
+use super::life::{Beginning, Life};
+use super::repository::Repository;
+use super::room::{Limits, OWN, pack};
+use super::running::Running;
+use crate::config::HostConfig;
+use crate::link::{Refused, Wish};
+use crate::profiles::Profile;
+use crate::state::Head;
+
+/// `turn` spreads groups over the CPUs.
+pub(super) fn plan(
+    shared: &Arc<Shared>,
+    heads: Vec<Head>,
+    wish: Wish,
+    turn: usize,
+) -> Result<Vec<Life>, Refused> {
+    let config = &shared.config;
+    let profiles = heads
+        .iter()
+        .map(|head| profile(shared, head, wish.ttl))
+        .collect::<Result<Vec<_>, _>>()?;
+    if !(1..=config.at_once).contains(&heads.len()) {
+        return Err(Refused::Never(format!(
+            "at most {} workspaces run at once here",
+            config.at_once
+        )));
+    }
+
+    let (ttl, limits) = terms(config, &profiles, heads[0].is_app, turn);
+    let repository = repository(config, &wish, &profiles[0])?;
+    let archives = profiles
+        .iter()
+        .map(|it| files(it, &wish))
+        .collect::<Result<Vec<_>, _>>()?;
+    std::fs::create_dir_all(&config.directory).map_err(|error| {
+        Refused::NotNow(format!(
+            "failed to make the directory of recordings: {error}"
+        ))
+    })?;
+
+    let is_reusable = repository.is_none() && wish.prompt.is_some();
+    let places = Arc::clone(&shared.places)
+        .acquire_many_owned(heads.len() as u32)
+        .map(|it| it.ok().map(Rc::new))
+        .boxed_local()
+        .shared();
+    let clone = repository.map(|it| {
+        it.fetch(Arc::clone(shared), heads[0].id)
+            .map(|it| it.map_err(|why| why.sentence()))
+            .boxed_local()
+            .shared()
+    });
+    let line = watch::Sender::new(());
+    let life = |((head, profile), (files, limits)): ((Head, _), (Vec<u8>, _))| Life {
+        shared: Arc::clone(shared),
+        key: is_reusable.then(|| {
+            (
+                head.tenant.clone(),
+                head.profile.clone(),
+                ContentHash::of(&files),
+            )
+        }),
+        running: Running::new(shared, head, profile, wish.shared_input),
+        has_prompt: wish.prompt.is_some(),
+        ttl: wish.ttl.unwrap_or(ttl),
+        beginning: Some(Beginning {
+            places: places.clone(),
+            clone: clone.clone(),
+            files,
+            limits,
+            late: line.subscribe(),
+            line: line.clone(),
+        })
+        .into(),
+        places: None.into(),
+        started: None.into(),
+    };
+    Ok(heads
+        .into_iter()
+        .zip(profiles)
+        .zip(archives.into_iter().zip(limits))
+        .map(life)
+        .collect())
+}
+
+/// The time and the limits of each: the least that any of them has.
+fn terms(
+    config: &HostConfig,
+    profiles: &[Arc<Profile>],
+    is_app: bool,
+    turn: usize,
+) -> (Duration, Vec<Limits>) {
+    let least =
+        |of: fn(&Profile) -> u64| profiles.iter().map(|it| of(it)).min().unwrap_or_default();
+    let limits = |cpus| Limits {
+        memory_bytes: least(|it| it.memory.0).min(config.memory_bytes / profiles.len() as u64),
+        processes: least(|it| it.processes.into()) as u32,
+        cpus,
+    };
+    let sets = cpu_sets(
+        &config.cpus,
+        profiles.len(),
+        least(|it| it.cpus as u64) as usize,
+        turn,
+    );
+    let ttl = profiles.iter().map(|it| it.ttl(is_app).0).min();
+    (
+        ttl.unwrap_or_default(),
+        sets.into_iter().map(limits).collect(),
+    )
+}
+
+/// A profile's own needs to be on no list.
+fn repository(
+    config: &HostConfig,
+    wish: &Wish,
+    profile: &Profile,
+) -> Result<Option<Repository>, Refused> {
+    match (&wish.repository, &profile.repository) {
+        (Some(asked), _) => Repository::on_list(asked, &config.repositories).map(Some),
+        (None, Some(own)) => Repository::on_list(own, std::slice::from_ref(own)).map(Some),
+        (None, None) => Ok(None),
+    }
+}
+
+fn profile(shared: &Shared, head: &Head, ttl: Option<Duration>) -> Result<Arc<Profile>, Refused> {
+    let name = &head.profile;
+    match shared.profiles.get(name) {
+        None => Err(Refused::Never(format!("there is no profile {name}"))),
+        Some(it) if ttl > Some(it.max_ttl.0) => Err(Refused::Never(format!(
+            "a workspace of {name} lives for at most {}",
+            it.max_ttl
+        ))),
+        Some(it) if head.job.is_some() && !it.offer(name, &shared.config).races => {
+            Err(Refused::Never(format!("{name} does not race")))
+        }
+        Some(it) => Ok(Arc::clone(it)),
+    }
+}
+
+/// The profile's files, the prompt and the caller's files, as an archive from the root.
+fn files(profile: &Profile, wish: &Wish) -> Result<Vec<u8>, Refused> {
+    let own = profile.contents.iter().cloned().chain(
+        wish.prompt
+            .clone()
+            .map(|it| ("prompt".to_owned(), it.into_bytes())),
+    );
+    let mut all = Vec::from_iter(own.map(|(name, bytes)| (format!("{OWN}/{name}"), bytes)));
+    for (name, content) in &wish.files {
+        let content = BASE64_STANDARD
+            .decode(content)
+            .map_err(|_| Refused::Never(format!("the content of {name} is no base64")))?;
+        all.push((format!("{}/{name}", sandboxes::workspace::WORK), content));
+    }
+    pack(&all).map_err(|error| Refused::Never(error.to_string()))
+}
+
+/// Sets of one size. Where there are too few CPUs for one each, all share the same ones.
+fn cpu_sets(cpus: &[u32], members: usize, most: usize, turn: usize) -> Vec<Vec<u32>> {
+    let each = (cpus.len() / members).min(most);
+    let size = if each == 0 { cpus.len() } else { each };
+    (0..members)
+        .map(|place| {
+            cpus.iter()
+                .cycle()
+                .skip((turn + place) % cpus.len() * each)
+                .take(size)
+                .copied()
+                .collect()
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn contenders_get_equal_sets_of_cpus() {
+        assert_eq!(cpu_sets(&[0, 1], 2, 2, 0), [[0], [1]]);
+        assert_eq!(cpu_sets(&[0, 1, 2, 3, 4], 2, 4, 4), [[3, 4], [0, 1]]);
+        assert_eq!(cpu_sets(&[0, 1], 3, 2, 1), [[0, 1]; 3]);
+    }
+}

@@ -1,0 +1,296 @@
+//! One workspace from its queue to its end.
+
+use std::cell::Cell;
+use std::future::pending;
+use std::pin::pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use actors::clock::wall_now;
+use futures_util::FutureExt;
+use futures_util::future::{self, LocalBoxFuture};
+use http_body_util::Empty;
+use hyper::body::Bytes;
+use sandboxes::workspace::WORK;
+use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::time::{sleep, timeout};
+
+use super::failure::Failure;
+use super::repository::Cloned;
+use super::room::{Limits, Room};
+use super::running::Running;
+use super::{Shared, cache};
+use crate::state::{Reason, State, after, until};
+use crate::way_out::WayOut;
+
+/// For room, sandbox and repository together.
+const START_WITHIN: Duration = Duration::from_secs(900);
+const TICK: Duration = Duration::from_secs(1);
+
+/// Work that the members of a group share. It ends when none of them waits for it.
+type Once<T> = future::Shared<LocalBoxFuture<'static, T>>;
+type End = (Reason, String);
+
+pub(super) struct Life {
+    pub(super) shared: Arc<Shared>,
+    pub(super) running: Arc<Running>,
+    /// Of what is generated, where that may be used again.
+    pub(super) key: Option<cache::Key>,
+    pub(super) has_prompt: bool,
+    pub(super) ttl: Duration,
+    pub(super) beginning: Cell<Option<Beginning>>,
+    pub(super) places: Cell<Option<Rc<OwnedSemaphorePermit>>>,
+    pub(super) started: Cell<Option<Instant>>,
+}
+
+/// What is needed only until the command starts.
+pub(super) struct Beginning {
+    pub(super) places: Once<Option<Rc<OwnedSemaphorePermit>>>,
+    pub(super) clone: Option<Once<Result<Cloned, String>>>,
+    pub(super) files: Vec<u8>,
+    pub(super) limits: Limits,
+    /// Held by each member that is not ready; `line` is closed when none is.
+    pub(super) late: watch::Receiver<()>,
+    pub(super) line: watch::Sender<()>,
+}
+
+impl Life {
+    pub(super) async fn live(self) {
+        let (plug, plugged) = tokio::sync::oneshot::channel();
+        let shown = async {
+            if let Ok(master) = plugged.await {
+                self.running
+                    .terminal
+                    .pump(master, || {
+                        self.running
+                            .change(|it| it.bell = self.started.get().map(|at| at.elapsed()))
+                    })
+                    .await;
+            }
+        };
+        let mut shown = pin!(future::maybe_done(shown));
+        let work = async {
+            let room = self
+                .provide(|master| {
+                    self.running
+                        .terminal
+                        .plug(master)
+                        .map(|it| drop(plug.send(it)))
+                })
+                .await?;
+            self.work(room).await
+        };
+        let (reason, message) = tokio::select! {
+            biased;
+            end = shown.as_mut().then(|()| pending()) => end,
+            (reason, message) = self.running.asked_to_stop.wait() => (*reason, (*message).to_owned()),
+            end = work => end.unwrap_or_else(|failure| (Reason::Failed, failure.sentence())),
+            (reason, message) = self.watch() => (reason, message.to_owned()),
+        };
+        self.running.end(reason, &message, shown).await;
+    }
+
+    async fn provide(
+        &self,
+        plug: impl FnOnce(std::os::fd::OwnedFd) -> std::io::Result<()>,
+    ) -> Result<Room, Failure> {
+        let (running, beginning) = (&self.running, self.beginning.take().expect("it lives once"));
+        self.places.set(beginning.places.await);
+        running.change(|it| it.reach(State::Provisioning));
+        let cloned = future::OptionFuture::from(beginning.clone)
+            .await
+            .transpose()
+            .map_err(Failure::Said)?;
+        let (made, master) = self
+            .shared
+            .supply
+            .take(&running.head.profile, &running.profile)
+            .await?;
+        *running.sandbox.lock() = Some(Arc::clone(&made.sandbox));
+        plug(master).map_err(Failure::step("open the terminal"))?;
+        let reported = Arc::clone(running);
+        let way_out = WayOut {
+            id: running.head.id,
+            profile: Arc::clone(&running.profile),
+            config: Arc::clone(&self.shared.config),
+            meter: Arc::clone(&running.meter),
+            requests: 0.into(),
+            progress: Box::new(move |it| reported.report(it)),
+        };
+        let room = Room::open(made, beginning.limits, way_out)?;
+        if let Some(cloned) = cloned {
+            room.unpack(WORK, &cloned.archive).await?;
+            running.change(|it| it.commit = Some(cloned.commit));
+        }
+        room.unpack("/", &beginning.files).await?;
+        drop(beginning.late);
+        beginning.line.closed().await;
+        Ok(room)
+    }
+
+    async fn work(&self, mut room: Room) -> Result<End, Failure> {
+        let (Running { head, profile, .. }, now) = (&*self.running, wall_now());
+        self.started.set(Some(Instant::now()));
+        self.running.change(|it| {
+            it.reach(if head.is_app {
+                State::Generating
+            } else {
+                State::Ready
+            });
+            (it.started_at, it.expires_at) = (Some(now), Some(after(now, self.ttl)));
+        });
+        if !head.is_app {
+            return Ok(self.exited(room.run(&profile.command).await?));
+        }
+        room.set("PORT", &profile.port.unwrap_or_default().to_string());
+        let is_reused = self.reuse(&mut room).await?;
+        let is_one_step = profile.serve.is_empty();
+        if !is_one_step {
+            if self.has_prompt
+                && !is_reused
+                && !profile.command.is_empty()
+                && let code @ 1.. = room.run(&profile.command).await?
+            {
+                return Ok(self.exited(code));
+            }
+            self.running.change(|it| it.reach(State::Deploying));
+        }
+        let serving = async {
+            let code = room
+                .run(if is_one_step {
+                    &profile.command
+                } else {
+                    &profile.serve
+                })
+                .await?;
+            // It may have left its app behind.
+            while code == 0 && room.sandbox.usage().is_alive {
+                sleep(TICK).await;
+            }
+            Ok(self.exited(code))
+        };
+        tokio::select! { end = serving => end, end = self.deploy(&room, is_reused).then(|()| pending()) => end }
+    }
+
+    async fn reuse(&self, room: &mut Room) -> Result<bool, Failure> {
+        let Some(archive) = self
+            .key
+            .as_ref()
+            .and_then(|key| self.shared.generated.get(key))
+        else {
+            return Ok(false);
+        };
+        room.unpack(WORK, &archive).await?;
+        room.set("GAVEL_REUSED", "1");
+        self.running.change(|it| it.reused = true);
+        Ok(true)
+    }
+
+    /// Waits until the app answers. Its files are kept before any visitor can change them, and not if somebody has typed.
+    async fn deploy(&self, room: &Room, is_reused: bool) {
+        let mut pause = Duration::from_millis(10);
+        while timeout(10 * TICK, self.is_healthy()).await != Ok(Some(true)) {
+            sleep(pause).await;
+            pause = (pause * 5 / 4).min(TICK);
+        }
+        if let Some(key) = self.key.clone().filter(|_| !is_reused)
+            && let Ok(archive) = room.collect(cache::MOST_EACH).await
+            && self.running.terminal.used_at().1.is_none()
+        {
+            self.shared.generated.keep(key, archive);
+        }
+        self.running.change(|it| it.reach(State::Ready));
+    }
+
+    async fn is_healthy(&self) -> Option<bool> {
+        let request = hyper::Request::get(&self.running.profile.health)
+            .header("host", "localhost")
+            .body(Empty::<Bytes>::new())
+            .ok()?;
+        let mut app = crate::http::client(self.running.connect().await.ok()?)
+            .await
+            .ok()?;
+        Some(
+            !app.send_request(request)
+                .await
+                .ok()?
+                .status()
+                .is_server_error(),
+        )
+    }
+
+    fn exited(&self, code: i32) -> End {
+        self.running.change(|it| it.exit_code = Some(code));
+        match (code, self.running.status.borrow().state) {
+            (0, State::Ready) => (Reason::Completed, "its command has ended".to_owned()),
+            (0, _) => (
+                Reason::Failed,
+                "its command left no app that listens on $PORT".to_owned(),
+            ),
+            _ => (
+                Reason::Failed,
+                format!("its command ended with exit code {code}"),
+            ),
+        }
+    }
+
+    /// Returns when time ends it.
+    async fn watch(&self) -> (Reason, &'static str) {
+        let (
+            Running {
+                head,
+                profile,
+                terminal,
+                meter,
+                status,
+                ..
+            },
+            born,
+        ) = (&*self.running, Instant::now());
+        loop {
+            let left = status.borrow().expires_at.map_or(self.ttl, until);
+            sleep(left.min(TICK)).await;
+            terminal.flush();
+            let Some(age) = self.started.get().map(|it| it.elapsed()) else {
+                if born.elapsed() > START_WITHIN {
+                    return (Reason::Failed, "it did not start within 15 minutes");
+                }
+                continue;
+            };
+            let (shown_at, typed_at) = terminal.used_at();
+            let (unused, status) = (
+                shown_at
+                    .max(typed_at.unwrap_or(born))
+                    .max(meter.used_at())
+                    .elapsed()
+                    .min(age),
+                status.borrow(),
+            );
+            let is_up = status.expires_at.is_some_and(|it| until(it).is_zero());
+            let ends = [
+                (
+                    head.job
+                        .and(status.bell)
+                        .is_some_and(|it| is_up || age > it.saturating_add(profile.after_bell.0)),
+                    Reason::Completed,
+                    "it rang the bell",
+                ),
+                (is_up, Reason::Expired, "its time is up"),
+                (
+                    status.state < State::Ready && age > profile.ready_within.0,
+                    Reason::Failed,
+                    "its app did not answer in time",
+                ),
+                (
+                    profile.idle.is_some_and(|it| unused > it.0),
+                    Reason::Idle,
+                    "nobody used it",
+                ),
+            ];
+            if let Some((_, reason, message)) = ends.into_iter().find(|it| it.0) {
+                return (reason, message);
+            }
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! A sandbox in use: its limits, its variables, its way out, and files in and out by a `tar` that runs inside.
+
+use std::io;
+use std::sync::Arc;
+
+use hyper::body::Bytes;
+use sandboxes::workspace::{Command, LastingSandbox, WORK};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::task::JoinHandle;
+
+use super::failure::Failure;
+use super::supply::Made;
+use crate::way_out::{self, WayOut};
+
+/// Where the profile's files and the prompt are.
+pub(super) const OWN: &str = "/tmp/gavel";
+
+pub(super) struct Limits {
+    pub(super) memory_bytes: u64,
+    pub(super) processes: u32,
+    pub(super) cpus: Vec<u32>,
+}
+
+pub(super) struct Room {
+    pub(super) sandbox: Arc<LastingSandbox>,
+    /// Without its arguments.
+    command: Command,
+    way_out: JoinHandle<()>,
+}
+
+impl Room {
+    pub(super) fn open(made: Made, limits: Limits, way_out: WayOut) -> Result<Self, Failure> {
+        made.sandbox.limit(limits.memory_bytes, limits.processes)?;
+        let (proxy, prompt) = (
+            format!("http://127.0.0.1:{}", way_out::PORT),
+            format!("{OWN}/prompt"),
+        );
+        let usual = [
+            ("PATH", &*made.path),
+            ("HOME", "/tmp"),
+            ("USER", "builder"),
+            ("LANG", "C.UTF-8"),
+            ("TERM", "xterm-256color"),
+            ("GAVEL_PROMPT_FILE", &prompt),
+            ("GAVEL_PROGRESS_URL", way_out::PROGRESS_URL),
+        ];
+        let mut env = Vec::from(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        for (name, value) in [
+            ("HTTP_PROXY", &*proxy),
+            ("HTTPS_PROXY", &proxy),
+            ("NO_PROXY", "localhost,127.0.0.1"),
+        ] {
+            env.extend([name.to_owned(), name.to_lowercase()].map(|name| (name, value.to_owned())));
+        }
+        env.extend(way_out.profile.env.clone());
+        Ok(Self {
+            sandbox: made.sandbox,
+            command: Command {
+                args: Vec::new(),
+                env,
+                cpus: limits.cpus,
+            },
+            way_out: tokio::spawn(way_out.serve(made.listener)),
+        })
+    }
+
+    pub(super) fn set(&mut self, name: &str, value: &str) {
+        self.command.env.push((name.to_owned(), value.to_owned()));
+    }
+
+    fn command(&self, args: &[impl ToString]) -> Command {
+        Command {
+            args: args.iter().map(ToString::to_string).collect(),
+            ..self.command.clone()
+        }
+    }
+
+    /// On the terminal; its exit code.
+    pub(super) async fn run(&self, args: &[String]) -> Result<i32, Failure> {
+        Ok(self
+            .sandbox
+            .start(self.command(args))
+            .await?
+            .ended()
+            .await?)
+    }
+
+    pub(super) async fn unpack(&self, directory: &str, archive: &[u8]) -> Result<(), Failure> {
+        if archive.is_empty() {
+            return Ok(());
+        }
+        let (tar, mut input) = self
+            .sandbox
+            .start_piped(self.command(&["tar", "-xf", "-", "-C", directory]))
+            .await?;
+        // Where it stops reading, its exit code says whether that is a failure.
+        let _ = input.write_all(archive).await;
+        drop(input);
+        match tar.ended().await? {
+            0 => Ok(()),
+            code => Err(Failure::Said(format!(
+                "its files could not be unpacked (exit code {code}): they count as memory"
+            ))),
+        }
+    }
+
+    /// The work directory as an archive.
+    pub(super) async fn collect(&self, most: usize) -> Result<Bytes, Failure> {
+        self.output(&["tar", "-cf", "-", "-C", WORK, "."], most)
+            .await
+    }
+
+    pub(super) async fn output(&self, args: &[&str], most: usize) -> Result<Bytes, Failure> {
+        let ((process, output), mut bytes) = (
+            self.sandbox.start_piped(self.command(args)).await?,
+            Vec::new(),
+        );
+        output
+            .take(most as u64 + 1)
+            .read_to_end(&mut bytes)
+            .await
+            .map_err(Failure::step("read from the sandbox"))?;
+        match process.ended().await? {
+            _ if bytes.len() > most => Err(Failure::Said(format!(
+                "it is larger than {} MiB",
+                most >> 20
+            ))),
+            0 => Ok(bytes.into_boxed_slice().into()),
+            code => Err(Failure::Said(format!(
+                "{} ended with exit code {code}",
+                args[0]
+            ))),
+        }
+    }
+}
+
+impl Drop for Room {
+    fn drop(&mut self) {
+        self.way_out.abort();
+    }
+}
+
+/// Files by their absolute paths; nothing for none. Scripts and programs may be executed.
+pub(super) fn pack(files: &[(String, Vec<u8>)]) -> io::Result<Vec<u8>> {
+    if files.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut archive = tar::Builder::new(Vec::new());
+    for (path, content) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(content.len() as u64);
+        header.set_mode(
+            if content.starts_with(b"#!") || content.starts_with(b"\x7fELF") {
+                0o755
+            } else {
+                0o644
+            },
+        );
+        // Always the same, since the archive's hash names what is generated of it.
+        header.set_mtime(1_700_000_000);
+        archive.append_data(&mut header, path.trim_start_matches('/'), &content[..])?;
+    }
+    archive.into_inner()
+}

@@ -1,0 +1,179 @@
+//! What of a workspace is reached from other threads.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::clock::wall_now;
+use parking_lot::Mutex;
+use sandboxes::workspace::LastingSandbox;
+use serde_json::Value;
+use tokio::sync::{SetOnce, watch};
+
+use super::Shared;
+use crate::metered::{Meter, Metered};
+use crate::profiles::Profile;
+use crate::state::{Head, Reason, State, Status, Workspace, after, printable};
+use crate::terminal::Terminal;
+
+/// Lines of a generator that are kept.
+const LOGS: usize = 20;
+
+pub(super) struct Running {
+    pub(super) head: Head,
+    pub(super) profile: Arc<Profile>,
+    pub(super) status: watch::Sender<Status>,
+    pub(super) terminal: Arc<Terminal>,
+    pub(super) meter: Arc<Meter>,
+    pub(super) sandbox: Mutex<Option<Arc<LastingSandbox>>>,
+    pub(super) asked_to_stop: SetOnce<(Reason, &'static str)>,
+    changed: watch::Sender<()>,
+}
+
+impl Running {
+    pub(super) fn new(
+        shared: &Shared,
+        head: Head,
+        profile: Arc<Profile>,
+        shared_input: bool,
+    ) -> Arc<Self> {
+        let mut status = Status {
+            revision: 1,
+            ..Status::default()
+        };
+        status.reach(State::Queued);
+        metrics::gauge!("gavel_workspaces").increment(1);
+        Arc::new(Self {
+            terminal: Terminal::new(
+                Some(&shared.recording(head.id)),
+                shared_input,
+                profile.record_input,
+            ),
+            meter: Meter::new(profile.traffic.0),
+            status: watch::Sender::new(status),
+            sandbox: Mutex::default(),
+            asked_to_stop: SetOnce::new(),
+            changed: shared.changed.clone(),
+            head,
+            profile,
+        })
+    }
+
+    pub(super) fn whole(&self) -> Workspace {
+        Workspace {
+            head: self.head.clone(),
+            status: self.status.borrow().clone(),
+        }
+    }
+
+    /// Nothing changes after the end.
+    pub(super) fn change(&self, change: impl FnOnce(&mut Status)) {
+        self.status.send_if_modified(|status| {
+            let is_open = !status.has_ended();
+            if is_open {
+                change(status);
+                status.revision += 1;
+            }
+            is_open
+        });
+        self.changed.send_replace(());
+    }
+
+    /// Takes what a generator says. That an app is ready, only its answer shows.
+    pub(super) fn report(&self, report: &Value) {
+        self.change(|status| {
+            if matches!(report["status"].as_str(), Some("deploying" | "ready")) {
+                status.reach(State::Deploying);
+            }
+            status.progress = status
+                .progress
+                .max(report["progress"].as_f64().unwrap_or(0.0).min(99.0) as u8);
+            let logs = report["logs"]
+                .as_array()
+                .map_or(std::slice::from_ref(&report["logs"]), Vec::as_slice);
+            status.logs.extend(
+                logs.iter()
+                    .filter_map(Value::as_str)
+                    .flat_map(str::lines)
+                    .map(|it| printable(it, 200)),
+            );
+            status.logs.drain(..status.logs.len().saturating_sub(LOGS));
+        });
+    }
+
+    pub(super) fn extend(&self, by: Option<Duration>) -> Workspace {
+        let by = by.unwrap_or(self.profile.ttl(self.head.is_app).0);
+        self.change(|status| {
+            status.expires_at = status
+                .expires_at
+                .zip(status.started_at)
+                .map(|(end, start)| after(end, by).min(after(start, self.profile.max_ttl.0)))
+        });
+        self.whole()
+    }
+
+    pub(super) async fn stop(&self, reason: Reason, message: &'static str) -> Workspace {
+        // The first reason counts; the sender of the status is in `self`.
+        let _ = self.asked_to_stop.set((reason, message));
+        let _ = self.status.subscribe().wait_for(Status::has_ended).await;
+        self.whole()
+    }
+
+    pub(super) async fn connect(&self) -> io::Result<Metered> {
+        let (sandbox, port) = self
+            .sandbox
+            .lock()
+            .clone()
+            .zip(self.profile.port)
+            .ok_or(io::ErrorKind::NotConnected)?;
+        self.meter.count(sandbox.connect(port).await?)
+    }
+
+    /// Removes the sandbox, waits until its last output is `shown`, and says that it has ended.
+    pub(super) async fn end(&self, mut reason: Reason, mut message: &str, shown: impl Future) {
+        let (sandbox, now) = (self.sandbox.lock().take(), wall_now());
+        let usage = sandbox.as_ref().map(|it| it.usage());
+        if let Some(sandbox) = sandbox {
+            sandbox.destroy().await;
+        }
+        if tokio::time::timeout(Duration::from_secs(5), shown)
+            .await
+            .is_err()
+        {
+            tracing::warn!(workspace = %self.head.id, "the last output of a terminal is not shown");
+        }
+        let exit_code = self.status.borrow().exit_code;
+        self.terminal.close(exit_code);
+        if reason == Reason::Failed && exit_code.is_some() && usage.is_some_and(|it| it.met_limit) {
+            (reason, message) = (Reason::Limit, "it ran out of memory or processes");
+        }
+        self.change(|status| {
+            (status.cpu, status.memory_bytes) = usage.map(|it| (it.cpu, it.memory_bytes)).unzip();
+            status.ended_at = Some(now);
+            status.end(reason, message);
+            self.count(status, reason);
+        });
+    }
+
+    fn count(&self, status: &Status, reason: Reason) {
+        let (profile, reason) = (
+            self.head.profile.clone(),
+            format!("{reason:?}").to_lowercase(),
+        );
+        tracing::info!(workspace = %self.head.id, profile, reason, why = status.message, "a workspace has ended");
+        for (name, seconds) in [
+            ("gavel_build_seconds", status.seconds()),
+            (
+                "gavel_build_bell_seconds",
+                status.bell.map(|it| it.as_secs_f64()),
+            ),
+        ] {
+            if let Some(seconds) = self.head.job.and(seconds) {
+                metrics::histogram!(name, "profile" => profile.clone()).record(seconds);
+            }
+        }
+        metrics::counter!("gavel_workspaces_ended_total", "profile" => profile, "reason" => reason)
+            .increment(1);
+        metrics::gauge!("gavel_workspaces").decrement(1);
+    }
+}

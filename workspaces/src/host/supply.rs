@@ -1,0 +1,172 @@
+//! Sandboxes for workspaces. A profile's spares are kept ready from its first use on.
+
+use std::collections::{HashMap, VecDeque};
+use std::os::fd::OwnedFd;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use sandboxes::languages::Catalogue;
+use sandboxes::root::{self, Bind, RootPlan};
+use sandboxes::workspace::{LastingSandbox, Site, SiteConfig};
+use tokio::net::TcpListener;
+use tokio::task::JoinHandle;
+
+use super::failure::Failure;
+use crate::config::HostConfig;
+use crate::profiles::Profile;
+use crate::way_out;
+
+/// A spare is replaced after the workspace that took it has started.
+const LATER: Duration = Duration::from_millis(50);
+
+pub(super) struct Made {
+    pub(super) sandbox: Arc<LastingSandbox>,
+    /// Of the way out.
+    pub(super) listener: TcpListener,
+    /// Its `PATH`.
+    pub(super) path: String,
+}
+
+type Making = Result<(Made, OwnedFd), Failure>;
+
+pub(super) struct Supply {
+    config: Arc<HostConfig>,
+    catalogue: Catalogue,
+    site: tokio::sync::Mutex<Option<Arc<Site>>>,
+    spares: Mutex<HashMap<String, VecDeque<JoinHandle<Making>>>>,
+}
+
+impl Supply {
+    pub(super) fn new(config: Arc<HostConfig>, catalogue: Catalogue) -> Arc<Self> {
+        Arc::new(Self {
+            config,
+            catalogue,
+            site: None.into(),
+            spares: Mutex::default(),
+        })
+    }
+
+    /// Where there were workspaces before, a crash may have left their empty control groups.
+    pub(super) async fn clean_up(&self) {
+        if self.config.directory.exists()
+            && let Err(failure) = self.site().await
+        {
+            tracing::warn!(why = failure.sentence(), "workspaces do not work here");
+        }
+    }
+
+    pub(super) async fn take(self: &Arc<Self>, name: &str, profile: &Arc<Profile>) -> Making {
+        let spare = {
+            let mut all = self.spares.lock();
+            let spares = all.entry(name.to_owned()).or_default();
+            let spare = spares.pop_front_if(|it| it.is_finished());
+            spares.resize_with(profile.spares, || {
+                let (this, profile) = (Arc::clone(self), Arc::clone(profile));
+                tokio::spawn(async move {
+                    tokio::time::sleep(LATER).await;
+                    this.make(&profile, None).await
+                })
+            });
+            spare
+        };
+        // One that has died meanwhile has no sockets to give.
+        if let Some(spare) = spare
+            && let Ok(Ok(made)) = spare.await
+            && made.0.sandbox.listen(0).await.is_ok()
+        {
+            return Ok(made);
+        }
+        self.make(profile, None).await
+    }
+
+    pub(super) async fn make(&self, profile: &Profile, also: Option<Bind>) -> Making {
+        let site = self.site().await?;
+        let tools = self.config.tools.iter().enumerate();
+        let mut binds = Vec::from_iter(tools.map(|(at, host)| Bind {
+            host: host.clone(),
+            inside: format!("/opt/tools/{at}").into(),
+            is_directory: true,
+        }));
+        let toolchains = site
+            .shown()
+            .iter()
+            .filter(|it| profile.image.is_none() && it.inside.starts_with("/opt"));
+        let path = binds
+            .iter()
+            .map(|it| it.inside.clone())
+            .chain(binds.iter().chain(toolchains).filter_map(programs_of));
+        let path = path
+            .map(|it| format!("{}:", it.display()))
+            .collect::<String>()
+            + "/usr/local/bin:/usr/bin:/bin";
+        binds.extend(also);
+        for secret in &self.config.secrets {
+            let file = secret.file.canonicalize().unwrap_or_default();
+            if binds
+                .iter()
+                .chain(site.shown())
+                .any(|it| file.starts_with(&it.host))
+            {
+                return Err(Failure::Said(format!(
+                    "the file of the secret {} lies where workspaces could read it",
+                    secret.name
+                )));
+            }
+        }
+        let (sandbox, master) = site.make(profile.image.clone(), binds).await?;
+        let listener = sandbox
+            .listen(way_out::PORT)
+            .await
+            .map_err(Failure::step("open the way out"))?;
+        Ok((
+            Made {
+                sandbox: Arc::new(sandbox),
+                listener,
+                path,
+            },
+            master,
+        ))
+    }
+
+    async fn site(&self) -> Result<Arc<Site>, Failure> {
+        let mut site = self.site.lock().await;
+        if let Some(site) = &*site {
+            return Ok(Arc::clone(site));
+        }
+        let (config, catalogue) = (Arc::clone(&self.config), self.catalogue.clone());
+        let opened = tokio::task::spawn_blocking(move || {
+            Site::open(SiteConfig {
+                root: RootPlan::of_host(&root::Host::this(), &catalogue, &[]),
+                memory_bytes: config.memory_bytes,
+                gives_way: config.shares_cpus,
+                docker: config.docker.clone(),
+                directory: config.directory.join("docker"),
+            })
+        });
+        Ok(Arc::clone(site.insert(opened.await.map_err(
+            |error| Failure::Step("prepare for workspaces", error.into()),
+        )??)))
+    }
+
+    pub(super) async fn close(&self) {
+        let spares = std::mem::take(&mut *self.spares.lock());
+        for spare in spares.into_values().flatten() {
+            if let Ok(Ok((made, _))) = spare.await {
+                made.sandbox.destroy().await;
+            }
+        }
+        *self.site.lock().await = None;
+    }
+}
+
+fn programs_of(bind: &Bind) -> Option<PathBuf> {
+    if bind.inside.ends_with("bin") {
+        return Some(bind.inside.clone());
+    }
+    bind.host
+        .join("bin")
+        .is_dir()
+        .then(|| bind.inside.join("bin"))
+}

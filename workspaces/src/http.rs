@@ -1,0 +1,92 @@
+//! What the two proxies share: the way out, and the way to an app.
+
+use std::convert::Infallible;
+use std::io;
+use std::time::Duration;
+
+use http_body_util::{Either, Full};
+use hyper::body::{Body, Bytes, Incoming};
+use hyper::client::conn::http1::SendRequest;
+use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue};
+use hyper::{HeaderMap, Request, Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+
+use crate::link::Io;
+
+/// Also bounds the headers.
+const BUFFER: usize = 64 << 10;
+
+pub(crate) type Answer = Response<Either<Incoming, Full<Bytes>>>;
+
+pub(crate) fn said(status: StatusCode, text: impl ToString) -> Answer {
+    let mut answer = Response::new(Either::Right(Full::from(text.to_string())));
+    *answer.status_mut() = status;
+    answer.headers_mut().insert(
+        CONTENT_TYPE,
+        HeaderValue::from_static("text/plain; charset=utf-8"),
+    );
+    answer
+}
+
+/// Answers the requests of a connection until it ends or is upgraded.
+pub(crate) async fn serve<F: Future<Output = Answer>>(
+    stream: impl Io + 'static,
+    answer: impl Fn(Request<Incoming>) -> F,
+) {
+    let service = hyper::service::service_fn(move |request| {
+        futures_util::FutureExt::map(answer(request), Ok::<_, Infallible>)
+    });
+    let mut server = hyper::server::conn::http1::Builder::new();
+    server
+        .timer(TokioTimer::new())
+        .header_read_timeout(Duration::from_secs(30))
+        .max_buf_size(BUFFER);
+    if let Err(error) = server
+        .serve_connection(TokioIo::new(stream), service)
+        .with_upgrades()
+        .await
+    {
+        tracing::debug!(%error, "a connection broke off");
+    }
+}
+
+pub(crate) async fn client<B>(stream: impl Io + 'static) -> io::Result<SendRequest<B>>
+where
+    B: Body<Data: Send, Error: Into<Box<dyn std::error::Error + Send + Sync>>> + Send + 'static,
+{
+    let made = hyper::client::conn::http1::Builder::new()
+        .max_buf_size(BUFFER)
+        .title_case_headers(true)
+        .handshake(TokioIo::new(stream))
+        .await;
+    let (sender, connection) = made.map_err(io::Error::other)?;
+    tokio::spawn(connection.with_upgrades());
+    Ok(sender)
+}
+
+/// Removes what concerns one connection only (RFC 9110, 7.6.1).
+pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
+    let named = headers.remove(CONNECTION);
+    let named = named
+        .as_ref()
+        .and_then(|it| it.to_str().ok())
+        .unwrap_or_default()
+        .split(',')
+        .map(str::trim);
+    for name in named.chain([
+        "keep-alive",
+        "proxy-authorization",
+        "proxy-connection",
+        "te",
+        "upgrade",
+    ]) {
+        headers.remove(name);
+    }
+}
+
+/// What came from the other side, for this one.
+pub(crate) fn passed_on(mut answer: Response<Incoming>) -> Answer {
+    for_next_hop(answer.headers_mut());
+    *answer.version_mut() = hyper::Version::HTTP_11;
+    answer.map(Either::Left)
+}

@@ -1,0 +1,215 @@
+//! Profiles: what workspaces are made of, a TOML file each. `docs/workspaces.md#profiles` has their keys.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use judging::units::{Size, Span};
+use serde::{Deserialize, Serialize};
+
+use crate::config::HostConfig;
+
+/// The profile of the sandbox in which repositories are cloned. Nobody can ask for it.
+pub(crate) const CLONE: &str = "clone";
+
+#[derive(rust_embed::RustEmbed)]
+#[folder = "profiles/"]
+struct Bundled;
+
+/// A profile as callers see it.
+#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+#[schema(as = Profile)]
+pub struct Offer {
+    /// That of its file.
+    pub name: String,
+    /// For people.
+    pub description: String,
+    /// Whether it serves a port.
+    pub app: bool,
+    /// Whether it can be a contender.
+    pub races: bool,
+    /// Whether the address of its app has a token.
+    pub signed: bool,
+    /// Why it cannot be used.
+    pub unavailable: Option<String>,
+}
+
+/// A profile that cannot be read: its file, and why.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}: {1}")]
+pub struct ProfileError(String, String);
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Profile {
+    description: String,
+    pub(crate) image: Option<String>,
+    pub(crate) command: Vec<String>,
+    pub(crate) serve: Vec<String>,
+    files: Vec<String>,
+    pub(crate) repository: Option<String>,
+    pub(crate) env: BTreeMap<String, String>,
+    pub(crate) memory: Size,
+    pub(crate) cpus: usize,
+    pub(crate) processes: u32,
+    ttl: Option<Span>,
+    pub(crate) max_ttl: Span,
+    pub(crate) idle: Option<Span>,
+    pub(crate) after_bell: Span,
+    pub(crate) port: Option<u16>,
+    pub(crate) health: String,
+    pub(crate) ready_within: Span,
+    pub(crate) races: bool,
+    signed: bool,
+    pub(crate) hosts: Vec<String>,
+    pub(crate) secrets: Vec<String>,
+    pub(crate) traffic: Size,
+    pub(crate) requests: u64,
+    pub(crate) spares: usize,
+    pub(crate) record_input: bool,
+    /// Of `files`.
+    #[serde(skip)]
+    pub(crate) contents: Vec<(String, Vec<u8>)>,
+}
+
+impl Default for Profile {
+    fn default() -> Self {
+        Self {
+            description: String::new(),
+            image: None,
+            command: Vec::new(),
+            serve: Vec::new(),
+            files: Vec::new(),
+            repository: None,
+            env: BTreeMap::new(),
+            memory: Size(4 << 30),
+            cpus: 2,
+            processes: 512,
+            ttl: None,
+            max_ttl: Span::secs(7 * 86_400),
+            idle: None,
+            after_bell: Span::secs(10),
+            port: None,
+            health: "/".to_owned(),
+            ready_within: Span::secs(600),
+            signed: false,
+            races: true,
+            hosts: Vec::new(),
+            secrets: Vec::new(),
+            traffic: Size(4 << 30),
+            requests: 10_000,
+            spares: 0,
+            record_input: false,
+            contents: Vec::new(),
+        }
+    }
+}
+
+impl Profile {
+    pub(crate) fn ttl(&self, is_app: bool) -> Span {
+        self.ttl
+            .unwrap_or(Span::secs(if is_app { 86_400 } else { 600 }))
+            .min(self.max_ttl)
+    }
+
+    pub(crate) fn offer(&self, name: &str, config: &HostConfig) -> Offer {
+        let missing = self
+            .secrets
+            .iter()
+            .find(|name| !config.secrets.iter().any(|it| it.name == **name));
+        Offer {
+            name: name.to_owned(),
+            description: self.description.clone(),
+            app: self.port.is_some(),
+            signed: self.signed,
+            races: self.races && !self.command.is_empty(),
+            unavailable: missing.map(|secret| {
+                format!("the profile {name} needs the secret {secret} in workspaces.secrets")
+            }),
+        }
+    }
+
+    fn read(name: &str, file: impl Fn(&str) -> Result<Vec<u8>, String>) -> Result<Self, String> {
+        let (text, _) = judging::text::decode(&file(&format!("{name}.toml"))?)
+            .map_err(|error| error.to_string())?;
+        let mut profile: Self = toml::from_str(&text).map_err(|error| error.to_string())?;
+        let rules = [
+            (
+                name.chars()
+                    .all(|it| it.is_ascii_alphanumeric() || "-_".contains(it)),
+                "the name of a profile has letters, digits, - and _",
+            ),
+            (
+                !profile.command.is_empty() || !profile.serve.is_empty(),
+                "command is missing",
+            ),
+            (
+                profile.serve.is_empty() || profile.port.is_some(),
+                "serve needs a port",
+            ),
+            (
+                profile
+                    .port
+                    .is_none_or(|it| it >= 1024 && it != crate::way_out::PORT),
+                "a port is 1024 or more, and not 3128",
+            ),
+            (
+                profile.cpus > 0 && profile.processes > 0 && profile.memory.0 >= 8 << 20,
+                "the least limits are one CPU, one process and 8MiB",
+            ),
+            (
+                profile.health.starts_with('/') && profile.health.parse::<hyper::Uri>().is_ok(),
+                "health is a path",
+            ),
+            (
+                profile.hosts.iter().all(|it| !it.contains('/')),
+                "hosts are names: example.org, *.example.org, example.org:8443",
+            ),
+            (profile.spares <= 16, "there are at most 16 spares"),
+        ];
+        rules
+            .iter()
+            .try_for_each(|(holds, rule)| holds.then_some(()).ok_or(*rule))?;
+        for name in &profile.files {
+            judging::snippets::check_path(name).map_err(|error| error.to_string())?;
+            profile.contents.push((name.clone(), file(name)?));
+        }
+        Ok(profile)
+    }
+}
+
+/// The bundled profiles and those of `own`, whose files stand before bundled ones of the same name.
+pub(crate) fn load(own: Option<&Path>) -> Result<BTreeMap<String, Arc<Profile>>, ProfileError> {
+    let mut names: Vec<String> = Bundled::iter().map(String::from).collect();
+    if let Some(own) = own {
+        let listed = own
+            .read_dir()
+            .map_err(|error| ProfileError(own.display().to_string(), error.to_string()))?;
+        names.extend(
+            listed
+                .flatten()
+                .map(|it| it.file_name().to_string_lossy().into_owned())
+                .filter(|it| !it.starts_with('.')),
+        );
+    }
+    let file = |name: &str| match own.map(|it| it.join(name)).filter(|it| it.exists()) {
+        Some(path) => std::fs::read(path).map_err(|error| format!("{name}: {error}")),
+        None => Bundled::get(name)
+            .map(|it| it.data.into_owned())
+            .ok_or(format!("{name} is not beside it")),
+    };
+    let read = |name: &str| {
+        Ok((
+            name.to_owned(),
+            Arc::new(
+                Profile::read(name, file)
+                    .map_err(|why| ProfileError(format!("{name}.toml"), why))?,
+            ),
+        ))
+    };
+    names
+        .iter()
+        .filter_map(|it| it.strip_suffix(".toml"))
+        .map(read)
+        .collect()
+}

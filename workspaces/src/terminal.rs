@@ -1,0 +1,345 @@
+//! The terminal of a workspace: its screen, its recording, and who sits at it.
+//!
+//! **Invariant:** a snapshot and the frames after it are made under one lock, so together they miss nothing and repeat nothing.
+
+mod filter;
+mod pump;
+pub(crate) mod recording;
+
+use std::os::fd::OwnedFd;
+use std::path::Path;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
+use rustix::termios::{Winsize, tcsetwinsize};
+use tokio::io::unix::AsyncFd;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::{Notify, broadcast, mpsc};
+
+use self::filter::{Filter, Passed};
+use self::recording::Recording;
+use crate::link::{Attachment, Frame, Input};
+
+const USUAL_SIZE: (u16, u16) = (80, 24);
+/// A row of 80 cells has 1.3 kB.
+const SCROLLBACK: usize = 300;
+/// Frames that wait for the slowest reader, 4 MiB at most; one that is slower gets a snapshot.
+const BACKLOG: usize = 64;
+/// Input that the program has not read; a large paste fits.
+const MOST_TYPED: usize = 256 << 10;
+/// For so long after a key nobody else may type.
+const TURN: Duration = Duration::from_secs(3);
+
+pub(crate) struct Terminal {
+    inner: Mutex<Inner>,
+    has_typed: Notify,
+    is_shared: bool,
+    records_input: bool,
+}
+
+/// Where a seat is told that its input was dropped.
+type Seat = mpsc::Sender<Frame>;
+
+struct Inner {
+    master: Option<Arc<AsyncFd<OwnedFd>>>,
+    filter: Filter,
+    screen: avt::Terminal,
+    size: (u16, u16),
+    recording: Recording,
+    seq: u64,
+    /// `None` once it is closed.
+    frames: Option<broadcast::Sender<Frame>>,
+    typed: Vec<u8>,
+    writer: Option<(Weak<Seat>, Instant)>,
+    shown_at: Instant,
+    has_rung: bool,
+}
+
+impl Terminal {
+    pub(crate) fn new(recording: Option<&Path>, is_shared: bool, records_input: bool) -> Arc<Self> {
+        let screen = avt::Terminal::with_scrollback(
+            USUAL_SIZE.0.into(),
+            USUAL_SIZE.1.into(),
+            Some(SCROLLBACK),
+        );
+        let inner = Inner {
+            master: None,
+            filter: Filter::default(),
+            screen: screen.expect("its size is not zero"),
+            size: USUAL_SIZE,
+            recording: Recording::begin(recording, USUAL_SIZE),
+            seq: 0,
+            frames: Some(broadcast::Sender::new(BACKLOG)),
+            typed: Vec::new(),
+            writer: None,
+            shown_at: Instant::now(),
+            has_rung: false,
+        };
+        Arc::new(Self {
+            inner: Mutex::new(inner),
+            has_typed: Notify::new(),
+            is_shared,
+            records_input,
+        })
+    }
+
+    /// Gives it its master, for [`Terminal::pump`]. What was typed before has waited for this.
+    pub(crate) fn plug(&self, master: OwnedFd) -> std::io::Result<Arc<AsyncFd<OwnedFd>>> {
+        let (master, mut inner) = (
+            Arc::new(sandboxes::workspace::terminal(master)?),
+            self.inner.lock(),
+        );
+        inner.master = Some(Arc::clone(&master));
+        inner.tell_size();
+        Ok(master)
+    }
+
+    pub(crate) fn attach(self: &Arc<Self>) -> Attachment {
+        let (seat, refusals) = mpsc::channel(1);
+        let (first, frames) = self.join();
+        let later = stream::unfold(
+            (Arc::clone(self), frames, refusals),
+            |(terminal, mut frames, mut refusals)| async move {
+                let frame = tokio::select! { frame = frames.as_mut()?.recv() => frame, Some(frame) = refusals.recv() => Ok(frame) };
+                let (frame, frames) = match frame {
+                    Ok(frame) => (frame, frames),
+                    Err(RecvError::Lagged(_)) => terminal.join(),
+                    Err(RecvError::Closed) => return None,
+                };
+                Some((frame, (terminal, frames, refusals)))
+            },
+        );
+        let (terminal, seat) = (Arc::clone(self), Arc::new(seat));
+        let keyboard = move |input| {
+            if let Err(why) = terminal.take(&seat, input) {
+                // One that waits says enough.
+                let _ = seat.try_send(Frame::Refused(why.to_owned()));
+            }
+        };
+        Attachment {
+            frames: stream::iter([first]).chain(later).boxed(),
+            keyboard: Box::new(keyboard),
+        }
+    }
+
+    fn join(&self) -> (Frame, Option<broadcast::Receiver<Frame>>) {
+        let inner = self.inner.lock();
+        (
+            inner.snapshot(),
+            inner.frames.as_ref().map(broadcast::Sender::subscribe),
+        )
+    }
+
+    fn take(&self, seat: &Arc<Seat>, input: Input) -> Result<(), &'static str> {
+        let mut inner = self.inner.lock();
+        let writer = inner
+            .writer
+            .as_ref()
+            .filter(|(_, at)| !self.is_shared && at.elapsed() < TURN);
+        if writer
+            .and_then(|(it, _)| it.upgrade())
+            .is_some_and(|it| !Arc::ptr_eq(&it, seat))
+        {
+            return Err("somebody else is typing");
+        }
+        match input {
+            Input::Size(cols, rows) => inner.resize((cols.clamp(2, 400), rows.clamp(2, 150))),
+            Input::Text(text) if inner.typed.len() + text.len() > MOST_TYPED => {
+                return Err("the program does not read its input");
+            }
+            Input::Text(text) => {
+                inner.writer = Some((Arc::downgrade(seat), Instant::now()));
+                if self.records_input {
+                    inner.recording.note("i", &text);
+                }
+                inner.typed.extend(text.bytes());
+                if !inner.pass_typed() {
+                    self.has_typed.notify_one();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// When something was last shown, and last typed.
+    pub(crate) fn used_at(&self) -> (Instant, Option<Instant>) {
+        let inner = self.inner.lock();
+        (inner.shown_at, inner.writer.as_ref().map(|it| it.1))
+    }
+
+    /// The lines that are not empty.
+    pub(crate) fn lines(&self) -> Vec<String> {
+        self.inner
+            .lock()
+            .screen
+            .screen()
+            .text()
+            .into_iter()
+            .filter(|it| !it.trim().is_empty())
+            .collect()
+    }
+
+    pub(crate) fn flush(&self) {
+        self.inner.lock().recording.flush();
+    }
+
+    /// Ends frames and recording. The screen stays.
+    pub(crate) fn close(&self, exit_code: Option<i32>) {
+        let mut inner = self.inner.lock();
+        if let Some(code) = exit_code {
+            inner.recording.note("x", &code.to_string());
+        }
+        inner.recording.close();
+        (inner.frames, inner.master) = (None, None);
+    }
+}
+
+impl Inner {
+    /// Shows as much of `raw` as takes a few milliseconds. Says whether the first bell was in it.
+    fn show(&mut self, raw: &mut &[u8]) -> bool {
+        let mut passed = Passed::default();
+        self.shown_at = Instant::now();
+        while !raw.is_empty() && self.shown_at.elapsed() < Duration::from_millis(4) {
+            let (piece, known) = (
+                raw.split_off(..raw.len().min(1024)).unwrap_or_default(),
+                passed.text.len(),
+            );
+            self.filter.feed(piece, &mut passed);
+            self.screen.feed(&passed.text[known..]);
+        }
+        self.answer(&passed);
+        if !passed.text.is_empty() {
+            self.seq += 1;
+            self.send(Frame::Output {
+                seq: self.seq,
+                text: passed.text.clone(),
+                screen: None,
+            });
+            self.recording.note("o", &passed.text);
+        }
+        let is_first = passed.rang && !std::mem::replace(&mut self.has_rung, true);
+        if is_first {
+            self.recording.note("m", "bell");
+        }
+        is_first
+    }
+
+    /// Programs wait for these answers, whether anybody watches or not.
+    fn answer(&mut self, passed: &Passed) {
+        let cursor = self.screen.cursor();
+        let position = passed
+            .asks_position
+            .then(|| format!("\x1b[{};{}R", cursor.row + 1, cursor.col + 1));
+        for answer in position
+            .as_deref()
+            .into_iter()
+            .chain(passed.asks_identity.then_some("\x1b[?1;2c"))
+        {
+            if self.typed.is_empty() {
+                self.typed.extend(answer.bytes());
+                self.pass_typed();
+            }
+        }
+    }
+
+    fn send(&self, frame: Frame) {
+        // It fails while nobody watches.
+        let _ = self.frames.as_ref().map(|it| it.send(frame));
+    }
+
+    /// Whether all of it went.
+    fn pass_typed(&mut self) -> bool {
+        let written = self
+            .master
+            .as_ref()
+            .and_then(|it| rustix::io::write(it, &self.typed).ok());
+        self.typed.drain(..written.unwrap_or(0));
+        self.typed.is_empty()
+    }
+
+    fn resize(&mut self, (cols, rows): (u16, u16)) {
+        if std::mem::replace(&mut self.size, (cols, rows)) != (cols, rows) {
+            self.screen.resize(cols.into(), rows.into());
+            self.recording.note("r", &format!("{cols}x{rows}"));
+            self.tell_size();
+            self.send(self.snapshot());
+        }
+    }
+
+    fn tell_size(&self) {
+        let size = Winsize {
+            ws_col: self.size.0,
+            ws_row: self.size.1,
+            ws_xpixel: 0,
+            ws_ypixel: 0,
+        };
+        if let Some(Err(error)) = self.master.as_ref().map(|it| tcsetwinsize(it, size)) {
+            tracing::warn!(%error, "failed to resize a terminal");
+        }
+    }
+
+    /// For an empty terminal of this size: the scrollback as plain text, then the screen as it is.
+    fn snapshot(&self) -> Frame {
+        let (primary, rows) = (self.screen.primary_screen(), usize::from(self.size.1));
+        let above = primary
+            .all_rows()
+            .take(primary.all_rows().count().saturating_sub(rows));
+        let mut text: String = above
+            .map(|row| row.text().trim_end().to_owned() + "\r\n")
+            .collect();
+        if !text.is_empty() {
+            text += &("\n".repeat(rows - 1) + "\x1b[H");
+        }
+        text += &self.screen.dump().replace('\u{9b}', "\x1b[");
+        text.extend(
+            self.filter
+                .mouse
+                .iter()
+                .map(|mode| format!("\x1b[?{mode}h")),
+        );
+        Frame::Output {
+            seq: self.seq,
+            text,
+            screen: Some(self.size),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_slow_reader_gets_the_screen_in_place_of_what_it_missed() {
+        let terminal = Terminal::new(None, false, false);
+        let slow = terminal.attach();
+        for line in 0..200 {
+            terminal
+                .inner
+                .lock()
+                .show(&mut format!("\x1b[31m{line}\r\n\x1b[").as_bytes());
+        }
+        terminal.close(None);
+        let frames: Vec<Frame> = slow.frames.collect().await;
+        let [
+            _,
+            Frame::Output {
+                seq: 200,
+                text,
+                screen: Some((80, 24)),
+            },
+        ] = &frames[..]
+        else {
+            panic!("{frames:?}")
+        };
+        let mut viewer = avt::Terminal::with_scrollback(80, 24, None).unwrap();
+        viewer.feed(text.as_str());
+        let own = &terminal.inner.lock().screen;
+        assert_eq!(
+            (viewer.dump(), viewer.screen().text()),
+            (own.dump(), own.screen().text())
+        );
+    }
+}

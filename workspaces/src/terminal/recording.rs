@@ -1,0 +1,99 @@
+//! Recordings, as asciicast v3.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+
+const MOST_BYTES: usize = 32 << 20;
+/// Of all together; the oldest go first.
+const MOST_KEPT: u64 = 2 << 30;
+
+/// A full disk ends the recording, and nothing else.
+pub(super) struct Recording {
+    file: Option<BufWriter<File>>,
+    bytes: usize,
+    last: Instant,
+}
+
+impl Recording {
+    pub(super) fn begin(path: Option<&Path>, (cols, rows): (u16, u16)) -> Self {
+        let file = path.and_then(|path| {
+            File::create(path)
+                .inspect_err(|error| tracing::warn!(%error, "a terminal is not recorded"))
+                .ok()
+        });
+        let mut made = Self {
+            file: file.map(BufWriter::new),
+            bytes: 0,
+            last: Instant::now(),
+        };
+        let term = json!({"cols": cols, "rows": rows, "type": "xterm-256color"});
+        made.write(
+            json!({"version": 3, "term": term, "timestamp": actors::clock::wall_now().0 / 1000})
+                .to_string(),
+        );
+        made
+    }
+
+    pub(super) fn note(&mut self, code: &str, data: &str) {
+        if self.bytes > MOST_BYTES && !["m", "x"].contains(&code) {
+            return;
+        }
+        // In whole milliseconds, whose errors do not add up.
+        let millis = self.last.elapsed().as_millis() as u64;
+        self.last += Duration::from_millis(millis);
+        let had_room = self.bytes <= MOST_BYTES;
+        self.write(json!([millis as f64 / 1e3, code, data]).to_string());
+        if had_room && self.bytes > MOST_BYTES {
+            self.note("m", "the recording is full");
+        }
+    }
+
+    pub(super) fn flush(&mut self) {
+        self.with_file(Write::flush);
+    }
+
+    pub(super) fn close(&mut self) {
+        self.flush();
+        self.file = None;
+    }
+
+    fn write(&mut self, line: String) {
+        self.bytes += line.len();
+        self.with_file(|file| file.write_all((line + "\n").as_bytes()));
+    }
+
+    fn with_file(&mut self, work: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) {
+        if let Some(Err(error)) = self.file.as_mut().map(work) {
+            tracing::warn!(%error, "a recording broke off");
+            self.file = None;
+        }
+    }
+}
+
+/// Removes those that are too old or too many. Blocks.
+pub(crate) fn sweep(directory: &Path, keep: Duration, is_open: impl Fn(&Path) -> bool) {
+    let entries = directory.read_dir().into_iter().flatten().flatten();
+    let mut all = Vec::from_iter(entries.filter_map(|it| {
+        let about = it.metadata().ok().filter(std::fs::Metadata::is_file)?;
+        Some((
+            about.modified().ok()?.elapsed().ok()?,
+            about.len(),
+            it.path(),
+        ))
+    }));
+    all.sort();
+    let mut kept = 0;
+    for (age, bytes, path) in all {
+        kept += bytes;
+        if (age > keep || kept > MOST_KEPT)
+            && !is_open(&path)
+            && let Err(error) = std::fs::remove_file(path)
+        {
+            tracing::warn!(%error, "failed to remove a recording");
+        }
+    }
+}

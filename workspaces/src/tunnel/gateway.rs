@@ -1,0 +1,137 @@
+//! The gateway's end: a host far away as a [`Link`].
+
+use std::io;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt, StreamExt};
+use serde::de::DeserializeOwned;
+use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::protocol::Role;
+use tokio_util::io::InspectReader;
+use uuid::Uuid;
+
+use super::{Call, STREAMS, Stream, drive, receive, send};
+use crate::directory::Directory;
+use crate::link::{Attachment, Door, Greeting, Input, Io, Link, Order, Refused};
+use crate::state::Workspace;
+
+/// Inputs on their way: as many as a session may send at once.
+const TYPED: usize = 1024;
+
+struct Remote {
+    greeting: Greeting,
+    calls: Calls,
+}
+
+#[derive(Clone)]
+struct Calls {
+    wanted: mpsc::Sender<oneshot::Sender<Stream>>,
+    room: Arc<Semaphore>,
+}
+
+/// Hears a host over a WebSocket whose handshake is done, until it breaks.
+pub async fn accept(socket: impl Io, directory: Arc<Directory>) {
+    let socket = WebSocketStream::from_raw_socket(socket, Role::Server, None).await;
+    let (wanted, asked) = mpsc::channel(1);
+    let calls = Calls {
+        wanted,
+        room: Arc::new(Semaphore::new(STREAMS)),
+    };
+    // By itself, so that it takes its host out of the directory when the connection has ended.
+    let hearing = tokio::spawn(async move {
+        let greeting: Greeting = receive(&mut calls.make(Call::Greeting).await?).await?;
+        tracing::info!(host = greeting.name, "a host of workspaces is there");
+        directory.hear(Arc::new(Remote { greeting, calls })).await;
+        io::Result::Ok(())
+    });
+    let end = tokio::select! { end = drive(socket, yamux::Mode::Client, asked, drop) => end, end = hearing => end.unwrap_or(Ok(())) };
+    tracing::info!(?end, "a host of workspaces has left");
+}
+
+impl Calls {
+    async fn make(&self, call: Call) -> io::Result<Box<dyn Io>> {
+        let place = Arc::clone(&self.room)
+            .try_acquire_owned()
+            .map_err(io::Error::other)?;
+        let (opened, stream) = oneshot::channel();
+        self.wanted
+            .send(opened)
+            .await
+            .map_err(|_| io::ErrorKind::HostUnreachable)?;
+        let mut stream = stream.await.map_err(|_| io::ErrorKind::HostUnreachable)?;
+        send(&mut stream, &call).await?;
+        // The closure is what holds the place for as long as the stream lives.
+        Ok(Box::new(InspectReader::new(stream, move |_| {
+            let _held = &place;
+        })))
+    }
+
+    /// What the host tells after a call, while it is sent what is `typed`.
+    fn hear<T: DeserializeOwned + Send + 'static>(
+        &self,
+        call: Call,
+        mut typed: mpsc::Receiver<Input>,
+    ) -> BoxStream<'static, T> {
+        let calls = self.clone();
+        let opening = async move {
+            let (reader, mut writer) = tokio::io::split(calls.make(call).await.ok()?);
+            tokio::spawn(async move {
+                while let Some(input) = typed.recv().await
+                    && send(&mut writer, &input).await.is_ok()
+                {}
+            });
+            Some(stream::unfold(reader, |mut reader| async {
+                Some((receive(&mut reader).await.ok()?, reader))
+            }))
+        };
+        stream::once(opening)
+            .flat_map(stream::iter)
+            .flatten()
+            .boxed()
+    }
+}
+
+impl Link for Remote {
+    fn greeting(&self) -> &Greeting {
+        &self.greeting
+    }
+
+    fn changes(&self) -> BoxStream<'static, Workspace> {
+        self.calls.hear(Call::Changes, mpsc::channel(1).1)
+    }
+
+    fn order(&self, order: Order) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
+        let asked = async { receive(&mut self.calls.make(Call::Order(order)).await?).await };
+        asked
+            .map(|it| {
+                it.unwrap_or_else(|_| {
+                    Err(Refused::NotNow(format!(
+                        "the host {} does not answer",
+                        self.greeting.name
+                    )))
+                })
+            })
+            .boxed()
+    }
+
+    fn attach(&self, id: Uuid) -> Option<Attachment> {
+        let (keys, typed) = mpsc::channel(TYPED);
+        Some(Attachment {
+            frames: self.calls.hear(Call::Attach(id), typed),
+            keyboard: Box::new(move |input| drop(keys.try_send(input))),
+        })
+    }
+
+    fn open(&self, id: Uuid, door: Door) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+        async move {
+            let mut stream = self.calls.make(Call::Open(id, door)).await?;
+            receive::<Option<String>>(&mut stream)
+                .await?
+                .map_or(Ok(stream), |why| Err(io::Error::other(why)))
+        }
+        .boxed()
+    }
+}

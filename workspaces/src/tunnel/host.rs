@@ -1,0 +1,118 @@
+//! The host's end: it calls every gateway, and answers their calls.
+
+use std::collections::HashSet;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream::{BoxStream, FuturesUnordered, StreamExt};
+use hyper::header::{AUTHORIZATION, HeaderValue};
+use tokio::io::AsyncWriteExt;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+
+use super::{BEAT, Call, Stream, drive, receive, send};
+use crate::link::{Input, Link};
+
+/// Keeps a tunnel to `path` of each of the `gateways`. Never returns.
+pub async fn dial(
+    host: Arc<dyn Link>,
+    gateways: watch::Receiver<Vec<String>>,
+    path: String,
+    proof: HeaderValue,
+) {
+    let (mut open, mut called, mut failing) =
+        (FuturesUnordered::new(), HashSet::new(), HashSet::new());
+    let mut again = tokio::time::interval(Duration::from_millis(500));
+    let (host, path, proof) = (&host, &path, &proof);
+    let call = |gateway: String| async move {
+        (
+            serve(
+                host,
+                format!(
+                    "{}{path}",
+                    gateway.trim_end_matches('/').replacen("http", "ws", 1)
+                ),
+                proof,
+            )
+            .await,
+            gateway,
+        )
+    };
+    loop {
+        tokio::select! {
+            _ = again.tick() => open.extend(gateways.borrow().iter().filter(|it| called.insert((*it).clone())).cloned().map(call)),
+            Some((end, gateway)) = open.next() => {
+                called.remove(&gateway);
+                match end {
+                    Ok(()) => drop(failing.remove(&gateway)),
+                    Err(error) if failing.insert(gateway.clone()) => tracing::warn!(gateway, %error, "workspaces cannot reach a gateway"),
+                    Err(_) => {}
+                }
+            }
+        }
+    }
+}
+
+/// Fails where no tunnel came about.
+async fn serve(host: &Arc<dyn Link>, url: String, proof: &HeaderValue) -> io::Result<()> {
+    let mut request = url
+        .as_str()
+        .into_client_request()
+        .map_err(io::Error::other)?;
+    request.headers_mut().insert(AUTHORIZATION, proof.clone());
+    let (socket, _) = tokio::time::timeout(
+        BEAT,
+        tokio_tungstenite::connect_async_with_config(request, None, true),
+    )
+    .await?
+    .map_err(io::Error::other)?;
+    let mut calls = JoinSet::new();
+    let end = drive(socket, yamux::Mode::Server, mpsc::channel(1).1, |stream| {
+        while calls.try_join_next().is_some() {}
+        calls.spawn(answer(Arc::clone(host), stream));
+    })
+    .await;
+    tracing::info!(url, ?end, "a tunnel of workspaces has ended");
+    Ok(())
+}
+
+async fn answer(host: Arc<dyn Link>, mut stream: Stream) -> io::Result<()> {
+    match receive(&mut stream).await? {
+        Call::Greeting => send(&mut stream, host.greeting()).await?,
+        Call::Order(order) => send(&mut stream, &host.order(order).await).await?,
+        Call::Changes => tell(&mut stream, host.changes(), drop).await?,
+        Call::Attach(id) => {
+            let seat = host.attach(id).ok_or(io::ErrorKind::NotFound)?;
+            tell(&mut stream, seat.frames, seat.keyboard).await?;
+        }
+        Call::Open(id, door) => {
+            let opened = host.open(id, door).await;
+            send(&mut stream, &opened.as_ref().err().map(ToString::to_string)).await?;
+            tokio::io::copy_bidirectional(&mut stream, &mut opened?).await?;
+        }
+    }
+    stream.shutdown().await
+}
+
+/// Until there is no more, or the gateway leaves.
+async fn tell(
+    stream: &mut Stream,
+    mut all: BoxStream<'static, impl serde::Serialize>,
+    typed: impl Fn(Input),
+) -> io::Result<()> {
+    let (mut reader, mut writer) = tokio::io::split(stream);
+    let telling = async {
+        while let Some(one) = all.next().await {
+            send(&mut writer, &one).await?;
+        }
+        Ok(())
+    };
+    let hearing = async {
+        loop {
+            typed(receive(&mut reader).await?);
+        }
+    };
+    tokio::select! { end = telling => end, end = hearing => end }
+}
