@@ -2,6 +2,7 @@
 //!
 //! **Invariant:** a snapshot and the frames after it are made under one lock, so together they miss nothing and repeat nothing.
 
+mod dump;
 mod filter;
 mod pump;
 pub(crate) mod recording;
@@ -292,7 +293,7 @@ impl Inner {
         if !text.is_empty() {
             text += &("\n".repeat(rows - 1) + "\x1b[H");
         }
-        text += &self.screen.dump().replace('\u{9b}', "\x1b[");
+        text += &dump::for_any_terminal(&self.screen);
         text.extend(
             self.filter
                 .mouse
