@@ -66,6 +66,7 @@ impl Directory {
     /// Takes a host in. The future hears it, and ends with the link.
     pub fn hear(self: &Arc<Self>, link: Arc<dyn Link>) -> impl Future<Output = ()> + Send + use<> {
         let (this, name) = (Arc::clone(self), link.greeting().name.clone());
+        self.await_word_from(&name);
         self.hosts.lock().insert(name.clone(), Arc::clone(&link));
         self.changed.notify_one();
         async move {
@@ -81,13 +82,17 @@ impl Directory {
             if hosts.get(&name).is_some_and(|it| Arc::ptr_eq(it, &link)) {
                 hosts.remove(&name);
                 drop(hosts);
-                this.entries
-                    .lock()
-                    .values_mut()
-                    .filter(|it| it.now.borrow().head.host == name)
-                    .for_each(|it| it.unheard = Some(Instant::now()));
+                this.await_word_from(&name);
             }
         }
+    }
+
+    fn await_word_from(&self, host: &str) {
+        self.entries
+            .lock()
+            .values_mut()
+            .filter(|it| it.now.borrow().head.host == host)
+            .for_each(|it| it.unheard = Some(Instant::now()));
     }
 
     /// Says whether it lives although it was given up.

@@ -125,6 +125,7 @@ impl Directory {
                     Some((it, "its server was restarted"))
                 }
                 _ if unheard?.elapsed() < PATIENCE => None,
+                Some(_) => Some((it, "its host knows nothing of it")),
                 _ if is_overdue || !may_live(&it.head.host) => Some((it, "its host was lost")),
                 _ => None,
             }
