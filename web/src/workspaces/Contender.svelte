@@ -68,7 +68,7 @@
     const withPauses = replays > 0;
     screen.options.disableStdin = true;
     untrack(() => answer(api.GET("/api/v1/workspaces/{id}/recording", { ...byId(workspaceId), parseAs: "text" })))
-      .then((cast) => isWanted && play(screen, cast ?? "", withPauses, () => isWanted))
+      .then((cast) => (isWanted ? play(screen, cast ?? "", withPauses, () => isWanted) : undefined))
       .catch((error) => (failure.error = sentence(error)));
     return () => (isWanted = false);
   });

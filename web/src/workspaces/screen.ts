@@ -3,27 +3,20 @@ import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
 import { nonce } from "../parts/nonce";
 
-function createElement(name: string) {
-  const element = document.createElement(name);
-  element.nonce = nonce;
+// It has no option for a nonce, and colours cells by the attribute `style`. Its `documentOverride` does not reach all of its parts.
+const createElement = document.createElement.bind(document);
+document.createElement = (name: string, options?: ElementCreationOptions) => {
+  const element = createElement(name, options);
+  if (name === "style") element.nonce = nonce;
   if (name === "span")
     element.setAttribute = (key, value) =>
       key === "style" ? (element.style.cssText = value) : Element.prototype.setAttribute.call(element, key, value);
   return element;
-}
-
-/** It has no option for a nonce, and colours cells by the attribute `style`; but it takes the document that it makes elements with. */
-const documentOverride = new Proxy(document, {
-  get(target, key) {
-    const value: unknown = key === "createElement" ? createElement : Reflect.get(target, key);
-    return typeof value === "function" ? value.bind(target) : value;
-  },
-});
+};
 
 export function openScreen(parent: HTMLElement): Terminal {
   const fontFamily = getComputedStyle(parent).getPropertyValue("--mono");
   const screen = new Terminal({
-    documentOverride,
     fontFamily,
     fontSize: 13,
     minimumContrastRatio: 4.5,
