@@ -203,7 +203,9 @@ tests_cgroup-v2() {
   suite=$(cargo test --locked --workspace --test conformance --no-run 2>&1 | tee /dev/stderr | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
   once_more deploy/vm/run --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 900 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
-    -- /suite/conformance --test-threads=1 "${cases[@]}"
+    -- /suite/conformance --test-threads=1 lasting:: "${cases[@]}"
+  deploy/vm/run --user --file "$suite:/suite/conformance" --memory 3072 --deadline 200 \
+    -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
   is_full || return 0
   # Once more as an ordinary user: with subordinate users what concerns users and files, and all that is not about resources with a
   # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way.

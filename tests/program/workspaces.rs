@@ -76,7 +76,7 @@ impl Yard {
         let below = crate::common::left::descendants;
         let inits = below(self.server.pid())
             .into_iter()
-            .filter(|it| it.1 == "gavel-workspace");
+            .filter(|it| it.1.starts_with("gavel-workspace"));
         inits
             .flat_map(|it| below(it.0).into_iter().chain([it]))
             .map(|it| it.0)

@@ -14,6 +14,7 @@ mod exchange;
 mod faults;
 mod files;
 mod hiding;
+mod lasting;
 mod limits;
 mod programs;
 mod stand;
