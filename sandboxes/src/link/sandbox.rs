@@ -265,7 +265,11 @@ impl Sandbox for RunnerSandbox {
     }
 
     fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>> {
-        self.next_outcome().boxed()
+        async move {
+            let _busy = crate::crowding::OF_PROCESS.busy();
+            self.next_outcome().await
+        }
+        .boxed()
     }
 
     fn cancel(&mut self) -> BoxFuture<'_, Result<(), WallError>> {

@@ -42,6 +42,7 @@ pub struct Site {
     mode: Mode,
     made: AtomicU32,
     containers: Mutex<Option<Arc<Containers>>>,
+    _braking: tokio::task::JoinSet<()>,
     groups: WorkspaceGroups,
 }
 
@@ -55,7 +56,7 @@ pub(super) struct Remains {
 }
 
 impl Site {
-    /// Makes the control groups of all, and removes those that dead instances left. Blocks.
+    /// Makes the control groups of all, and removes those that dead instances left. Blocks, and needs a runtime.
     pub fn open(mut config: SiteConfig) -> Result<Arc<Self>, WallError> {
         let mode = Mode::detect();
         crate::native::require(&mode)?;
@@ -75,11 +76,17 @@ impl Site {
             });
         }
         let groups = WorkspaceGroups::of_all(config.memory_bytes, config.gives_way)?;
+        let mut braking = tokio::task::JoinSet::new();
+        if let Some(brake) = groups.brake().filter(|_| config.gives_way) {
+            let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+            braking.spawn(crate::crowding::OF_PROCESS.watch(cpus, brake));
+        }
         Ok(Arc::new(Self {
             config,
             mode,
             made: AtomicU32::new(0),
             containers: Mutex::default(),
+            _braking: braking,
             groups,
         }))
     }

@@ -112,6 +112,21 @@ impl WorkspaceGroups {
             .map_err(step("limit the processes"))
     }
 
+    /// What holds them to a fiftieth of a CPU, or lets them go. `None` where the kernel has no quotas.
+    pub(crate) fn brake(&self) -> Option<impl Fn(bool) + use<>> {
+        let file = find(&self.directories, &["cpu.max", "cpu.cfs_quota_us"])?;
+        let free = if file.ends_with("cpu.max") {
+            "max"
+        } else {
+            "-1"
+        };
+        Some(move |is_on| {
+            if let Err(error) = std::fs::write(&file, if is_on { "2000" } else { free }) {
+                tracing::warn!(%error, "failed to set the CPU quota of workspaces");
+            }
+        })
+    }
+
     /// Who writes `0` into each of these is in the group.
     pub(crate) fn doors(&self) -> io::Result<Vec<Arc<File>>> {
         let open = |path| File::options().write(true).open(path);
