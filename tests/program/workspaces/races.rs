@@ -93,8 +93,12 @@ fn requests_answers_and_events_field_by_field() {
     );
 
     both_have_succeeded(&yard, &job);
+    a_failed_clone_is_an_error(&yard);
+}
+
+fn a_failed_clone_is_an_error(yard: &Yard) {
     shell(yard.dir.path(), "rm -r repo/.git");
-    let error = start(&yard, &["elide"]).1.until("error").pop().unwrap();
+    let error = start(yard, &["elide"]).1.until("error").pop().unwrap();
     assert!(
         error["payload"]["message"]
             .as_str()

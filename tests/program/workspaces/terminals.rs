@@ -15,8 +15,8 @@ fn is_a_real_terminal(yard: &Yard, profile: &str) {
         seat.runs("(exec 3<>/dev/tcp/127.0.0.1/3128 && echo open)"),
         "open"
     );
-    seat.types("sh -c 'echo $((6 * 7))nd; exec sleep 100'\n");
-    seat.sees("42nd");
+    seat.types("sh -c 'echo $((6 * 7))x; exec sleep 100'\n");
+    seat.sees("42x");
     seat.types("\x1a");
     seat.sees("Stopped");
     let mut late = Seat::at(yard.url(), &seat.id);
@@ -24,7 +24,7 @@ fn is_a_real_terminal(yard: &Yard, profile: &str) {
     assert!(
         screen["snapshot"] == true
             && screen["cols"] == 132
-            && screen["data"].as_str().unwrap().contains("42nd"),
+            && screen["data"].as_str().unwrap().contains("42x"),
         "{screen}"
     );
     seat.runs("kill -9 %1");
