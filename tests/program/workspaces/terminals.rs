@@ -89,8 +89,8 @@ fn docker_workspaces_are_the_same_and_end_with_their_server() {
     let mut seat = Seat::at(yard.url(), &id);
     seat.sees("$");
     assert_eq!(
-        seat.runs("cat a.c; ls /gavel/listing"),
-        "int main() {}\n/gavel/listing"
+        seat.runs("cat a.c; ls /.dockerenv"),
+        "int main() {}\n/.dockerenv"
     );
     let containers = || {
         crate::common::walls::docker(&["ps", "--all", "--format", "{{.Labels}}"])
