@@ -37,6 +37,11 @@ await once(socket, 'open');
 send({ type: 'ping' });
 send({ type: 'subscribe', payload: { contestId: 'demo' } });
 send({ type: 'subscribe', payload: { contestId: 'none' } });
+send({ type: 'subscribe', payload: { contestId: 'demo', submissions: true } });
+
+async function until(type: string) {
+  while (checked(JSON.parse((await messages.next()).value[0])).type !== type);
+}
 
 // So many that the last has to wait.
 let id = '';
@@ -47,7 +52,20 @@ for (let count = 0; count < 20; count += 1) {
   id = data.id;
 }
 send({ type: 'subscribe', payload: { submissionId: id, queue: true } });
-for await (const [message] of messages) if (checked(JSON.parse(message)).type === 'verdict') break;
+await until('verdict');
+
+const race = await client.POST('/api/jobs', { body: { repositoryUrl: `${process.env.REPOSITORY}`, contenders: ['standard'] } });
+assert(race.data, race.error?.message);
+const seat = { jobId: race.data.jobId, tool: 'standard' };
+send({ type: 'subscribe', payload: { jobId: seat.jobId } });
+await until('terminal_output');
+send({ type: 'terminal_resize', payload: { ...seat, cols: 100, rows: 30 } });
+send({ type: 'terminal_input', payload: { ...seat, data: '\n' } });
+await until('job_completed');
+const shell = await client.POST('/api/v1/workspaces', { body: { profile: 'shell' } });
+assert(shell.data, shell.error?.message);
+send({ type: 'subscribe', payload: { workspaceId: shell.data.id } });
+await until('workspace');
 send({ type: 'unsubscribe', payload: { contestId: 'demo' } });
 socket.close();
 assert.deepEqual([...unseen], []);

@@ -61,6 +61,10 @@ pub(crate) struct JobView {
     pub(crate) winner: Option<String>,
     /// Each also stands beside this list, as `PROFILEResult`.
     pub(crate) results: Vec<WorkspaceView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    standard_result: Option<WorkspaceView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    elide_result: Option<WorkspaceView>,
     #[serde(flatten)]
     #[schema(ignore)]
     named: serde_json::Value,
@@ -123,8 +127,12 @@ impl JobView {
             .map(|it| it.head.profile.clone());
         let results = Vec::from_iter(all.into_iter().map(|it| WorkspaceView::of(it, None)));
         let first = results.first()?.clone();
+        let usual = ["standard", "elide"];
+        let [standard_result, elide_result] =
+            usual.map(|name| results.iter().find(|it| it.profile == name).cloned());
         let named = results
             .iter()
+            .filter(|it| !usual.contains(&it.profile.as_str()))
             .map(|it| (format!("{}Result", it.profile), serde_json::json!(it)))
             .collect();
         Some(Self {
@@ -134,6 +142,8 @@ impl JobView {
             created_at: first.created_at,
             winner,
             results,
+            standard_result,
+            elide_result,
             named,
         })
     }
