@@ -1,7 +1,9 @@
-//! What keeps a server from starting is said in one line, before anything runs that would have to be ended.
+//! What keeps a server from starting is said in one line, before anything runs that would have to be ended; and what a newcomer is told
+//! when it has started.
 
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Child, Command, Output, Stdio};
 
 use crate::common::server::{GAVEL, Options, Server};
 
@@ -58,4 +60,40 @@ fn a_data_directory_in_use_is_named() {
         "gavel: failed to open the store: data directory {data} is in use by another process"
     );
     assert_eq!(said, [&expected]);
+}
+
+/// What `deploy/run` hands the server's output to, once it has been given this.
+fn greeter(said: &str) -> Child {
+    let greeter = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/greet"))
+        .arg("./gavel")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    writeln!(greeter.stdin.as_ref().unwrap(), "{said}").unwrap();
+    greeter
+}
+
+#[test]
+fn the_greeting_has_the_address_that_the_server_took() {
+    let server = Server::start(Options::default());
+    let mut greeter = greeter(&format!("listening on {}", server.url()));
+    let lines = BufReader::new(greeter.stdout.take().unwrap()).lines();
+    let mut lines = lines.map(Result::unwrap);
+    let greeting = format!("gavel is ready on {};", server.url());
+    assert!(lines.any(|line| line.starts_with(&greeting)));
+    assert!(greeter.wait().unwrap().success());
+    let next = format!("  ./gavel submit --url {} ", server.url());
+    assert!(lines.any(|line| line.starts_with(&next)));
+}
+
+#[test]
+fn a_server_that_ends_first_is_not_called_ready() {
+    let mut server = Server::start(Options::default());
+    server.kill();
+    for said in ["[paths]", &format!("listening on {}", server.url())] {
+        let output = greeter(said).wait_with_output().unwrap();
+        assert!(output.status.success());
+        assert_eq!(String::from_utf8_lossy(&output.stdout), format!("{said}\n"));
+    }
 }
