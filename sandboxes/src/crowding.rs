@@ -1,60 +1,85 @@
-//! Whether judged programs have all CPUs. An idle control group still fills the gaps between their runs, and that costs judging a sixth of
-//! its rate; so workspaces also get a quota for as long as it is crowded.
+//! Whether judging has half of the CPUs or more. An idle control group is not enough then: the scheduler still gives it turns between and
+//! within short runs, which then take up to three times as long. So workspaces also get a quota for as long as it is crowded.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 
-/// For so long a CPU must have been free.
+/// How often other processes are looked at, and for how long there must have been room.
 const CALM: Duration = Duration::from_millis(50);
+/// Of a CPU. Less than this is what spare sandboxes use.
+const NOISE: f64 = 0.1;
 
 pub(crate) static OF_PROCESS: Crowding = Crowding::new();
 
 pub(crate) struct Crowding {
     busy: AtomicUsize,
-    cpus: AtomicUsize,
+    /// Half of the CPUs.
+    enough: AtomicUsize,
     filled: Notify,
 }
 
-/// Held while the end of a run is waited for.
-pub(crate) struct Busy<'a>(&'a Crowding);
+/// Held while a CPU works for a verdict or for a time limit.
+pub struct Busy(&'static Crowding);
+
+impl Busy {
+    /// Makes the workspaces of this process give way, where they share CPUs with judging.
+    #[must_use]
+    pub fn begin() -> Self {
+        OF_PROCESS.busy()
+    }
+}
 
 impl Crowding {
     const fn new() -> Self {
         Self {
             busy: AtomicUsize::new(0),
-            cpus: AtomicUsize::new(usize::MAX),
+            enough: AtomicUsize::new(usize::MAX),
             filled: Notify::const_new(),
         }
     }
 
-    pub(crate) fn busy(&self) -> Busy<'_> {
-        if self.busy.fetch_add(1, Relaxed) + 1 >= self.cpus.load(Relaxed) {
+    fn busy(&'static self) -> Busy {
+        if self.busy.fetch_add(1, Relaxed) + 1 >= self.enough.load(Relaxed) {
             self.filled.notify_one();
         }
         Busy(self)
     }
 
-    /// Tells each change to its one watcher. Never returns.
-    pub(crate) async fn watch(&self, cpus: usize, is_crowded: impl Fn(bool)) {
-        self.cpus.store(cpus, Relaxed);
+    /// Tells each change to its one watcher. `others` is the CPU time so far of what other processes judge. Never returns.
+    pub(crate) async fn watch(
+        &self,
+        cpus: usize,
+        others: impl Fn() -> Duration,
+        tell: impl Fn(bool),
+    ) {
+        let enough = cpus.div_ceil(2);
+        self.enough.store(enough, Relaxed);
+        let (mut was_crowded, mut before) = (false, (Instant::now(), others()));
         loop {
-            self.filled.notified().await;
-            is_crowded(true);
-            tokio::time::sleep(CALM).await;
-            while self.filled.notified().now_or_never().is_some() || self.busy.load(Relaxed) >= cpus
-            {
+            let patience = if was_crowded {
                 tokio::time::sleep(CALM).await;
+                Duration::ZERO
+            } else {
+                CALM
+            };
+            let has_filled = timeout(patience, self.filled.notified()).await.is_ok();
+            let now = (Instant::now(), others());
+            let used = now.1.saturating_sub(before.1);
+            let elsewhere = (used.div_duration_f64(CALM.max(now.0 - before.0)) - NOISE).ceil();
+            let is_crowded = has_filled || self.busy.load(Relaxed) + elsewhere as usize >= enough;
+            if is_crowded != was_crowded {
+                tell(is_crowded);
             }
-            is_crowded(false);
+            (was_crowded, before) = (is_crowded, now);
         }
     }
 }
 
-impl Drop for Busy<'_> {
+impl Drop for Busy {
     fn drop(&mut self) {
         self.0.busy.fetch_sub(1, Relaxed);
     }
@@ -64,24 +89,46 @@ impl Drop for Busy<'_> {
 mod tests {
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn it_is_crowded_while_all_cpus_are_busy_and_over_short_gaps() {
-        static OWN: Crowding = Crowding::new();
+    /// Watches four CPUs; answers with what was told within a span.
+    fn watched(
+        crowding: &'static Crowding,
+        others: impl Fn() -> Duration + Send + 'static,
+    ) -> impl AsyncFn(Duration) -> Vec<bool> {
         let (tell, told) = std::sync::mpsc::channel();
-        tokio::spawn(OWN.watch(2, move |it| tell.send(it).unwrap()));
-        let after = async |span| {
+        tokio::spawn(crowding.watch(4, others, move |it| tell.send(it).unwrap()));
+        async move |span| {
             tokio::time::sleep(span).await;
             Vec::from_iter(told.try_iter())
-        };
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn it_is_crowded_at_once_when_half_of_the_cpus_are_busy_and_over_short_gaps() {
+        static OWN: Crowding = Crowding::new();
+        let after = watched(&OWN, || Duration::ZERO);
         let _first = OWN.busy();
-        assert!(after(CALM * 3).await.is_empty());
+        assert!(after(CALM * 3 + CALM / 5).await.is_empty());
         let second = OWN.busy();
-        assert_eq!(after(CALM * 3).await, [true]);
+        assert_eq!(after(CALM / 10).await, [true]);
+        assert!(after(CALM * 3).await.is_empty());
         drop(second);
         for _ in 0..9 {
             drop(OWN.busy());
             assert!(after(CALM / 2).await.is_empty());
         }
         assert_eq!(after(CALM * 3).await, [false]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_other_processes_judge_counts_too() {
+        static OWN: Crowding = Crowding::new();
+        let began = Instant::now();
+        // Half a CPU, and then next to nothing.
+        let others = move || began.elapsed().min(CALM * 10) / 2 + began.elapsed() / 100;
+        let after = watched(&OWN, others);
+        assert!(after(CALM * 3).await.is_empty());
+        let _own = OWN.busy();
+        assert_eq!(after(CALM * 6).await, [true]);
+        assert_eq!(after(CALM * 6).await, [false]);
     }
 }

@@ -3,7 +3,7 @@
 //! The only crate with `unsafe`. It knows no contest word: it starts programs, measures them and says what happened.
 
 pub mod bench;
-mod crowding;
+pub mod crowding;
 pub mod dialogue;
 pub mod docker;
 mod homes;

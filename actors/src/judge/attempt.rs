@@ -11,6 +11,7 @@ use judging::events::Event;
 use judging::judgements::CompileReport;
 use judging::packages::{MeasuredLimits, ProblemPackage};
 use judging::rules::RunLimits;
+use sandboxes::crowding::Busy;
 use sandboxes::languages::{Artifact, Toolchain};
 use sandboxes::sandbox::Limits;
 
@@ -59,6 +60,7 @@ impl<'a> Attempt<'a> {
             options,
             ..
         } = *self;
+        let _busy = Busy::begin();
         let submission = &self.job.submission;
         reporter.pool(lease.pool());
         // Programs of a jury may print the answers; contestants hand in the answers themselves.
@@ -244,6 +246,7 @@ async fn helper(
     lease: Rc<SlotLease>,
     _memory: MemoryLease,
 ) {
+    let _busy = Busy::begin();
     runs.helpers.set(runs.helpers.get() + 1);
     if let Err(error) = SlotRuns::new(prepared, runs, &lease, true).work().await {
         tracing::warn!(%error, "a helping slot failed");

@@ -12,6 +12,7 @@ use judging::rules::RunLimits;
 use judging::snippets::Snippet;
 
 use judging::verdicts::Verdict;
+use sandboxes::crowding::Busy;
 use sandboxes::languages::{CompileBounds, Sources, Toolchain};
 
 use self::running::Running;
@@ -51,7 +52,7 @@ pub(super) async fn judge(
         testcase_count,
     });
     let placed = placing::place(env, job, None, lease, seat).await?;
-    let lease = &placed.lease;
+    let (lease, _busy) = (&placed.lease, Busy::begin());
     reporter.fallback(placed.fallback);
     reporter.pool(lease.pool());
     let toolchain = lease.toolchain(job.submission.language.as_str()).await?;

@@ -265,11 +265,7 @@ impl Sandbox for RunnerSandbox {
     }
 
     fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>> {
-        async move {
-            let _busy = crate::crowding::OF_PROCESS.busy();
-            self.next_outcome().await
-        }
-        .boxed()
+        self.next_outcome().boxed()
     }
 
     fn cancel(&mut self) -> BoxFuture<'_, Result<(), WallError>> {

@@ -20,6 +20,9 @@ use crate::native::delegation::ASIDE;
 use crate::native::hierarchy::Hierarchy;
 use crate::sandbox::WallError;
 
+/// The group of all instances that judge.
+const JUDGING: &str = "gavel";
+
 /// How long a dead instance's processes may take to go.
 const PATIENCE: Duration = Duration::from_secs(3);
 
@@ -81,7 +84,7 @@ impl InstanceGroups {
     ///
     /// Whoever ends removes the parent if nobody is in it, also under the hands of somebody who begins: then this begins again.
     pub(crate) fn make() -> Result<Self, WallError> {
-        Self::below("gavel")
+        Self::below(JUDGING)
     }
 
     fn below(top: &'static str) -> Result<Self, WallError> {
@@ -174,7 +177,7 @@ impl InstanceGroups {
     /// where the hierarchy with sets of processors has to be prepared for that.
     pub(crate) fn for_engine(&self, name: &str) -> Option<String> {
         let prepared = self.hierarchy.cpuset().is_none_or(|point| {
-            let parent = point.join("gavel");
+            let parent = point.join(JUDGING);
             let copied = |file: &str| {
                 let value = std::fs::read_to_string(point.join(file))?;
                 std::fs::write(parent.join(file), value.trim())
@@ -185,7 +188,7 @@ impl InstanceGroups {
                 && std::fs::write(parent.join("cgroup.clone_children"), "1").is_ok()
         });
         let is_whole = matches!(self.hierarchy, Hierarchy::V1 { .. }) && prepared;
-        is_whole.then(|| format!("/gavel/{}/{name}", self.name))
+        is_whole.then(|| format!("/{JUDGING}/{}/{name}", self.name))
     }
 }
 

@@ -79,7 +79,11 @@ impl Site {
         let mut braking = tokio::task::JoinSet::new();
         if let Some(brake) = groups.brake().filter(|_| config.gives_way) {
             let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-            braking.spawn(crate::crowding::OF_PROCESS.watch(cpus, brake));
+            braking.spawn(crate::crowding::OF_PROCESS.watch(
+                cpus,
+                groups.judged_by_others(),
+                brake,
+            ));
         }
         Ok(Arc::new(Self {
             config,

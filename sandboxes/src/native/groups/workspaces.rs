@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Hierarchy, InstanceGroups, make, remove_tree, step};
+use super::{Hierarchy, InstanceGroups, JUDGING, make, remove_tree, step};
 use crate::sandbox::WallError;
 
 /// What the programs of a workspace have used.
@@ -127,6 +127,20 @@ impl WorkspaceGroups {
         })
     }
 
+    /// What tells the CPU time so far of the programs that other processes on this machine judge: another judgehost, `gavel verify`.
+    pub(crate) fn judged_by_others(&self) -> impl Fn() -> Duration + use<> {
+        let (Hierarchy::V1 { cpuacct: top, .. } | Hierarchy::V2 { unified: top }) =
+            &self.instance.hierarchy;
+        let (judging, own) = (top.join(JUDGING), format!("{}-", std::process::id()));
+        move || {
+            let all = std::fs::read_dir(&judging).into_iter().flatten().flatten();
+            all.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()))
+                .filter(|it| !it.file_name().to_string_lossy().starts_with(&own))
+                .map(|it| cpu_of(&[it.path()]))
+                .sum()
+        }
+    }
+
     /// Who writes `0` into each of these is in the group.
     pub(crate) fn doors(&self) -> io::Result<Vec<Arc<File>>> {
         let open = |path| File::options().write(true).open(path);
@@ -141,17 +155,9 @@ impl WorkspaceGroups {
     }
 
     pub(crate) fn usage(&self) -> Usage {
-        let number = |files: &[&str], key: &str| -> Option<u64> {
-            let text = std::fs::read_to_string(find(&self.directories, files)?).ok()?;
-            text.lines()
-                .find_map(|line| line.strip_prefix(key))?
-                .parse()
-                .ok()
-        };
-        let cpu_ns = number(&["cpuacct.usage"], "")
-            .or_else(|| Some(number(&["cpu.stat"], "usage_usec ")? * 1000));
+        let number = |files: &[&str], key| number(&self.directories, files, key);
         Usage {
-            cpu: Duration::from_nanos(cpu_ns.unwrap_or(0)),
+            cpu: cpu_of(&self.directories),
             memory_bytes: number(&["memory.peak", "memory.max_usage_in_bytes"], "").unwrap_or(0),
             met_limit: number(&["memory.events", "memory.oom_control"], "oom_kill ")
                 .max(number(&["pids.events"], "max "))
@@ -165,6 +171,21 @@ impl Drop for WorkspaceGroups {
     fn drop(&mut self) {
         self.directories.iter().for_each(|it| remove_tree(it));
     }
+}
+
+fn cpu_of(directories: &[PathBuf]) -> Duration {
+    let nanos = number(directories, &["cpuacct.usage"], "")
+        .or_else(|| Some(number(directories, &["cpu.stat"], "usage_usec ")? * 1000));
+    Duration::from_nanos(nanos.unwrap_or(0))
+}
+
+/// What follows `key` at the beginning of a line.
+fn number(directories: &[PathBuf], files: &[&str], key: &str) -> Option<u64> {
+    let text = std::fs::read_to_string(find(directories, files)?).ok()?;
+    text.lines()
+        .find_map(|line| line.strip_prefix(key))?
+        .parse()
+        .ok()
 }
 
 /// The first of `files` that there is.
