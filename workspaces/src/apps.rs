@@ -12,7 +12,7 @@ use std::time::Duration;
 use http_body_util::Limited;
 use hyper::body::{Body, Incoming};
 use hyper::client::conn::http1::SendRequest;
-use hyper::header::{self, HeaderValue};
+use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::upgrade::OnUpgrade;
 use hyper::{HeaderMap, Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
@@ -26,7 +26,7 @@ pub use self::address::{Addresses, is_app};
 use crate::directory::Directory;
 use crate::http::{self, Answer, said};
 use crate::link::Door;
-use crate::state::{Head, State, Workspace};
+use crate::state::{State, Workspace};
 
 /// In the address of a signed app, then in a cookie.
 const TOKEN: &str = "gavel_token";
@@ -35,6 +35,12 @@ const CONNECTIONS: usize = 2048;
 const MOST_BODY: usize = 32 << 20;
 /// Until the head of an answer.
 const PATIENCE: Duration = Duration::from_secs(120);
+
+const CLEAR_SITE_DATA: HeaderName = HeaderName::from_static("clear-site-data");
+const ORIGIN_AGENT_CLUSTER: HeaderName = HeaderName::from_static("origin-agent-cluster");
+const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
+const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
 /// What the listener needs.
 pub struct Apps {
@@ -49,10 +55,19 @@ pub struct Apps {
 /// One connection of a visitor.
 struct Visit {
     apps: Arc<Apps>,
-    peer: IpAddr,
-    /// The connection to the app that it asked last.
-    kept: Mutex<Option<(uuid::Uuid, SendRequest<Limited<Incoming>>)>>,
+    /// Its address, and whether it may name another.
+    peer: HeaderValue,
+    is_proxy: bool,
+    /// The app that it asked last.
+    last: Mutex<Option<Asked>>,
     upgraded: Mutex<Option<(OnUpgrade, OnUpgrade, watch::Receiver<Workspace>)>>,
+}
+
+/// An app, and the connection to it. A browser asks one app many times in a row.
+struct Asked {
+    host: HeaderValue,
+    state: watch::Receiver<Workspace>,
+    kept: Option<SendRequest<Limited<Incoming>>>,
 }
 
 impl Apps {
@@ -74,9 +89,10 @@ impl Apps {
         stream.set_nodelay(true).ok()?;
         rustix::net::sockopt::set_tcp_user_timeout(&stream, 60_000).ok()?;
         let visit = Visit {
+            peer: peer.to_string().parse().ok()?,
+            is_proxy: (self.is_proxy)(peer),
             apps: self,
-            peer,
-            kept: Mutex::default(),
+            last: Mutex::default(),
             upgraded: Mutex::default(),
         };
         http::serve(stream, |request| visit.answer(request)).await;
@@ -91,24 +107,19 @@ impl Apps {
 
 impl Visit {
     async fn answer(&self, request: Request<Incoming>) -> Answer {
-        let host = request
-            .headers()
-            .get(header::HOST)
-            .and_then(|it| it.to_str().ok());
-        let found = host.and_then(|it| self.apps.directory.watch(self.apps.addresses.app(it)?));
-        let Some(state) =
-            found.filter(|it| it.borrow().head.is_app && request.method() != Method::CONNECT)
-        else {
+        let Some(mut asked) = self.asked(&request) else {
             return notice(
                 StatusCode::NOT_FOUND,
                 "There is no app here",
                 "Its address may be mistyped.",
             );
         };
-        if let Some(answer) = self.instead(&request, &state.borrow()) {
+        if let Some(answer) = self.instead(&request, &asked.state.borrow()) {
             return answer;
         }
-        match tokio::time::timeout(PATIENCE, self.pass(request, state)).await {
+        let passed = tokio::time::timeout(PATIENCE, self.pass(request, &mut asked)).await;
+        *self.last.lock() = Some(asked);
+        match passed {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => notice(
                 StatusCode::BAD_GATEWAY,
@@ -121,6 +132,25 @@ impl Visit {
                 "It was given two minutes.",
             ),
         }
+    }
+
+    /// The app that a request is for.
+    fn asked(&self, request: &Request<Incoming>) -> Option<Asked> {
+        let host = request.headers().get(header::HOST);
+        let host = host.filter(|_| request.method() != Method::CONNECT)?;
+        let last = self.last.lock().take();
+        // Nobody tells of one that the directory has forgotten.
+        last.filter(|it| it.host == host && it.state.has_changed().is_ok())
+            .or_else(|| {
+                let id = self.apps.addresses.app(host.to_str().ok()?)?;
+                let state = self.apps.directory.watch(id);
+                Some(Asked {
+                    // A copy, which does not hold the buffer that requests are read into.
+                    host: HeaderValue::from_bytes(host.as_bytes()).ok()?,
+                    state: state.filter(|it| it.borrow().head.is_app)?,
+                    kept: None,
+                })
+            })
     }
 
     /// What is answered in place of the app.
@@ -188,28 +218,23 @@ impl Visit {
         })
     }
 
-    async fn pass(
-        &self,
-        mut request: Request<Incoming>,
-        state: watch::Receiver<Workspace>,
-    ) -> io::Result<Answer> {
+    async fn pass(&self, mut request: Request<Incoming>, asked: &mut Asked) -> io::Result<Answer> {
         let wants_socket = request
             .headers()
             .get(header::UPGRADE)
             .is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"websocket"));
         let visitor = wants_socket.then(|| hyper::upgrade::on(&mut request));
-        self.forward(request.headers_mut(), wants_socket);
-        let head = state.borrow().head.clone();
+        self.forward(request.headers_mut(), &asked.host, wants_socket);
         let mut answer = self
-            .send(&head, request.map(|body| Limited::new(body, MOST_BODY)))
+            .send(asked, request.map(|body| Limited::new(body, MOST_BODY)))
             .await?;
         // An app's cookies are its own host's, and it clears no others.
         without(answer.headers_mut(), header::SET_COOKIE, |at, name| {
             at > 0 && name.eq_ignore_ascii_case(b"domain")
         });
-        answer.headers_mut().remove("clear-site-data");
+        answer.headers_mut().remove(CLEAR_SITE_DATA);
         answer.headers_mut().insert(
-            "origin-agent-cluster",
+            ORIGIN_AGENT_CLUSTER,
             const { HeaderValue::from_static("?1") },
         );
         // Its address is its key.
@@ -223,25 +248,19 @@ impl Visit {
         *self.upgraded.lock() = Some((
             visitor.ok_or(io::ErrorKind::InvalidData)?,
             hyper::upgrade::on(&mut answer),
-            state,
+            asked.state.clone(),
         ));
         Ok(answer.map(http_body_util::Either::Left))
     }
 
     async fn send(
         &self,
-        head: &Head,
+        asked: &mut Asked,
         mut request: Request<Limited<Incoming>>,
     ) -> io::Result<hyper::Response<Incoming>> {
-        let mut kept = self
-            .kept
-            .lock()
-            .take()
-            .filter(|it| it.0 == head.id)
-            .map(|it| it.1);
         loop {
-            let is_fresh = kept.is_none();
-            let mut app = match kept.take() {
+            let is_fresh = asked.kept.is_none();
+            let mut app = match asked.kept.take() {
                 Some(mut app) => {
                     if app.ready().await.is_ok() {
                         app
@@ -250,12 +269,15 @@ impl Visit {
                     }
                 }
                 None => {
-                    http::client(self.apps.directory.open_door(head, Door::Port).await?).await?
+                    let head = asked.state.borrow().head.clone();
+                    // Boxed: it is rare, and large.
+                    let door = Box::pin(self.apps.directory.open_door(&head, Door::Port));
+                    Box::pin(http::client(door.await?)).await?
                 }
             };
             match app.try_send_request(request).await {
                 Ok(answer) => {
-                    *self.kept.lock() = Some((head.id, app));
+                    asked.kept = Some(app);
                     return Ok(answer);
                 }
                 // It comes back only where nothing of it was sent.
@@ -269,48 +291,27 @@ impl Visit {
         }
     }
 
-    fn forward(&self, headers: &mut HeaderMap, wants_socket: bool) {
+    fn forward(&self, headers: &mut HeaderMap, host: &HeaderValue, wants_socket: bool) {
         http::for_next_hop(headers);
         headers.remove(header::FORWARDED);
         without(headers, header::COOKIE, |_, name| {
             name == TOKEN.as_bytes() || name.ends_with(b"gavel_session")
         });
-        let before = headers
-            .remove("x-forwarded-for")
-            .filter(|_| (self.apps.is_proxy)(self.peer));
-        let lines = [
-            (
-                "x-forwarded-for",
-                before.or_else(|| self.peer.to_string().parse().ok()),
-            ),
-            ("x-forwarded-host", headers.get(header::HOST).cloned()),
-            (
-                "x-forwarded-proto",
-                Some(HeaderValue::from_static(self.apps.addresses.scheme)),
-            ),
-            (
-                "connection",
-                wants_socket.then(|| HeaderValue::from_static("Upgrade")),
-            ),
-            (
-                "upgrade",
-                wants_socket.then(|| HeaderValue::from_static("websocket")),
-            ),
-        ];
-        for (name, value) in lines {
-            if let Some(value) = value {
-                headers.insert(name, value);
-            }
+        if !self.is_proxy || !headers.contains_key(FORWARDED_FOR) {
+            headers.insert(FORWARDED_FOR, self.peer.clone());
+        }
+        headers.insert(FORWARDED_HOST, host.clone());
+        let scheme = HeaderValue::from_static(self.apps.addresses.scheme);
+        headers.insert(FORWARDED_PROTO, scheme);
+        if wants_socket {
+            headers.insert(header::CONNECTION, HeaderValue::from_static("Upgrade"));
+            headers.insert(header::UPGRADE, HeaderValue::from_static("websocket"));
         }
     }
 }
 
 /// Takes pairs out of a header of cookies, by their places and names.
-fn without(
-    headers: &mut HeaderMap,
-    header: header::HeaderName,
-    goes: impl Fn(usize, &[u8]) -> bool,
-) {
+fn without(headers: &mut HeaderMap, header: HeaderName, goes: impl Fn(usize, &[u8]) -> bool) {
     for (_, line) in headers.iter_mut().filter(|it| *it.0 == header) {
         let pairs = line.as_bytes().split(|it| *it == b';').enumerate();
         let kept = pairs

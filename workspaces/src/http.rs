@@ -7,7 +7,7 @@ use std::time::Duration;
 use http_body_util::{Either, Full};
 use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::http1::SendRequest;
-use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue};
+use hyper::header::{self, CONNECTION, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::{HeaderMap, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 
@@ -15,6 +15,15 @@ use crate::link::Io;
 
 /// Also bounds the headers.
 const BUFFER: usize = 64 << 10;
+
+static OF_ONE_HOP: [HeaderName; 6] = [
+    CONNECTION,
+    HeaderName::from_static("keep-alive"),
+    header::PROXY_AUTHORIZATION,
+    HeaderName::from_static("proxy-connection"),
+    header::TE,
+    header::UPGRADE,
+];
 
 pub(crate) type Answer = Response<Either<Incoming, Full<Bytes>>>;
 
@@ -66,6 +75,9 @@ where
 
 /// Removes what concerns one connection only (RFC 9110, 7.6.1).
 pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
+    if !headers.keys().any(|name| OF_ONE_HOP.contains(name)) {
+        return;
+    }
     let named = headers.remove(CONNECTION);
     let named = named
         .as_ref()
@@ -73,13 +85,7 @@ pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
         .unwrap_or_default()
         .split(',')
         .map(str::trim);
-    for name in named.chain([
-        "keep-alive",
-        "proxy-authorization",
-        "proxy-connection",
-        "te",
-        "upgrade",
-    ]) {
+    for name in named.chain(OF_ONE_HOP.iter().map(HeaderName::as_str)) {
         headers.remove(name);
     }
 }
