@@ -8,6 +8,7 @@ mod arrivals;
 mod artifacts;
 mod blobs;
 mod broken;
+mod bundles;
 mod codec;
 mod convert;
 mod database;

@@ -10,6 +10,8 @@ use bincode::{Decode, Encode};
 pub(crate) const MAX_RECORD_BYTES: usize = 256 * 1024;
 
 const HEADER_BYTES: usize = 5;
+/// Room for most records.
+const USUAL_BYTES: usize = 512;
 
 /// Why a record could not be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -63,12 +65,25 @@ fn checksum(version: u8, payload: &[u8]) -> [u8; 4] {
     hasher.finalize().to_le_bytes()
 }
 
+/// Lets bincode write behind a header.
+struct Written(Vec<u8>);
+
+impl bincode::enc::write::Writer for Written {
+    fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
+        self.0.extend_from_slice(bytes);
+        Ok(())
+    }
+}
+
 /// Encodes a record with its header.
 pub(crate) fn encode<R: Record>(record: &R) -> Result<Vec<u8>, CodecError> {
     let config = bincode::config::standard().with_limit::<MAX_RECORD_BYTES>();
-
-    let payload = bincode::encode_to_vec(record, config).map_err(CodecError::Encode)?;
-    Ok([&[R::VERSION][..], &checksum(R::VERSION, &payload), &payload].concat())
+    let mut bytes = Written(Vec::with_capacity(USUAL_BYTES));
+    bytes.0.extend([R::VERSION; HEADER_BYTES]);
+    bincode::encode_into_writer(record, &mut bytes, config).map_err(CodecError::Encode)?;
+    let (header, payload) = bytes.0.split_at_mut(HEADER_BYTES);
+    header[1..].copy_from_slice(&checksum(R::VERSION, payload));
+    Ok(bytes.0)
 }
 
 /// Decodes a record of any version this program knows.

@@ -33,6 +33,7 @@ const RELEASE: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub(super) enum Table {
+    /// Read by single keys only: see [`Table::Bundles`].
     Submissions = 1,
     Pending = 2,
     Judgements = 3,
@@ -52,6 +53,8 @@ pub(super) enum Table {
     Records = 16,
     Cursors = 17,
     Notes = 18,
+    /// Rows of [`Table::Submissions`], several in one; see `bundles.rs`.
+    Bundles = 19,
 }
 
 impl Table {
@@ -292,18 +295,11 @@ impl Database {
         Ok(())
     }
 
-    /// Writes everything or nothing into sled, past the redo files: for much at once, while all is settled. Not durable before
-    /// [`Database::sync`].
+    /// Writes everything or nothing into sled, past the redo files: for much at once, while all is settled, and not to change a submission
+    /// that is there. Not durable before [`Database::sync`].
     pub(super) fn commit(&self, writes: Writes) -> Result<(), StoreError> {
         self.settle()?;
-        let mut batch = sled::Batch::default();
-        for (key, value) in writes {
-            match value {
-                Some(value) => batch.insert(key, value),
-                None => batch.remove(key),
-            }
-        }
-        self.disk.rows.apply(batch)
+        self.disk.rows.apply(writes)
     }
 
     /// Makes everything that sled was given survive a power cut.

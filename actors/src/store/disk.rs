@@ -20,8 +20,7 @@ impl Disk {
         self.rows
             .store(|| self.db.flush().map(drop).map_err(StoreError::Write))?;
         self.sync()?;
-        self.rows.forget();
-        Ok(())
+        self.rows.forget()
     }
 
     pub(super) fn sync(&self) -> Result<(), StoreError> {

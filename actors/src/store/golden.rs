@@ -180,6 +180,8 @@ fn submissions_keep_their_bytes() {
     let ids = vec![[7; 16], [9; 16]];
     // The file is named after the only lists that there were at first.
     check("user", &ArrivalsRecord { ids });
+    let rows = vec![([7; 16], b"one".to_vec()), ([9; 16], b"another".to_vec())];
+    check("bundle", &BundleRecord { rows });
     check("applied", &AppliedRecord { seq: 70_000 });
     let anchor = "v-7.1".to_owned();
     let offset = 70_000;

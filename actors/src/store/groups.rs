@@ -15,7 +15,7 @@ use super::records::{
 use super::{StoreError, keys};
 
 /// Bytes of one row, roughly: see `INLINE_BYTES` of the fold.
-const ROW_BYTES: usize = 3500;
+pub(super) const ROW_BYTES: usize = 3500;
 /// Ids that fit into it.
 pub(super) const ROW_IDS: usize = ROW_BYTES / 17;
 /// Facts that fit into it.

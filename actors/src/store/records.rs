@@ -65,6 +65,12 @@ pub(crate) struct ArrivalsRecord {
     pub(crate) ids: Vec<[u8; 16]>,
 }
 
+/// `bundles/<beginning of an id>`: rows of submissions, each with its id; see `bundles.rs`.
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
+pub(crate) struct BundleRecord {
+    pub(crate) rows: Vec<([u8; 16], Vec<u8>)>,
+}
+
 /// How compiling went.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct CompileRecord {
@@ -311,6 +317,7 @@ version_1!(
     EventEntry,
     OwedRecord,
     ArrivalsRecord,
+    BundleRecord,
     IdempotencyRecord,
     AppliedRecord
 );

@@ -2,12 +2,13 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use parking_lot::RwLock;
 
 use super::StoreError;
+use super::bundles::{Bundle, unbundled, write_row};
 use super::database::Writes;
 
 /// Bytes that sled is given at once: it can hang for good on a deep queue of unflushed writes.
@@ -23,6 +24,8 @@ struct Fresh {
     newest: Layer,
     /// On its way into sled.
     leaving: Arc<Layer>,
+    /// Where sled has nothing but what is `leaving`, so that it is not asked whether a new submission is new.
+    vacant: Option<Range<Bundle>>,
 }
 
 /// All rows.
@@ -46,7 +49,16 @@ impl Rows {
         if let Some(row) = fresh.newest.get(key).or_else(|| fresh.leaving.get(key)) {
             return Ok(row.clone());
         }
+        let bundle = Bundle::of(key);
+        if Option::zip(bundle, fresh.vacant.as_ref()).is_some_and(|(it, all)| it.is_among(all)) {
+            return Ok(None);
+        }
         drop(fresh);
+        if let Some(bundle) = bundle
+            && let Some(value) = bundle.get(&self.stored, key)?
+        {
+            return Ok(Some(value));
+        }
         self.stored.get(key).map_err(StoreError::Read)
     }
 
@@ -58,12 +70,14 @@ impl Rows {
         }
     }
 
-    /// What sled has, by whole keys.
+    /// What sled has, by whole keys. Where a key comes twice, the later row counts.
     pub(super) fn stored(
         &self,
     ) -> impl Iterator<Item = Result<(sled::IVec, sled::IVec), StoreError>> {
-        let rows = self.stored.iter();
-        rows.map(|row| row.map_err(StoreError::Read))
+        self.stored.iter().flat_map(|row| match row {
+            Ok(row) => unbundled(row).into_iter().map(Ok).collect(),
+            Err(error) => vec![Err(StoreError::Read(error))],
+        })
     }
 
     /// Lets everybody read what the redo files have.
@@ -87,15 +101,20 @@ impl Rows {
         flush: impl Fn() -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         let leaving = Arc::clone(&self.fresh.read().leaving);
+        let writes = leaving
+            .iter()
+            .map(|(key, value)| (&key[..], value.as_ref()));
+        let together = |a: &[u8], b| Bundle::of(a).is_some_and(|it| Bundle::of(b) == Some(it));
         let mut bytes = 0;
-        for (key, value) in &*leaving {
-            bytes += key.len() + value.as_ref().map_or(0, |value| value.len());
-            // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
-            let written = match value {
-                Some(value) => self.stored.insert(key, value),
-                None => self.stored.remove(key),
-            };
-            written.map_err(StoreError::Write)?;
+        // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
+        for writes in Vec::from_iter(writes).chunk_by(|a, b| together(a.0, b.0)) {
+            match Bundle::of(writes[0].0) {
+                Some(bundle) => bundle.write(&self.stored, writes)?,
+                None => write_row(&self.stored, writes[0])?,
+            }
+            for (key, value) in writes {
+                bytes += key.len() + value.map_or(0, |value| value.len());
+            }
             if bytes >= STEP {
                 flush()?;
                 bytes = 0;
@@ -104,14 +123,29 @@ impl Rows {
         Ok(())
     }
 
-    pub(super) fn apply(&self, batch: sled::Batch) -> Result<(), StoreError> {
+    /// Writes everything or nothing into sled, each into a row of its own. None of it may be in a bundle.
+    pub(super) fn apply(&self, writes: Writes) -> Result<(), StoreError> {
+        self.fresh.write().vacant = None;
+        let mut batch = sled::Batch::default();
+        for (key, value) in writes {
+            match value {
+                Some(value) => batch.insert(key, value),
+                None => batch.remove(key),
+            }
+        }
         self.stored.apply_batch(batch).map_err(StoreError::Write)
     }
 
     /// Forgets what was on its way and is in sled for good now.
-    pub(super) fn forget(&self) {
-        let stored = std::mem::take(&mut self.fresh.write().leaving);
-        drop(stored);
+    pub(super) fn forget(&self) -> Result<(), StoreError> {
+        let leaving = Arc::clone(&self.fresh.read().leaving);
+        let newest = leaving.keys().rev().find_map(|key| Bundle::of(key));
+        let vacant = newest.map(|it| it.vacant_behind(&self.stored));
+        let vacant = vacant.transpose()?;
+        let mut fresh = self.fresh.write();
+        fresh.leaving = Arc::default();
+        fresh.vacant = vacant.or(fresh.vacant.take());
+        Ok(())
     }
 }
 
@@ -276,7 +310,7 @@ mod tests {
                     }
                     Step::Forget => {
                         rows.store(|| Ok(())).expect("sled takes them");
-                        rows.forget();
+                        rows.forget().expect("sled is read");
                     }
                 }
             }

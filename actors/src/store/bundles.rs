@@ -1,0 +1,207 @@
+//! Small submissions that came within one millisecond share a row of sled, which copies a leaf for every row that it takes. Only
+//! `rows.rs` knows of it: to everybody else, and in snapshots, each has a row of its own.
+//!
+//! **Invariants**: a key can be in one bundle only, which its id names; where it has a row of its own too, the bundle counts; ranges do
+//! not look into bundles, so submissions are read by their ids alone.
+
+use std::ops::Range;
+
+use sled::IVec;
+
+use super::StoreError;
+use super::codec::{decode_among, encode};
+use super::database::Table;
+use super::groups::ROW_BYTES;
+use super::records::BundleRecord;
+
+/// The key of a bundle: the beginning of an id of version 7, which has a millisecond and counts within it, without the three lowest bits
+/// of that count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Bundle([u8; 13]);
+
+/// A key with what is written to it; `None` removes.
+pub(super) type Write<'a> = (&'a [u8], Option<&'a IVec>);
+
+impl Bundle {
+    /// The one that a row may be in.
+    pub(super) fn of(key: &[u8]) -> Option<Self> {
+        let is_counted = key.len() == 17 && key[0] == Table::Submissions as u8 && key[7] >> 4 == 7;
+        Self::at(key).filter(|_| is_counted)
+    }
+
+    fn at(key: &[u8]) -> Option<Self> {
+        let mut own: [u8; 13] = *key.first_chunk()?;
+        own[0] = Table::Bundles as u8;
+        own[12] &= !0b111;
+        Some(Self(own))
+    }
+
+    fn read(self, stored: &sled::Tree) -> Result<BundleRecord, StoreError> {
+        let row = stored.get(self.0).map_err(StoreError::Read)?;
+        Ok(row.as_deref().map(decoded).unwrap_or_default())
+    }
+
+    /// The value of a key, if it is in here.
+    pub(super) fn get(self, stored: &sled::Tree, key: &[u8]) -> Result<Option<IVec>, StoreError> {
+        let mut rows = self.read(stored)?.rows.into_iter();
+        Ok(rows.find(|row| row.0 == key[1..]).map(|row| row.1.into()))
+    }
+
+    /// Writes rows that may be in here. Those that do not fit get rows of their own, and so does one that would be alone.
+    pub(super) fn write(self, stored: &sled::Tree, writes: &[Write]) -> Result<(), StoreError> {
+        let mut record = self.read(stored)?;
+        let had = record.rows.len();
+        let is_written = |id: &[u8; 16]| writes.iter().any(|(key, _)| *id == key[1..]);
+        record.rows.retain(|(id, _)| !is_written(id));
+        let mut is_changed = record.rows.len() != had;
+        let mut bytes: usize = record.rows.iter().map(|row| row.1.len()).sum();
+        for (key, value) in writes {
+            let fits = |value: &&IVec| writes.len() > 1 && bytes + value.len() <= ROW_BYTES;
+            match value.filter(fits).zip(key.last_chunk()) {
+                Some((value, id)) => {
+                    record.rows.push((*id, value.to_vec()));
+                    (bytes, is_changed) = (bytes + value.len(), true);
+                }
+                None => write_row(stored, (key, *value))?,
+            }
+        }
+        if !is_changed {
+            return Ok(());
+        }
+        let value = Some(&record).filter(|record| !record.rows.is_empty());
+        let value = value.map(encode).transpose()?.map(IVec::from);
+        write_row(stored, (&self.0, value.as_ref()))
+    }
+
+    /// The bundles behind this one of which sled has no row, in whatever form. New ids fall into them.
+    pub(super) fn vacant_behind(self, stored: &sled::Tree) -> Result<Range<Self>, StoreError> {
+        let mut vacant = self..Self([u8::MAX; 13]);
+        // Behind every key of this bundle.
+        let mut last = [u8::MAX; 17];
+        last[..13].copy_from_slice(&self.0);
+        last[12] |= 0b111;
+        for table in [Table::Submissions, Table::Bundles] {
+            last[0] = table as u8;
+            let next = stored.get_gt(last).map_err(StoreError::Read)?;
+            if let Some((key, _)) = next.filter(|(key, _)| key[0] == last[0]) {
+                vacant.end = vacant.end.min(Self::at(&key).unwrap_or(self));
+            }
+        }
+        Ok(vacant)
+    }
+
+    /// Whether it is one of what [`Bundle::vacant_behind`] found.
+    pub(super) fn is_among(self, vacant: &Range<Self>) -> bool {
+        vacant.start < self && self < vacant.end
+    }
+}
+
+/// Writes a row of its own.
+pub(super) fn write_row(stored: &sled::Tree, (key, value): Write) -> Result<(), StoreError> {
+    let written = match value {
+        Some(value) => stored.insert(key, value),
+        None => stored.remove(key),
+    };
+    written.map(drop).map_err(StoreError::Write)
+}
+
+fn decoded(value: &[u8]) -> BundleRecord {
+    decode_among("bundles", value).unwrap_or_default()
+}
+
+/// The rows that a row of sled stands for.
+pub(super) fn unbundled((key, value): (IVec, IVec)) -> Vec<(IVec, IVec)> {
+    if key.first() != Some(&(Table::Bundles as u8)) {
+        return vec![(key, value)];
+    }
+    let own = |(id, value): ([u8; 16], Vec<u8>)| (Table::Submissions.key(&id).into(), value.into());
+    decoded(&value).rows.into_iter().map(own).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use proptest::prelude::*;
+
+    use super::super::rows::Rows;
+    use super::*;
+
+    /// Four bundles, and ids of another version among and behind them.
+    fn key(number: u8) -> Vec<u8> {
+        let mut id = [0; 16];
+        (id[0], id[6], id[11]) = (
+            number / 16,
+            [0x70, 0x70, 0x50][usize::from(number % 3)],
+            number,
+        );
+        Table::Submissions.key(&id)
+    }
+
+    fn open() -> (sled::Tree, Rows) {
+        let db = sled::Config::new()
+            .temporary(true)
+            .open()
+            .expect("it opens");
+        let tree = db.open_tree("rows").expect("it opens");
+        (tree.clone(), Rows::new(tree))
+    }
+
+    fn take_over(rows: &Rows) {
+        rows.send();
+        rows.store(|| Ok(())).expect("sled takes them");
+    }
+
+    #[test]
+    fn ids_made_in_a_row_share_rows_which_go_with_the_last_of_them() {
+        let (tree, rows) = open();
+        let ids = Vec::from_iter((0..800).map(|_| uuid::Uuid::now_v7()));
+        let all = |value: Option<Vec<u8>>| {
+            let row = |id: &uuid::Uuid| (Table::Submissions.key(id.as_bytes()), value.clone());
+            ids.iter().map(row).collect()
+        };
+        rows.put(all(Some(vec![7; 300])));
+        take_over(&rows);
+        assert!(tree.len() < 400, "{} rows", tree.len());
+        assert_eq!(rows.stored().count(), 800);
+        rows.put(all(None));
+        take_over(&rows);
+        assert!(tree.is_empty());
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(80))]
+
+        /// Also when a round is given twice, as after a crash.
+        #[test]
+        fn rows_read_as_they_were_written_in_whatever_form_sled_has_them(
+            rounds in prop::collection::vec(
+                (prop::collection::vec((0..32u8, prop::option::weighted(0.7, 0..1500usize)), 1..14), 1..3),
+                1..10,
+            ),
+        ) {
+            let (_, rows) = open();
+            let mut expected = BTreeMap::new();
+            for (round, (writes, times)) in (0u8..).zip(rounds) {
+                let row = |(number, bytes): (u8, Option<usize>)| (key(number), bytes.map(|it| vec![round; it]));
+                let writes = BTreeMap::from_iter(writes.into_iter().map(row));
+                expected.extend(writes.clone());
+                expected.retain(|_, value| value.is_some());
+                for _ in 0..times {
+                    rows.put(writes.clone());
+                    take_over(&rows);
+                    rows.forget().expect("sled is read");
+                }
+                for key in (0..32).map(key) {
+                    let found = rows.get(&key).expect("it reads").map(|value| value.to_vec());
+                    prop_assert_eq!(found, expected.get(&key).cloned().flatten());
+                }
+                let listed = rows.stored().map(|row| row.expect("it reads"));
+                let listed = listed.map(|(key, value)| (key.to_vec(), Some(value.to_vec())));
+                let mut last = BTreeMap::new();
+                last.extend(listed);
+                prop_assert_eq!(&last, &expected);
+            }
+        }
+    }
+}
