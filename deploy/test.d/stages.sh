@@ -78,11 +78,13 @@ tests_docker() {
   only="::docker_" run_tests --test program
 }
 
-# Hostile programs behind containers: one of each class; with --full all of them, also behind gVisor and in machines, which takes an hour
-# (stage integration has held them all against the native wall, and with --full against the trusted one). Then hostile among honest ones, on
-# two slots of the native wall.
+# Hostile programs behind containers: a few whose limits Docker has a part in; with --full all of them, also behind gVisor and in machines,
+# which takes an hour (stage integration has held them all against the native wall, and with --full against the trusted one). Then hostile
+# among honest ones, on two slots of the native wall.
+IN_CONTAINERS=(fork_bomb.c left_settings.c raise_limits.c debug_neighbours.c namespaces.c left_files.c left_sockets.c)
 check_hostile() {
-  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--brief --wall docker/runc) together=15
+  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--wall docker/runc) together=15 name
+  for name in "${IN_CONTAINERS[@]}"; do form+=(--submission "$name"); done
   build_gavel
   if is_full; then
     form=(--wall docker/runc --wall docker/runsc --wall microvm) together=60
@@ -105,12 +107,15 @@ tests_whole-program() {
 }
 
 # What deploy/rabbitmq and the files for a broker promise.
-check_broker() { deploy/rabbitmq.d/check one_node without_streams definitions; }
+check_broker() {
+  deploy/rabbitmq.d/check without_streams definitions
+  ! is_full || deploy/rabbitmq.d/check one_node
+}
 
 # The cluster on a real broker of its own: the crate, and the failure matrix on the built program. Killed gateways and judgehosts, lost
 # replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
 # the power of, nor minutes. --failures has them all, and nothing else.
-ROWS=(row_02 row_14 row_21_a_stream row_24 row_25 row_28_a_judgehost the_doctor although_its_job_was_lost
+ROWS=(row_02 row_14 row_24 the_doctor although_its_job_was_lost
   what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: workspaces:: row_30_records_survive)
 tests_cluster() {
   local name=test-cluster broker leave_out='' targets=()
@@ -167,18 +172,20 @@ table_of_rows() {
     }'
 }
 
-# Every jury submission of the packages here keeps its promise, and packages too large to commit are judged within bounded memory. Half of
-# the time goes to seven packages, which are left to --full.
+# Every jury submission of the packages here keeps its promise, and packages too large to commit are judged within bounded memory. Most of
+# the time goes to seven packages, and to programs that run until their limit: of those, all but three packages' are left to --full.
 check_packages() {
-  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel testlib megabytes=500 packages=(testdata/problems/*)
+  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel testlib megabytes=500 quick=() packages=(testdata/problems/*)
   if ! is_full; then
     megabytes=100
     mapfile -t packages < <(printf '%s\n' testdata/problems/* | grep -vE '/(aquarium|babel|bells|caves|cyclists|luggage|signpost)$')
+    mapfile -t quick < <(find testdata/problems/*/submissions -mindepth 1 -maxdepth 1 -type d ! -name time_limit_exceeded -printf '--submission=%f/*\n' | sort -u)
   fi
   build_gavel
   testdata/generate
   testlib=$(deploy/testlib)
-  as_root env GAVEL_JUDGING_TESTLIB="$testlib" "$gavel" verify "${packages[@]}"
+  as_root env GAVEL_JUDGING_TESTLIB="$testlib" "$gavel" verify "${quick[@]}" "${packages[@]}"
+  is_full || as_root "$gavel" verify --submission 'time_limit_exceeded/*' testdata/problems/{guess,pebbles,stairs}
   as_root deploy/large-packages --gavel "$gavel" --megabytes "$megabytes"
 }
 
