@@ -65,7 +65,7 @@
     <input
       type="search"
       aria-label="Search teams"
-      placeholder="Search teams ( / )"
+      placeholder="Search ( / )"
       size="14"
       bind:value={search}
       bind:this={field}

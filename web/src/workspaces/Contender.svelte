@@ -78,7 +78,7 @@
   <div class="row">
     <h2>{view.profile}</h2>
     <State of={view} />
-    {#if view.bellSeconds != null}<span class="badge">🔔 {view.bellSeconds.toFixed(2)} s</span>{/if}
+    {#if view.bellSeconds != null}<span class="badge">bell {view.bellSeconds.toFixed(2)} s</span>{/if}
     {#if view.startedAt}<span class="push muted" role="timer">
         {span((view.endedAt ? Date.parse(view.endedAt) : live.now) - Date.parse(view.startedAt))}
       </span>{/if}
