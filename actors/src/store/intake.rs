@@ -75,6 +75,8 @@ struct Waiting {
     closed: bool,
     /// Writers that are handing in many requests.
     gathering: usize,
+    /// How many requests the reader waits for, if for more than one.
+    wanted: usize,
 }
 
 /// The queue.
@@ -105,9 +107,9 @@ impl Intake {
         }
         waiting.bytes += bytes;
         waiting.requests.push_back((request, bytes));
-        let first = waiting.requests.len() == 1;
+        let is_awaited = waiting.requests.len() == waiting.wanted.max(1);
         drop(waiting);
-        if first {
+        if is_awaited {
             self.arrived.notify_one();
         }
         Ok(())
@@ -116,6 +118,15 @@ impl Intake {
     /// Whether nothing may be added any more.
     pub(super) fn is_closed(&self) -> bool {
         self.waiting.lock().closed
+    }
+
+    /// Waits until so many requests are there, but no longer than `patience`.
+    pub(super) fn await_many(&self, wanted: usize, patience: Duration) {
+        let mut waiting = self.waiting.lock();
+        waiting.wanted = wanted;
+        let lacks = |it: &mut Waiting| it.requests.len() < wanted && !it.closed;
+        self.arrived.wait_while_for(&mut waiting, lacks, patience);
+        waiting.wanted = 0;
     }
 
     /// Takes up to `max_records` and `max_bytes`, at least one request; waits up to `patience` for the first.
@@ -210,6 +221,18 @@ mod tests {
             ],
             [1, 2, 1, 0]
         );
+    }
+
+    #[test]
+    fn waiting_for_many_ends_with_the_last_of_them_or_with_its_patience() {
+        let intake = Intake::default();
+        std::thread::scope(|scope| {
+            scope.spawn(|| assert!((0..3).all(|_| push(&intake, 1))));
+            intake.await_many(3, Duration::from_secs(3600));
+            assert_eq!(intake.len(), 3);
+        });
+        intake.await_many(4, Duration::from_millis(1));
+        assert_eq!(taken(&intake), 3);
     }
 
     #[test]

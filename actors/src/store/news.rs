@@ -14,6 +14,11 @@ pub(super) struct News {
 }
 
 impl News {
+    /// Whether a large group was committed a moment ago.
+    pub(super) fn is_rush(&self) -> bool {
+        self.due.is_some()
+    }
+
     /// How long the writer may sleep, if something is untold.
     pub(super) fn patience(&self) -> Option<Duration> {
         self.due

@@ -1,7 +1,7 @@
 //! The store thread: group commit, durability, publication.
 //!
-//! A batch is what waits when the last one is done: at most 100 records and 128 kB, and never waited for, so an idle store answers
-//! in one fdatasync and a busy one shares it. Order of one batch: artifacts durable, transaction, flush, fdatasync, let it be read,
+//! A batch is what waits when the last one is done: at most 100 records and 128 kB, and waited for only in a rush, so an idle store
+//! answers in one fdatasync and a busy one shares it. Order of one batch: artifacts durable, transaction, flush, fdatasync, let it be read,
 //! answer, wake those who follow the log.
 
 use std::fs::{self, File, TryLockError};
@@ -30,6 +30,8 @@ use crate::supervision::Beat;
 const MAX_RECORDS: usize = 100;
 /// Bytes of one group commit: sled can hang for good on a deep queue of unflushed writes.
 const MAX_BYTES: usize = 128 * 1024;
+/// How long a small group waits for more in a rush: a commit costs as much as several requests.
+const LINGER: Duration = Duration::from_micros(300);
 /// How long an idle thread waits before it ticks its beat again.
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -74,14 +76,12 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
         return;
     }
     let mut news = News::default();
-
     loop {
         beat.tick();
         let has_room = room(shared) == Room::Plenty;
         shared.has_room.store(has_room, Ordering::Relaxed);
-        if news.patience().is_some() && shared.intake.len() < RUSH {
-            // In a rush, whoever is about to bring more goes first: a commit costs as much as several requests. An idle CPU returns at once.
-            std::thread::yield_now();
+        if news.is_rush() {
+            shared.intake.await_many(RUSH, LINGER);
         }
         match shared
             .intake
