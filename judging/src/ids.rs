@@ -24,6 +24,14 @@ impl std::str::FromStr for SubmissionId {
     }
 }
 
+impl SubmissionId {
+    /// The id as a number, which is quick to compare. Most ids are made of the time, so their numbers grow.
+    #[must_use]
+    pub fn number(self) -> u128 {
+        self.0.as_u128()
+    }
+}
+
 /// Identifies one judging of a submission: generation 1 is the first, each rejudge adds one.
 #[derive(
     Clone,

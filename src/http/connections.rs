@@ -226,6 +226,7 @@ struct Incoming {
     /// All in all, and since the last piece.
     naps: (u32, u32),
     nap: Option<Pin<Box<Sleep>>>,
+    has_waited: bool,
 }
 
 impl Incoming {
@@ -236,6 +237,7 @@ impl Incoming {
             taken: 0,
             naps: (0, 0),
             nap: None,
+            has_waited: false,
         }
     }
 
@@ -257,6 +259,11 @@ impl Stream for Incoming {
                 this.naps.1 = 0;
             }
             return Poll::Ready(piece);
+        }
+        // The server hands a request over before it reads the body that came with it. That moment is not worth a timer.
+        if !std::mem::replace(&mut this.has_waited, true) {
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
         }
         while !this.is_too_slow() {
             let nap = this.patience / NAPS;

@@ -22,14 +22,15 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
 }
 
 fn of_judging(all: &mut Routes) {
+    // Routes are tried in this order, and this one is asked for most.
+    all.add("POST /api/v1/submissions", create::create);
+    all.add("GET /api/v1/submissions", submissions::list);
     all.add("GET /healthz", health::healthz);
     all.add("GET /readyz", health::readyz);
     all.add("GET /metrics", metrics::metrics);
     all.add("GET /api/openapi.json", openapi::document);
     all.add("GET /api/asyncapi.json", asyncapi::document);
     all.add("GET /ws", websocket::open);
-    all.add("GET /api/v1/submissions", submissions::list);
-    all.add("POST /api/v1/submissions", create::create);
     all.add(
         "POST /api/v1/submissions/batch",
         batches::create_submissions,

@@ -38,16 +38,16 @@ impl Service {
         &self,
         caller: &Caller,
         mut draft: Draft,
-    ) -> Result<Submission, Refusal> {
+        package: Option<&ProblemPackage>,
+    ) -> Result<Box<Submission>, Refusal> {
         caller.needs(Scope::Submit)?;
-        let language = self.spoken(caller, &draft)?;
+        let language = self.spoken(&draft, package)?;
         let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
         let mut submission = draft.into_submission(caller, language);
         submission.extras.webhook = webhook;
         self.place(caller, &mut submission);
-        let package = self.package(caller, &submission.problem);
-        submission.files = sound(submission.files, package.as_deref(), self.parts.usual)?;
-        Ok(submission)
+        submission.files = sound(submission.files, package, self.parts.usual)?;
+        Ok(Box::new(submission))
     }
 
     /// The package of a problem that a caller may know of.

@@ -9,9 +9,10 @@ use actors::toolchains::ToolchainState;
 use cluster::gateway::Members;
 use judging::drafts::{Code, Refusal};
 use judging::ids::LanguageId;
+use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 
-use super::{Caller, Draft, Service};
+use super::{Draft, Service};
 
 /// Answers to a submit-answer problem are in no language.
 const ANSWER: &str = "answer";
@@ -70,8 +71,11 @@ impl Service {
     }
 
     /// The language that somebody named for a problem, or none for answers. Whether there is the problem is asked later.
-    pub(super) fn spoken(&self, caller: &Caller, draft: &Draft) -> Result<Spoken, Refusal> {
-        let package = self.package(caller, &draft.body.problem);
+    pub(super) fn spoken(
+        &self,
+        draft: &Draft,
+        package: Option<&ProblemPackage>,
+    ) -> Result<Spoken, Refusal> {
         let named = draft.body.language.as_deref();
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),

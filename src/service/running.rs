@@ -61,7 +61,7 @@ impl Service {
         caller: &Caller,
         draft: SnippetDraft,
     ) -> Result<Receipt, Refusal> {
-        self.take(caller, self.submission_of_run(caller, draft)?)
+        self.take(caller, Box::new(self.submission_of_run(caller, draft)?))
             .await
     }
 
@@ -74,7 +74,7 @@ impl Service {
     ) -> Result<Receipt, Refusal> {
         let mut submission = self.submission_of_run(caller, draft)?;
         loop {
-            let refusal = match self.take(caller, submission.clone()).await {
+            let refusal = match self.take(caller, Box::new(submission.clone())).await {
                 Err(refusal) if refusal.retry_after().is_some() => refusal,
                 taken => return taken,
             };

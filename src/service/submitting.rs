@@ -7,6 +7,7 @@ use actors::judge::ANSWERS;
 use cluster::messages::Envelope;
 use judging::drafts::{self, Code};
 use judging::ids::{LanguageId, ProblemId, SubmissionId};
+use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 
 use super::{Caller, Draft, Refusal, Scope, Service};
@@ -27,9 +28,10 @@ impl Service {
     /// # Errors
     /// The [`Refusal`] for who asks.
     pub(crate) async fn submit(&self, caller: &Caller, draft: Draft) -> Result<Taken, Refusal> {
-        let submission = self.submission(caller, draft)?;
+        let package = self.package(caller, &draft.body.problem);
+        let submission = self.submission(caller, draft, package.as_deref())?;
         let (problem, language) = (submission.problem.clone(), submission.language.clone());
-        let receipt = match self.may_be_new(caller, &submission) {
+        let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => self.take(caller, submission).await?,
             // What was taken before the contest ended is repeated after it.
             Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
@@ -47,15 +49,16 @@ impl Service {
         caller: &Caller,
         draft: Draft,
     ) -> Result<Receipt, Refusal> {
-        let submission = self.submission(caller, draft)?;
-        let own = Envelope::pack(submission.clone()).0;
+        let package = self.package(caller, &draft.body.problem);
+        let submission = self.submission(caller, draft, package.as_deref())?;
+        let own = Envelope::pack((*submission).clone()).0;
         if let Some(receipt) = self.under_the_id_of(&own)? {
             return Ok(Receipt {
                 repeated: true,
                 ..receipt
             });
         }
-        self.may_be_new(caller, &submission)?;
+        self.may_be_new(caller, &submission, package.as_deref())?;
         let receipt = self.take(caller, submission).await?;
         // Another gateway may have taken a copy of it a moment before, or another content under this id.
         Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))
@@ -68,13 +71,14 @@ impl Service {
         draft: Draft,
     ) -> Result<Receipt, Refusal> {
         caller.operates(Scope::Upload)?;
-        let mut language = self.spoken(caller, &draft)?;
+        let package = self.package(caller, &draft.body.problem);
+        let mut language = self.spoken(&draft, package.as_deref())?;
         if draft.body.language.as_deref() == Some(ANSWERS) {
             // By this name a judge tells answers from a program of the jury that prints them.
             language.id = ANSWERS.into();
         }
-        self.take(caller, draft.into_submission(caller, language))
-            .await
+        let submission = draft.into_submission(caller, language);
+        self.take(caller, Box::new(submission)).await
     }
 
     /// Takes many in at once, in as few commits as can be; their answers in order.
@@ -133,10 +137,11 @@ impl Service {
         }))
     }
 
+    /// The submission comes boxed: each future on its way would hold a copy.
     pub(super) async fn take(
         &self,
         caller: &Caller,
-        submission: Submission,
+        submission: Box<Submission>,
     ) -> Result<Receipt, Refusal> {
         if !submission.extras.is_empty() {
             Box::pin(self.get_ready_for(&submission)).await?;
@@ -165,9 +170,14 @@ impl Service {
 
     /// Whether a submission may be taken now: its problem exists, somebody has its language, and its team may take part. What was taken before
     /// stays taken.
-    fn may_be_new(&self, caller: &Caller, submission: &Submission) -> Result<(), Refusal> {
+    fn may_be_new(
+        &self,
+        caller: &Caller,
+        submission: &Submission,
+        package: Option<&ProblemPackage>,
+    ) -> Result<(), Refusal> {
         let problem = &submission.problem;
-        let Some(package) = self.package(caller, problem) else {
+        let Some(package) = package else {
             // Its teams know that it has the problem, and are told why it is too early.
             if submission.contest.is_some() && self.parts.problems.get(problem).is_some() {
                 self.may_take_part(caller, submission)?;

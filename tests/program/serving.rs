@@ -181,7 +181,7 @@ fn methods_and_pages_get_what_http_promises_them() {
     let lets_in = Some(page.to_owned());
     assert_eq!(ask("HEAD", "/healthz", page), (200, None, lets_in.clone()));
     let (status, allow, _) = ask("DELETE", SUBMISSIONS, page);
-    assert_eq!((status, allow.as_deref()), (405, Some("GET, HEAD, POST")));
+    assert_eq!((status, allow.as_deref()), (405, Some("POST, GET, HEAD")));
     assert_eq!(ask("OPTIONS", SUBMISSIONS, page), (200, None, lets_in));
     let (_, _, foreign) = ask("OPTIONS", SUBMISSIONS, "https://evil.example");
     assert_eq!(foreign, None);

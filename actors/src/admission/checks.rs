@@ -42,7 +42,6 @@ pub(super) struct Checks {
 pub(super) struct Asking<'a> {
     pub(super) submission: &'a Submission,
     pub(super) client: &'a Client,
-    pub(super) id: Mark,
     pub(super) limits: Limits,
     pub(super) at: Moment,
 }
@@ -56,7 +55,6 @@ impl Checks {
         let Asking {
             submission,
             client,
-            id,
             limits,
             at,
         } = asking;
@@ -97,9 +95,9 @@ impl Checks {
             breaker.enter(at.now);
         }
         self.load
-            .add(*id, limits.tenant, submission.priority, at.now);
+            .add(submission.id, limits.tenant, submission.priority, at.now);
         if client.is_run {
-            self.load.awaits(*id, limits.tenant);
+            self.load.awaits(submission.id, limits.tenant);
         }
         let deferred =
             !client.is_run && !goes_direct(&config.fairness, waiting.of_tenant, waiting.total);

@@ -3,6 +3,7 @@
 //! **Invariants**: nothing is taken from a bucket or quota unless all checks agree, so a refused request costs its sender nothing. A
 //! refusal names the longest of all waits, so that the same request passes after it. Nothing blocks under the lock.
 
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use super::client::{Client, Standing};
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
 use super::line::{self, Place};
-use super::marks::{ByMark, Mark};
+use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::Refusal;
 use crate::breaker::{Breaker, BreakerState};
@@ -81,7 +82,7 @@ pub struct AdmissionGate {
     store: Store,
     checks: Mutex<Checks>,
     /// The positions of those that wait, and until when they are used.
-    line: Mutex<(Duration, ByMark<usize>)>,
+    line: Mutex<(Duration, HashMap<u128, usize>)>,
     /// By priority, and by whether it was deferred: finding a counter by its name costs as much as deciding.
     admitted: [[OnceLock<metrics::Counter>; 2]; 3],
 }
@@ -121,7 +122,6 @@ impl AdmissionGate {
         let asking = Asking {
             submission,
             client,
-            id: Mark::of(submission.id),
             limits,
             at,
         };
@@ -210,11 +210,13 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     /// Where a submission waits, if it does.
     #[must_use]
     pub fn place(&self, id: SubmissionId) -> Option<Place> {
-        let (id, now) = (Mark::of(id), self.clock.monotonic());
+        let now = self.clock.monotonic();
         let (until, positions) = &mut *self.line.lock();
         let checks = Some(self.checks.lock()).filter(|checks| checks.load.waits(id))?;
         let drain = *checks.load.drain();
-        if now >= *until || checks.load.total() <= SHORT_LINE && !positions.contains_key(&id) {
+        if now >= *until
+            || checks.load.total() <= SHORT_LINE && !positions.contains_key(&id.number())
+        {
             let (waiting, fairness) = (checks.load.line(), self.config.fairness);
             let direct = checks
                 .has_broker
@@ -223,7 +225,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             *until = now + LINE_LASTS.mul_f64(waiting.len() as f64);
             *positions = line::positions(waiting, direct.unwrap_or(0.0) as usize);
         }
-        let position = *positions.get(&id)?;
+        let position = *positions.get(&id.number())?;
         Some(Place {
             position,
             wait: drain.time_for(position),
@@ -238,9 +240,9 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     /// Gives back what [`AdmissionGate::check`] took, for a submission that certainly was not stored.
     pub fn cancel(&self, ticket: &Ticket, client: &Client) {
         let limits = Limits::of(&self.config, &ticket.tenant, &ticket.user, client);
-        let (id, now) = (Mark::of(ticket.submission), self.clock.monotonic());
+        let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
-        checks.load.remove(id, now);
+        checks.load.remove(ticket.submission, now);
         checks.clients.give_back(&limits, ticket.submission);
     }
 
@@ -272,19 +274,19 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let now = self.clock.monotonic();
         let Checks { load, clients, .. } = &mut *self.checks.lock();
         for Sequenced { event, .. } in events.iter().map(AsRef::as_ref) {
-            let id = || Mark::of(event.submission());
+            let id = event.submission();
             match event {
                 Event::SubmissionAccepted(one) => {
                     let tenant = Mark::of(&one.tenant);
-                    load.add(id(), tenant, one.priority, now);
+                    load.add(id, tenant, one.priority, now);
                     clients.note(|| tenant.and(one.user.as_str()), one.received_at, one.id);
                 }
-                Event::JudgingStarted { .. } => load.begin(id(), now),
+                Event::JudgingStarted { .. } => load.begin(id, now),
                 // It says nothing of how fast judging is.
                 Event::Judged(report) if report.cancellation().is_some() => {
-                    load.remove(id(), now);
+                    load.remove(id, now);
                 }
-                Event::Judged(_) => load.judged(id(), now),
+                Event::Judged(_) => load.judged(id, now),
                 Event::Compiled { .. } | Event::RunJudged { .. } => {}
             }
         }
@@ -292,7 +294,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Takes note that a judgehost has begun a submission, which the log of a cluster does not say.
     pub fn begun(&self, id: SubmissionId) {
-        let (id, now) = (Mark::of(id), self.clock.monotonic());
+        let now = self.clock.monotonic();
         self.checks.lock().load.begin(id, now);
     }
 
@@ -316,13 +318,13 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         // Before the lock is taken, which every request needs: there may be some hundred thousand.
         let marked = |one: &PendingJudgement| {
             (
-                Mark::of(one.judgement.submission),
+                one.judgement.submission,
                 Mark::of(&one.tenant),
                 one.priority,
             )
         };
         let pending: Vec<_> = pending.iter().map(marked).collect();
-        let owed = pending.iter().map(|(id, ..)| (*id, ())).collect();
+        let owed = pending.iter().map(|(id, ..)| id.number()).collect();
         let load = &mut self.checks.lock().load;
         load.keep_only(&owed, ON_ITS_WAY, now);
         for (id, tenant, priority) in pending {

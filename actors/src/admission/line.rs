@@ -1,12 +1,13 @@
 //! In which order the waiting submissions will begin if no other comes: priorities by their weights, tenants in turns. An estimate that
 //! every gateway can make; it knows nothing of pools. Pure.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use judging::submissions::Priority;
 
 use super::load::Member;
-use super::marks::{ByMark, Mark};
+use super::marks::ByMark;
 use crate::job_source::Weights;
 
 /// Where a submission waits.
@@ -19,7 +20,7 @@ pub struct Place {
 }
 
 /// The position of each. The first `direct` of a tenant go by their arrival, as they do in the queues of a broker.
-pub(super) fn positions(mut waiting: Vec<(Mark, Member)>, direct: usize) -> ByMark<usize> {
+pub(super) fn positions(mut waiting: Vec<(u128, Member)>, direct: usize) -> HashMap<u128, usize> {
     let weights = Weights::default();
     waiting.sort_unstable_by_key(|(_, member)| member.number);
     let mut all = Vec::with_capacity(waiting.len());

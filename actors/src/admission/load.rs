@@ -1,8 +1,10 @@
 //! What is outstanding: accepted and without a verdict, by priority and tenant. Counts reservations too, so that a burst that is
 //! not durable yet is seen by the next request.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use judging::ids::SubmissionId;
 use judging::submissions::Priority;
 
 use super::drain::DrainRate;
@@ -27,8 +29,9 @@ pub(super) struct Member {
 #[derive(Default)]
 pub(super) struct Load {
     /// The tenants of runs that somebody waits for and that have not begun: a few seconds of work.
-    awaited: ByMark<Mark>,
-    members: ByMark<Member>,
+    awaited: BTreeMap<u128, Mark>,
+    /// By [`SubmissionId::number`]: a hash table of a long backlog misses the cache for each one, and grows while all requests wait.
+    members: BTreeMap<u128, Member>,
     tenants: ByMark<usize>,
     low: usize,
     normal: usize,
@@ -80,8 +83,8 @@ impl Load {
     }
 
     /// Takes note that somebody waits for a run that was just added.
-    pub(super) fn awaits(&mut self, id: Mark, tenant: Mark) {
-        self.awaited.insert(id, tenant);
+    pub(super) fn awaits(&mut self, id: SubmissionId, tenant: Mark) {
+        self.awaited.insert(id.number(), tenant);
     }
 
     /// How many would begin before such a run: those of its tenant, and a turn of every other tenant for each.
@@ -91,12 +94,14 @@ impl Load {
     }
 
     /// Whether a submission is outstanding and has not begun.
-    pub(super) fn waits(&self, id: Mark) -> bool {
-        self.members.get(&id).is_some_and(|it| !it.has_begun)
+    pub(super) fn waits(&self, id: SubmissionId) -> bool {
+        self.members
+            .get(&id.number())
+            .is_some_and(|it| !it.has_begun)
     }
 
     /// All that have not begun.
-    pub(super) fn line(&self) -> Vec<(Mark, Member)> {
+    pub(super) fn line(&self) -> Vec<(u128, Member)> {
         let waiting = self.members.iter().filter(|(_, it)| !it.has_begun);
         waiting.map(|(id, it)| (*id, *it)).collect()
     }
@@ -121,8 +126,14 @@ impl Load {
     }
 
     /// Adds a submission; one that is known stays as it is.
-    pub(super) fn add(&mut self, id: Mark, tenant: Mark, priority: Priority, now: Duration) {
-        if self.members.contains_key(&id) {
+    pub(super) fn add(
+        &mut self,
+        id: SubmissionId,
+        tenant: Mark,
+        priority: Priority,
+        now: Duration,
+    ) {
+        if self.members.contains_key(&id.number()) {
             return;
         }
         if self.has_backlog() && (priority == Priority::High || !self.waiting(tenant).is_longest())
@@ -131,7 +142,7 @@ impl Load {
         }
         self.arrivals += 1;
         self.members.insert(
-            id,
+            id.number(),
             Member {
                 tenant,
                 priority,
@@ -146,17 +157,21 @@ impl Load {
     }
 
     /// Takes note that a judgehost has a submission.
-    pub(super) fn begin(&mut self, id: Mark, now: Duration) {
-        if let Some(member) = self.members.get_mut(&id).filter(|it| !it.has_begun) {
+    pub(super) fn begin(&mut self, id: SubmissionId, now: Duration) {
+        if let Some(member) = self
+            .members
+            .get_mut(&id.number())
+            .filter(|it| !it.has_begun)
+        {
             member.has_begun = true;
-            self.awaited.remove(&id);
+            self.awaited.remove(&id.number());
             self.begun += 1;
             self.changed(now);
         }
     }
 
     /// Takes out a submission that was judged.
-    pub(super) fn judged(&mut self, id: Mark, now: Duration) {
+    pub(super) fn judged(&mut self, id: SubmissionId, now: Duration) {
         let had_backlog = self.has_backlog();
         if self.remove(id, now) {
             self.drain.verdict(now);
@@ -167,8 +182,8 @@ impl Load {
     }
 
     /// Takes a submission out; says whether it was there.
-    pub(super) fn remove(&mut self, id: Mark, now: Duration) -> bool {
-        let Some(member) = self.members.remove(&id) else {
+    pub(super) fn remove(&mut self, id: SubmissionId, now: Duration) -> bool {
+        let Some(member) = self.members.remove(&id.number()) else {
             return false;
         };
         if let Some(count) = self.tenants.get_mut(&member.tenant) {
@@ -179,21 +194,21 @@ impl Load {
         }
         *self.slot(member.priority) -= 1;
         self.begun -= usize::from(member.has_begun);
-        self.awaited.remove(&id);
+        self.awaited.remove(&id.number());
         self.changed(now);
         true
     }
 
     /// Drops what the store does not say is `owed`. What is younger than `patience` is kept: it may be on its way, or newer than what the
     /// store said.
-    pub(super) fn keep_only(&mut self, owed: &ByMark<()>, patience: Duration, now: Duration) {
+    pub(super) fn keep_only(&mut self, owed: &BTreeSet<u128>, patience: Duration, now: Duration) {
         let young = |member: &Member| now.saturating_sub(member.added_at) < patience;
         let gone = self
             .members
             .iter()
-            .filter(|(id, member)| !young(member) && !owed.contains_key(id));
+            .filter(|(id, member)| !young(member) && !owed.contains(id));
         for id in gone.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.remove(id, now);
+            self.remove(SubmissionId(uuid::Uuid::from_u128(id)), now);
         }
     }
 

@@ -56,7 +56,7 @@ impl Reception {
     /// the same idempotency key.
     pub async fn accept(
         &self,
-        submission: Submission,
+        submission: Box<Submission>,
         client: &Client,
     ) -> Result<Receipt, Refusal> {
         if let Some(earlier) = self.earlier(&submission)? {
@@ -106,13 +106,12 @@ impl Reception {
 
     async fn append(
         &self,
-        submission: Submission,
+        submission: Box<Submission>,
         admitted: Admitted,
         ticket: &Ticket,
         client: &Client,
     ) -> Result<u64, Refusal> {
         let patience = Duration::from_secs(self.gate.config().store_timeout_seconds);
-        let submission = Box::new(submission);
         let appended = if admitted.deferred {
             self.log.append_deferred(submission)
         } else {

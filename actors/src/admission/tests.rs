@@ -65,7 +65,7 @@ impl House {
     }
 
     async fn accept(&self, n: u64, user: &str, client: &Client) -> Result<Receipt, Refusal> {
-        self.reception.accept(self.by(n, user), client).await
+        self.reception.accept(self.by(n, user).into(), client).await
     }
 }
 
@@ -214,12 +214,12 @@ async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
     };
     let first = house
         .reception
-        .accept(keyed(1, "a"), &free())
+        .accept(keyed(1, "a").into(), &free())
         .await
         .expect("it passes");
     let again = house
         .reception
-        .accept(keyed(2, "a"), &free())
+        .accept(keyed(2, "a").into(), &free())
         .await
         .expect("it passes");
     assert_eq!(
@@ -231,7 +231,7 @@ async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
     );
     let conflict = house
         .reception
-        .accept(keyed(3, "b"), &free())
+        .accept(keyed(3, "b").into(), &free())
         .await
         .expect_err("it is refused");
     assert_eq!(
@@ -249,7 +249,7 @@ async fn of_concurrent_requests_with_one_key_one_wins_and_all_get_its_receipt() 
         one.idempotency_key = Some("once".to_owned());
         one.files[0].content = b"same".to_vec();
         let reception = house.reception.clone();
-        async move { reception.accept(one, &free()).await }
+        async move { reception.accept(one.into(), &free()).await }
     });
     let receipts = futures_util::future::join_all(requests).await;
     let ids: Vec<_> = receipts
@@ -282,7 +282,7 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
             ..house.by(n, "user")
         };
         let reception = house.reception.clone();
-        async move { reception.accept(one, &free()).await }
+        async move { reception.accept(one.into(), &free()).await }
     };
     for n in 0..21 {
         of(n, "flood", Priority::Normal)

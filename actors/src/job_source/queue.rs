@@ -1,6 +1,6 @@
 //! Which judgements wait for which pool. Priorities are served 6:3:1, and within one priority tenants take turns. Pure.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::btree_map::{BTreeMap, Entry};
 
 use judging::ids::{JudgementId, TenantId};
 use judging::submissions::Priority;
@@ -25,6 +25,11 @@ fn index(pool: PoolKind) -> usize {
         PoolKind::Microvm => 1,
         PoolKind::Trusted => 2,
     }
+}
+
+/// Judgements that come one after the other lie side by side, so that a long queue costs a newcomer no miss of the cache.
+fn key(judgement: JudgementId) -> (u128, u32) {
+    (judgement.submission.number(), judgement.generation)
 }
 
 /// A judgement that waits.
@@ -58,8 +63,8 @@ pub(super) struct Queue {
     depths: [QueueDepth; 3],
     /// By class.
     shares: [Shares; 3],
-    /// Everything that waits or was taken and is not settled.
-    known: HashMap<JudgementId, Place>,
+    /// Everything that waits or was taken and is not settled, by [`key`].
+    known: BTreeMap<(u128, u32), Place>,
 }
 
 impl Queue {
@@ -72,7 +77,7 @@ impl Queue {
             overtaking: Default::default(),
             depths: [QueueDepth::default(); 3],
             shares: Default::default(),
-            known: HashMap::new(),
+            known: BTreeMap::new(),
         }
     }
 
@@ -100,9 +105,9 @@ impl Queue {
         priority: Priority,
         attempt: u32,
     ) {
-        if self.known.contains_key(&judgement) {
+        let Entry::Vacant(unknown) = self.known.entry(key(judgement)) else {
             return;
-        }
+        };
         let class = CLASSES
             .iter()
             .position(|known| *known == priority)
@@ -112,7 +117,7 @@ impl Queue {
             class,
             waiting: true,
         };
-        self.known.insert(judgement, place);
+        unknown.insert(place);
         let waiting = self.depth().of(CLASSES[class]);
         let turn = match join {
             Join::InTurn(tenant) | Join::Ahead(tenant) => {
@@ -134,7 +139,7 @@ impl Queue {
     pub(super) fn push_front(&mut self, judgement: JudgementId, attempt: u32) {
         let Some(place) = self
             .known
-            .get_mut(&judgement)
+            .get_mut(&key(judgement))
             .filter(|place| !place.waiting)
         else {
             return;
@@ -169,7 +174,7 @@ impl Queue {
             // A judgement that was settled while it waited is still here, and is passed over.
             if let Some(place) = self
                 .known
-                .get_mut(&next.judgement)
+                .get_mut(&key(next.judgement))
                 .filter(|place| place.waiting)
             {
                 place.waiting = false;
@@ -183,7 +188,7 @@ impl Queue {
 
     /// Forgets what has its verdict.
     pub(super) fn forget(&mut self, judgement: JudgementId) {
-        if let Some(place) = self.known.remove(&judgement)
+        if let Some(place) = self.known.remove(&key(judgement))
             && place.waiting
         {
             self.count(place, -1);

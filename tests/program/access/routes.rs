@@ -9,14 +9,14 @@ use crate::common::people::Who;
 /// key with the scope `read`. 400, 404, 409 and 415 of those who may are answers to what they sent.
 const TABLE: &str = "
                                                   public user team judge service admin stranger reader operator
+POST /api/v1/submissions                             401  403  202  403  202  202  422  403  202
+GET /api/v1/submissions                              401  200  200  200  200  200  200  200  200
 GET /healthz                                         200  200  200  200  200  200  200  200  200
 GET /readyz                                          200  200  200  200  200  200  200  200  200
 GET /metrics                                         401  403  403  403  403  403  403  200  200
 GET /api/openapi.json                                200  200  200  200  200  200  200  200  200
 GET /api/asyncapi.json                               200  200  200  200  200  200  200  200  200
 GET /ws                                              101  101  101  101  101  101  101  101  101
-GET /api/v1/submissions                              401  200  200  200  200  200  200  200  200
-POST /api/v1/submissions                             401  403  202  403  202  202  422  403  202
 POST /api/v1/submissions/batch                       401  202  202  202  202  202  202  403  202
 GET /api/v1/submissions/batch                        200  200  200  200  200  200  200  200  200
 GET /api/v1/submissions/{id}                         404  200  200  200  200  200  404  200  200
