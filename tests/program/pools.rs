@@ -200,7 +200,7 @@ fn a_pool_never_uses_more_memory_than_its_budget() {
     place(&server, "bob", "sum", "python3");
     let slow =
         "import sys, time\ntime.sleep(0.3)\nprint(sum(map(int, sys.stdin.read().split())))\n";
-    let ids: Vec<String> = (0..3)
+    let ids: Vec<String> = (0..6)
         .map(|_| submit(&server, "bob", "sum", "python3", slow))
         .collect();
     let done = |id: &String| {
