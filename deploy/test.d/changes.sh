@@ -62,7 +62,7 @@ tested() { if [[ $1 == *:* ]]; then echo "${TESTED[crate:${1#*:}]:-}"; else echo
 
 # Everything that the result of a part depends on, as one hash.
 fingerprint() {
-  local kept=$logs/fingerprints/$1 word words=()
+  local kept=$logs/fingerprints/$1 behind=$logs/fingerprints/$1.behind word words=()
   if [ ! -e "$kept" ]; then
     read -ra words <<<"$(tested "$1")"
     {
@@ -70,8 +70,8 @@ fingerprint() {
         if [[ $word == *: ]]; then crates_behind "${word%:}"; else echo "$word"; fi
       done
       printf '%s\n' .config/nextest.toml deploy/test.d/stages.sh deploy/languages
-    } >"$logs/behind"
-    { cat "$logs/behind" - < <(files_below <"$logs/behind") && sed -n '/^\[profile/,/^$/p' Cargo.toml && rustc -vV && uname -r; } |
+    } >"$behind"
+    { cat "$behind" - < <(files_below <"$behind") && sed -n '/^\[profile/,/^$/p' Cargo.toml && rustc -vV && uname -r; } |
       sha256sum | cut -d' ' -f1 >"$kept"
   fi
   cat "$kept"

@@ -147,7 +147,7 @@ tests_chaos() {
 }
 
 take_newest_rabbitmq() {
-  if deploy/rabbitmq start --name newest --version "$RABBITMQ_VERSION" >/dev/null; then
+  if [ -x "$cache/tools/rabbitmq-$RABBITMQ_VERSION/lib/rabbitmq/sbin/rabbitmq-server" ] || deploy/rabbitmq start --name newest --version "$RABBITMQ_VERSION" >/dev/null; then
     export GAVEL_RABBITMQ_VERSION=$RABBITMQ_VERSION
   else
     echo "!! NOT CHECKED: RabbitMQ $RABBITMQ_VERSION cannot be had here, so Debian's is taken."
