@@ -50,7 +50,7 @@ impl Remains {
         let (shared_kib, available_kib) = memory();
         Self {
             moment: SystemTime::now(),
-            descriptors: descriptors(),
+            descriptors: descriptors(&entries("/proc/self/fd")),
             shims: if view.shims {
                 shims(view.groups)
             } else {
@@ -153,15 +153,12 @@ fn count(directory: &str) -> usize {
     entries(directory).len()
 }
 
-/// Open files of this process, and sockets.
-fn descriptors() -> (usize, usize) {
-    let open = entries("/proc/self/fd").into_iter();
-    let is_socket = |path: PathBuf| {
-        fs::read_link(path).is_ok_and(|target| target.to_string_lossy().starts_with("socket:"))
-    };
-    let sockets: Vec<bool> = open.map(is_socket).collect();
-    let count = sockets.iter().filter(|is_socket| **is_socket).count();
-    (sockets.len() - count, count)
+/// Open files and sockets among these descriptors. One that was closed since it was listed, as connections to a daemon are, is neither.
+fn descriptors(listed: &[PathBuf]) -> (usize, usize) {
+    let open = listed.iter().filter_map(|path| fs::read_link(path).ok());
+    let (sockets, files): (Vec<_>, Vec<_>) =
+        open.partition(|target| target.to_string_lossy().starts_with("socket:"));
+    (files.len(), sockets.len())
 }
 
 /// What there is that was not there before. With containers it is looked at several times: the Docker daemon may still be removing them.
@@ -430,5 +427,15 @@ mod tests {
             ..before
         };
         assert!(Remains::memory_lost_since(&richer).is_some());
+    }
+
+    #[test]
+    fn a_descriptor_that_was_closed_meanwhile_is_no_file() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let listed = ["3", "4", "5"].map(|name| dir.path().join(name));
+        for (target, link) in ["socket:[7]", "pipe:[8]"].iter().zip(&listed) {
+            std::os::unix::fs::symlink(target, link).expect("it links");
+        }
+        assert_eq!(descriptors(&listed), (1, 1));
     }
 }
