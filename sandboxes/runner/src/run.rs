@@ -199,8 +199,11 @@ impl Worker<'_> {
 
     /// A file that a program may read and must not change, although it may be its owner.
     fn beyond_reach(&self, file: OwnedFd) -> Step<OwnedFd> {
+        if !self.shares_user {
+            return Ok(file);
+        }
         let stat = sys::fstat(file.as_raw_fd()).step("look at standard input")?;
-        if !self.shares_user || stat.st_mode & libc::S_IFMT != libc::S_IFREG {
+        if stat.st_mode & libc::S_IFMT != libc::S_IFREG {
             return Ok(file);
         }
         files::unchangeable_copy(&self.place, &file, 0o444).step("copy standard input")

@@ -5,7 +5,8 @@
 //! every sandbox and exits. It is the subreaper of its workers, and reaps whatever a dead one leaves.
 
 use std::io::Result;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::time::Duration;
 
 use runner::protocol::{Isolation, Setup, ShimReply, ShimRequest};
 
@@ -16,6 +17,9 @@ use crate::groups::{Group, Parents};
 use crate::processes::{children, kill_children};
 use crate::slot::{Room, Slot, WorkerBuilt};
 use crate::{restraint, root, sys, users, worker};
+
+/// How long a killed init may take to end before the shim looks for dead programs that keep it.
+const UNAIDED: Duration = Duration::from_millis(5);
 
 struct Sandbox {
     id: u64,
@@ -187,16 +191,9 @@ impl Shim {
                 self.handle(request)?;
                 continue;
             }
-            let mut watched = vec![libc::pollfd {
-                fd: channel.raw(),
-                events: libc::POLLIN,
-                revents: 0,
-            }];
-            watched.extend(self.sandboxes.iter().map(|sandbox| libc::pollfd {
-                fd: sandbox.pidfd.as_raw_fd(),
-                events: libc::POLLIN,
-                revents: 0,
-            }));
+            let mut watched = vec![readable(channel.raw())];
+            let workers = self.sandboxes.iter().map(|it| it.pidfd.as_raw_fd());
+            watched.extend(workers.map(readable));
             sys::poll(&mut watched, None)?;
             // From the back: `swap_remove` then moves none that is still to be looked at.
             for index in (0..self.sandboxes.len()).rev() {
@@ -374,6 +371,10 @@ impl Shim {
     fn reap_until(&self, wanted: libc::pid_t, sandbox: &Sandbox) -> Step<()> {
         let deadline = sys::now_ns() + 5_000_000_000;
         let others = self.others(sandbox);
+        // Usually no program is left and the init ends by itself, so that no children need be listed.
+        if let Ok(pidfd) = sys::pidfd_open(wanted) {
+            let _ = sys::poll(&mut [readable(pidfd.as_raw_fd())], Some(UNAIDED));
+        }
         while sys::now_ns() < deadline {
             if sys::wait(wanted, libc::WNOHANG)
                 .step("reap the init")?
@@ -386,8 +387,16 @@ impl Shim {
                     let _ = sys::wait(child, libc::WNOHANG);
                 }
             }
-            std::thread::sleep(std::time::Duration::from_micros(100));
+            std::thread::sleep(Duration::from_micros(100));
         }
         Err(broken("end the sandbox within 5 s"))
+    }
+}
+
+fn readable(fd: RawFd) -> libc::pollfd {
+    libc::pollfd {
+        fd,
+        events: libc::POLLIN,
+        revents: 0,
     }
 }

@@ -261,6 +261,12 @@ impl Worker<'_> {
     pub(crate) fn serve(&mut self) -> Step<()> {
         loop {
             self.accept()?;
+            if self.queue.is_empty() && self.channel.held() > 0 {
+                // A read ends with the first request that has descriptors, so more may wait than were read. Whether the host
+                // is gone shows below.
+                self.channel.fill(false).step("read a request")?;
+                self.accept()?;
+            }
             match self.queue.pop_front() {
                 Some((request, descriptors)) => self.handle(request, descriptors)?,
                 None if self.channel.held() > 0 => {

@@ -21,9 +21,39 @@ use tokio::io::unix::AsyncFd;
 
 enum State {
     Apart(OwnedFd),
-    Joined(AsyncFd<OwnedFd>),
+    /// With what wakes the runtime.
+    Joined(AsyncFd<OwnedFd>, Interest),
     /// Only while changing from one to the other; stays if joining failed.
     Gone,
+}
+
+impl State {
+    fn leave(&mut self) {
+        *self = match std::mem::replace(self, Self::Gone) {
+            Self::Joined(fd, _) => Self::Apart(fd.into_inner()),
+            other => other,
+        };
+    }
+
+    /// The descriptor, as part of the current runtime. Room to write is watched only once it is `wanted`: the kernel reports it
+    /// whenever the runner has read a message, which would wake this thread for every run.
+    fn join(&mut self, wanted: Interest) -> Result<&AsyncFd<OwnedFd>> {
+        if matches!(self, Self::Joined(_, interest) if *interest | wanted != *interest) {
+            self.leave();
+        }
+        if matches!(self, Self::Apart(_))
+            && let Self::Apart(fd) = std::mem::replace(self, Self::Gone)
+        {
+            let interest = Interest::READABLE | wanted;
+            // SAFETY: an `OwnedFd` is one open descriptor, always the same one, until it is dropped with the `AsyncFd`.
+            let fd = unsafe { AsyncFd::register_with_interest(fd, interest) }?;
+            *self = Self::Joined(fd, interest);
+        }
+        match self {
+            Self::Joined(fd, _) => Ok(fd),
+            _ => Err(closed()),
+        }
+    }
 }
 
 /// One end of a conversation.
@@ -62,25 +92,7 @@ impl Socket {
 
     /// Leaves the runtime, so that the next call may come from another one.
     pub(crate) fn leave(&mut self) {
-        self.state = match std::mem::replace(&mut self.state, State::Gone) {
-            State::Joined(fd) => State::Apart(fd.into_inner()),
-            other => other,
-        };
-    }
-
-    /// The descriptor, as part of the current runtime.
-    fn join(state: &mut State) -> Result<&AsyncFd<OwnedFd>> {
-        if matches!(state, State::Apart(_))
-            && let State::Apart(fd) = std::mem::replace(state, State::Gone)
-        {
-            let interest = Interest::READABLE | Interest::WRITABLE;
-            // SAFETY: an `OwnedFd` is one open descriptor, always the same one, until it is dropped with the `AsyncFd`.
-            *state = State::Joined(unsafe { AsyncFd::register_with_interest(fd, interest) }?);
-        }
-        match state {
-            State::Joined(fd) => Ok(fd),
-            _ => Err(closed()),
-        }
+        self.state.leave();
     }
 
     /// Queues a message and sends what is queued.
@@ -101,9 +113,10 @@ impl Socket {
 
     async fn flush(&mut self) -> Result<()> {
         while let Some(next) = self.unsent.front_mut() {
-            let fd = Self::join(&mut self.state)?;
+            let fd = self.state.join(Interest::READABLE)?;
             let sent = match transmit(fd.get_ref(), next) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                    let fd = self.state.join(Interest::WRITABLE)?;
                     fd.async_io(Interest::WRITABLE, |fd| transmit(fd, next))
                         .await?
                 }
@@ -132,7 +145,7 @@ impl Socket {
                     return Ok((message, std::mem::replace(&mut self.descriptors, rest)));
                 }
             }
-            let fd = Self::join(&mut self.state)?;
+            let fd = self.state.join(Interest::READABLE)?;
             let (bytes, descriptors) = (&mut self.bytes, &mut self.descriptors);
             match fill(fd.get_ref(), bytes, descriptors) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
@@ -181,4 +194,31 @@ fn fill(fd: &OwnedFd, bytes: &mut Vec<u8>, descriptors: &mut VecDeque<OwnedFd>) 
     }
     bytes.extend_from_slice(&buffer[..received.bytes]);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+
+    fn watches_room(socket: &Socket) -> bool {
+        matches!(socket.state, State::Joined(_, interest) if interest.is_writable())
+    }
+
+    #[tokio::test]
+    async fn room_to_write_is_watched_only_once_it_was_lacking() {
+        let (ours, theirs) = UnixStream::pair().unwrap();
+        let [mut ours, mut theirs] = [ours, theirs].map(|end| Socket::new(end.into()).unwrap());
+        for (bytes, is_watched) in [(10, false), (900_000, true), (10, true)] {
+            let message = vec![7_u8; bytes];
+            let (sent, received) =
+                tokio::join!(ours.send(&message, Vec::new()), theirs.receive::<Vec<u8>>());
+            sent.unwrap();
+            assert_eq!(received.unwrap().0, message);
+            assert_eq!(watches_room(&ours), is_watched, "{bytes} bytes");
+        }
+        theirs.send(&1_u8, Vec::new()).await.unwrap();
+        assert_eq!(ours.receive::<u8>().await.unwrap().0, 1);
+    }
 }
