@@ -51,6 +51,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             } = http_load::run(server.address, request, 202, CONNECTIONS, round)?;
             rates.push(per_second);
             latencies.extend(latencies_ms);
+            super::idle::await_rest(server, output)?;
         }
     }
     let [floor, open, closed] = all.each_mut().map(|(_, _, rates, _)| median(rates));

@@ -67,6 +67,25 @@ pub(super) fn wait_for_self_tests(server: &Server) -> anyhow::Result<()> {
     anyhow::bail!("self-tests did not end within five minutes")
 }
 
+/// Waits until a server has done what it put off, so that a floor has the CPUs to itself. A quick bench does not wait.
+pub(super) fn await_rest(server: &Server, output: &Output) -> anyhow::Result<()> {
+    /// Longer than the store waits before it gives sled the last commits.
+    const QUIET: Duration = Duration::from_millis(700);
+    /// The kernel counts user and system time in hundredths of a second each.
+    const NOISE_MS: f64 = 20.0;
+    if output.divisor > 1 {
+        return Ok(());
+    }
+    for _ in 0..100 {
+        let before = cpu_ms(server.pid())?;
+        std::thread::sleep(QUIET);
+        if cpu_ms(server.pid())? - before <= NOISE_MS {
+            return Ok(());
+        }
+    }
+    anyhow::bail!("the server did not come to rest within a minute")
+}
+
 pub(super) fn resident_mib(pid: u32) -> anyhow::Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status

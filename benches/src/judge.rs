@@ -51,6 +51,7 @@ async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> an
     let (mut floors, mut figures) = (Vec::new(), Vec::new());
     let (mut floor_ms, mut figure_ms) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
+        super::idle::await_rest(gavel, output)?;
         floors.push(
             spawn_all(&mut spawners, submissions * problems::SUM_TESTCASES).await? / TESTCASES,
         );

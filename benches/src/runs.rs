@@ -64,8 +64,10 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         };
         let [mut floors, mut figures, mut floor_ms, mut figure_ms] = [const { Vec::new() }; 4];
         for _ in 0..(ROUNDS / output.divisor as usize).max(1) {
+            super::idle::await_rest(&gavel, output)?;
             floors.push(bare(cpus, round, one)?.per_second);
             figures.push(ours(gavel.address, kind, cpus * AHEAD, round)?.per_second);
+            super::idle::await_rest(&gavel, output)?;
             floor_ms.extend(bare(1, round, one)?.latencies_ms);
             figure_ms.extend(ours(gavel.address, kind, 1, round)?.latencies_ms);
         }
