@@ -42,6 +42,7 @@ DEEDS="c|cpp|csharp|go|haskell|java|javascript|pascal|php|pypy3|python3|ruby|rus
 
 tests_integration() {
   local targets=()
+  testdata/generate
   mapfile -t targets < <(test_files judging statements actors sandboxes)
   leave_out="microvm:: docker_" chosen_of="deeds $DEEDS" run_tests_of integration judging statements actors sandboxes -- "${targets[@]}"
 }
