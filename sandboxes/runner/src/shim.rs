@@ -5,7 +5,7 @@
 //! every sandbox and exits. It is the subreaper of its workers, and reaps whatever a dead one leaves.
 
 use std::io::Result;
-use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
 use runner::protocol::{Isolation, Setup, ShimReply, ShimRequest};
@@ -74,10 +74,10 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
     let proc = sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?;
     let null = sys::open("/dev/null", libc::O_RDWR).step("open /dev/null")?;
     if let Isolation::Native { users, .. } = &setup.isolation {
-        // Before this process becomes unreadable: mapping users needs its files in `/proc`.
+        // Before this process becomes unsys::readable: mapping users needs its files in `/proc`.
         users::enter(users, setup.uid, &proc)?;
     }
-    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unreadable")?;
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unsys::readable")?;
     let mut network = None;
     let parents = match &setup.isolation {
         Isolation::Native {
@@ -191,9 +191,9 @@ impl Shim {
                 self.handle(request)?;
                 continue;
             }
-            let mut watched = vec![readable(channel.raw())];
+            let mut watched = vec![sys::readable(channel.raw())];
             let workers = self.sandboxes.iter().map(|it| it.pidfd.as_raw_fd());
-            watched.extend(workers.map(readable));
+            watched.extend(workers.map(sys::readable));
             sys::poll(&mut watched, None)?;
             // From the back: `swap_remove` then moves none that is still to be looked at.
             for index in (0..self.sandboxes.len()).rev() {
@@ -373,7 +373,7 @@ impl Shim {
         let others = self.others(sandbox);
         // Usually no program is left and the init ends by itself, so that no children need be listed.
         if let Ok(pidfd) = sys::pidfd_open(wanted) {
-            let _ = sys::poll(&mut [readable(pidfd.as_raw_fd())], Some(UNAIDED));
+            let _ = sys::poll(&mut [sys::readable(pidfd.as_raw_fd())], Some(UNAIDED));
         }
         while sys::now_ns() < deadline {
             if sys::wait(wanted, libc::WNOHANG)
@@ -390,13 +390,5 @@ impl Shim {
             std::thread::sleep(Duration::from_micros(100));
         }
         Err(broken("end the sandbox within 5 s"))
-    }
-}
-
-fn readable(fd: RawFd) -> libc::pollfd {
-    libc::pollfd {
-        fd,
-        events: libc::POLLIN,
-        revents: 0,
     }
 }

@@ -318,6 +318,15 @@ pub(crate) fn pipe() -> Result<(OwnedFd, OwnedFd)> {
     Ok((owned(pair[0])?, owned(pair[1])?))
 }
 
+/// Lets [`poll`] wait until there is something to read; it passes over a negative descriptor.
+pub(crate) fn readable(fd: RawFd) -> libc::pollfd {
+    libc::pollfd {
+        fd,
+        events: libc::POLLIN,
+        revents: 0,
+    }
+}
+
 pub(crate) fn poll(
     fds: &mut [libc::pollfd],
     timeout: Option<std::time::Duration>,

@@ -34,17 +34,12 @@ impl Worker<'_> {
     ) -> Step<Death> {
         let mut look = Look::new(run, began, self.jail.asleep_part());
         let mut stopped = None;
-        let readable = |fd| libc::pollfd {
-            fd,
-            events: libc::POLLIN,
-            revents: 0,
-        };
         let mut watched = [
-            readable(self.deaths.as_raw_fd()),
-            readable(self.stderr.reader()),
-            readable(self.channel.raw()),
-            readable(-1),
-            readable(-1),
+            sys::readable(self.deaths.as_raw_fd()),
+            sys::readable(self.stderr.reader()),
+            sys::readable(self.channel.raw()),
+            sys::readable(-1),
+            sys::readable(-1),
         ];
         let mut deaf = true;
         let mut due = u64::MAX;

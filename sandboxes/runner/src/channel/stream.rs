@@ -58,11 +58,7 @@ impl Stream {
 
     /// Nobody else reads from it, so what is readable now can be read without waiting.
     fn is_readable(&self) -> Result<bool> {
-        let mut watched = [libc::pollfd {
-            fd: self.reader.as_raw_fd(),
-            events: libc::POLLIN,
-            revents: 0,
-        }];
+        let mut watched = [sys::readable(self.reader.as_raw_fd())];
         sys::poll(&mut watched, Some(Duration::ZERO))?;
         Ok(watched[0].revents != 0)
     }
