@@ -2,6 +2,8 @@
 # shellcheck shell=bash disable=SC2154 # $program is the name of the script that sources this file
 
 RUST_NEEDED=1.95
+# How long another apt is waited for: one of ours that runs beside, or the machine's daily one.
+APT_PATIENCE_S=600
 
 say() { echo "$program: $*"; }
 
@@ -67,7 +69,7 @@ need() {
   fi
   require_root "installing packages"
   say "installing with apt: ${packages[*]}"
-  quietly as_root apt-get update -q
+  quietly apt_update
   quietly install_packages "${packages[@]}"
   # From Debian 13 on the client is a package of its own.
   if [[ " ${packages[*]} " == *" docker.io "* ]] && ! has docker; then
@@ -80,8 +82,20 @@ in_the_way() {
   apt-get -s install --no-install-recommends "$@" 2>/dev/null | sed -nE 's/^(Remv|Purg) ([^ ]+) \[([^]]*)\].*/\2 \3/p'
 }
 
+# apt_update [OPTION]...: apt has no option to wait for the lock of its lists.
+apt_update() {
+  local said until=$((SECONDS + APT_PATIENCE_S))
+  until said=$(as_root env LC_ALL=C apt-get "$@" update -q 2>&1); do
+    if [[ $said != *"Could not get lock"* ]] || [ "$SECONDS" -ge "$until" ]; then
+      echo "$said" >&2
+      return 1
+    fi
+    sleep 1
+  done
+}
+
 apt_install() {
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -q -y --no-install-recommends --no-remove "$@"
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout="$APT_PATIENCE_S" install -q -y --no-install-recommends --no-remove "$@"
 }
 
 # Installs, and removes nothing for it. What does not go with a backport that is installed comes from the backports too.
@@ -114,7 +128,7 @@ install_past() {
       find -L /etc/apt/sources.list.d -type f -exec cp -t "$sources" {} +
       echo "deb $mirror $release-backports main" >"$sources/backports.list"
       options=(-o "Dir::Etc::SourceParts=$sources")
-      as_root apt-get "${options[@]}" update -q || return
+      apt_update "${options[@]}" || return
     fi
     options+=(-t "$release-backports")
   fi
