@@ -64,6 +64,16 @@ impl Channel {
         }
     }
 
+    /// Waits for the next message; `None` when the other end is gone.
+    pub(crate) fn receive<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
+        loop {
+            match self.buffered()? {
+                None if self.fill(true)? => {}
+                received => return Ok(received),
+            }
+        }
+    }
+
     /// Reads what is there. `Ok(false)` means the other end is gone.
     pub(crate) fn fill(&mut self, block: bool) -> Result<bool> {
         match &mut self.form {

@@ -19,7 +19,7 @@ use crate::shim::first_request;
 use crate::slot::Slot;
 use crate::sockets::Sockets;
 use crate::sys;
-use crate::worker::Worker;
+use crate::worker::{Process, Worker};
 
 /// The group of the programs, inside the sandbox's own.
 const GROUP: &str = "run";
@@ -48,11 +48,11 @@ pub(crate) fn run(reader: OwnedFd, writer: OwnedFd) -> Result<()> {
         Ok(slot) => slot,
         Err(fault) => return channel.send(&ShimReply::Ready(Err(fault)), &[]),
     };
-    let (own, jail, places) = match build(&slot) {
+    let (process, jail, places) = match build(&slot) {
         Ok(built) => built,
         Err(fault) => return channel.send(&ShimReply::Ready(Err(fault)), &[]),
     };
-    let mut worker = match Worker::assemble(&slot, channel, own, jail, places) {
+    let mut worker = match Worker::assemble(&slot, channel, &process, jail, places) {
         Ok(worker) => worker,
         // The channel was given to the worker and is gone; the answer goes out over the copy of its writing end.
         Err(fault) => {
@@ -93,12 +93,9 @@ fn prepare(setup: Setup) -> Step<Slot> {
     })
 }
 
-/// This process's own descriptors, the mechanism that bounds programs, work directory and box.
-fn build(slot: &Slot) -> Step<(OwnedFd, Jail<'_>, (OwnedFd, OwnedFd))> {
-    use std::os::fd::AsRawFd;
+/// This process once it is restricted, the mechanism that bounds programs, work directory and box.
+fn build(slot: &Slot) -> Step<(Process, Jail<'_>, (OwnedFd, OwnedFd))> {
     let directory = libc::O_RDONLY | libc::O_DIRECTORY;
-    let own = sys::openat(slot.proc.as_raw_fd(), c"self/fd", directory, 0)
-        .step("open our own descriptors")?;
     sys::chdir("/tmp").step("enter the work directory")?;
     let work = sys::open("/tmp", directory).step("open the work directory")?;
     let place = sys::open("/box", directory).step("open the box")?;
@@ -122,5 +119,5 @@ fn build(slot: &Slot) -> Step<(OwnedFd, Jail<'_>, (OwnedFd, OwnedFd))> {
             Jail::Gvisor(Gvisor::new(&slot.proc, counter).step("open the counters")?)
         }
     };
-    Ok((own, jail, (work, place)))
+    Ok((Process::restrict(slot)?, jail, (work, place)))
 }

@@ -110,3 +110,8 @@ pub(crate) fn let_go(null: &OwnedFd) -> Result<()> {
     connect(null.as_raw_fd(), 0)?;
     connect(null.as_raw_fd(), 1)
 }
+
+/// Closes what the runs of a sandbox have left in the places of this module.
+pub(crate) fn clear(null: &OwnedFd) -> Result<()> {
+    (0..=PROGRAM).try_for_each(|place| connect(null.as_raw_fd(), place))
+}

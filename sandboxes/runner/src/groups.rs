@@ -206,20 +206,35 @@ impl Group {
                 sys::pwrite(tasks.as_raw_fd(), b"0")?;
             }
         }
+        self.count_anew()
+    }
+
+    /// Forgets what the programs of an earlier sandbox have used.
+    pub(crate) fn count_anew(&mut self) -> Result<()> {
         self.cpu_before = self.cpu_total()?;
         self.new_oom_kills().map(drop)
     }
 
-    /// The group of a sandbox that has ended, for the next one: itself when nobody is in it and what is still charged to it is little
-    /// enough for a next run, too, else a new one.
-    pub(crate) fn emptied(self, parents: &Parents) -> Result<Self> {
+    /// Whether it can serve more than one run.
+    pub(crate) fn lasts(&self) -> bool {
+        self.files.peak_resets
+    }
+
+    /// Whether the group of a sandbox that has ended can serve the next one: nobody is in it but its worker, if that `stays`, and what is
+    /// still charged to it is little enough for a next run, too.
+    pub(crate) fn is_empty(&self, parents: &Parents, stays: bool) -> bool {
         let at_most = |file: &OwnedFd, most| number(file).is_ok_and(|value| value <= most);
-        let is_empty = !parents.have_later(&self.name)
-            && at_most(&self.files.tasks_now, 0)
+        let residents = if stays { self.residents } else { 0 };
+        !parents.have_later(&self.name)
+            && at_most(&self.files.tasks_now, residents.into())
             && at_most(&self.files.usage, STALE_BYTES)
-            && self.files.peak_resets
-            && sys::pwrite(self.files.peak.as_raw_fd(), b"0").is_ok();
-        if is_empty {
+            && self.lasts()
+            && sys::pwrite(self.files.peak.as_raw_fd(), b"0").is_ok()
+    }
+
+    /// The group of a worker that has ended, for the next one: itself when it is empty, else a new one.
+    pub(crate) fn emptied(self, parents: &Parents) -> Result<Self> {
+        if self.is_empty(parents, false) {
             return Ok(self);
         }
         self.remove(parents)?;

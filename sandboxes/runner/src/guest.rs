@@ -84,7 +84,7 @@ fn serve(port: &OwnedFd) -> Result<()> {
     if failed {
         return Ok(());
     }
-    sandbox.begin();
+    sandbox.begin()?;
     sandbox.wait()
 }
 

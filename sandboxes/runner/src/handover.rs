@@ -1,15 +1,20 @@
-//! One packet with at most one descriptor beside it: how the worker asks the init of its sandbox for what its own
-//! filter forbids.
+//! One packet with a few descriptors beside it: how the worker and the init of its sandbox speak.
 
 use std::io::{Error, Result};
 use std::os::fd::{FromRawFd, OwnedFd, RawFd};
 
-/// Room for one descriptor, aligned as the kernel wants it.
+/// Descriptors beside one packet.
+const MOST: usize = 3;
+
+/// Room for them, aligned as the kernel wants it.
 #[repr(align(8))]
 struct ControlSpace([u8; 64]);
 
 /// Sends one packet.
-pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptor: Option<RawFd>) -> Result<()> {
+pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptors: &[RawFd]) -> Result<()> {
+    if descriptors.len() > MOST {
+        return Err(Error::from_raw_os_error(libc::EINVAL));
+    }
     let mut control = ControlSpace([0; 64]);
     let mut vector = libc::iovec {
         iov_base: bytes.as_ptr().cast_mut().cast(),
@@ -19,20 +24,21 @@ pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptor: Option<RawFd>) -> Re
     let mut message: libc::msghdr = unsafe { std::mem::zeroed() };
     message.msg_iov = &raw mut vector;
     message.msg_iovlen = 1;
-    if let Some(descriptor) = descriptor {
-        const BYTES: u32 = size_of::<RawFd>() as u32;
+    if !descriptors.is_empty() {
+        let length = size_of_val(descriptors) as u32;
         message.msg_control = control.0.as_mut_ptr().cast();
         // SAFETY: no pointers are followed.
-        message.msg_controllen = unsafe { libc::CMSG_SPACE(BYTES) } as usize;
-        // SAFETY: the control area is aligned and has room for a header and one descriptor, so the header is not null.
+        message.msg_controllen = unsafe { libc::CMSG_SPACE(length) } as usize;
+        // SAFETY: the control area is aligned and has room for a header and these few, so the header is not null.
         unsafe {
             let part = libc::CMSG_FIRSTHDR(&raw const message);
             (*part).cmsg_level = libc::SOL_SOCKET;
             (*part).cmsg_type = libc::SCM_RIGHTS;
-            (*part).cmsg_len = libc::CMSG_LEN(BYTES) as usize;
-            libc::CMSG_DATA(part)
-                .cast::<RawFd>()
-                .write_unaligned(descriptor);
+            (*part).cmsg_len = libc::CMSG_LEN(length) as usize;
+            let data = libc::CMSG_DATA(part).cast::<RawFd>();
+            for (index, descriptor) in descriptors.iter().enumerate() {
+                data.add(index).write_unaligned(*descriptor);
+            }
         }
     }
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
@@ -45,7 +51,7 @@ pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptor: Option<RawFd>) -> Re
 }
 
 /// Receives one packet; no bytes when the other end is gone.
-pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Option<OwnedFd>)> {
+pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Vec<OwnedFd>)> {
     let mut control = ControlSpace([0; 64]);
     let mut vector = libc::iovec {
         iov_base: bytes.as_mut_ptr().cast(),
@@ -56,21 +62,20 @@ pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Option<
     message.msg_iov = &raw mut vector;
     message.msg_iovlen = 1;
     message.msg_control = control.0.as_mut_ptr().cast();
-    // One header and one descriptor: the kernel closes what does not fit.
-    // SAFETY: no pointers are followed.
-    message.msg_controllen = unsafe { libc::CMSG_SPACE(size_of::<RawFd>() as u32) } as usize;
+    message.msg_controllen = control.0.len();
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
     let count = unsafe { libc::recvmsg(socket, &raw mut message, libc::MSG_CMSG_CLOEXEC) };
     let count = usize::try_from(count).map_err(|_| Error::last_os_error())?;
     // SAFETY: the kernel has filled `message` and its control area; a header that is not null holds what it says.
-    let descriptor = unsafe {
+    let descriptors = unsafe {
         let part = libc::CMSG_FIRSTHDR(&raw const message);
         if part.is_null() || (*part).cmsg_type != libc::SCM_RIGHTS {
-            None
-        } else {
-            let fd = libc::CMSG_DATA(part).cast::<RawFd>().read_unaligned();
-            Some(OwnedFd::from_raw_fd(fd))
+            return Ok((count, Vec::new()));
         }
+        let data = libc::CMSG_DATA(part).cast::<RawFd>();
+        let number = ((*part).cmsg_len - libc::CMSG_LEN(0) as usize) / size_of::<RawFd>();
+        let take = |index| OwnedFd::from_raw_fd(data.add(index).read_unaligned());
+        (0..number).map(take).collect()
     };
-    Ok((count, descriptor))
+    Ok((count, descriptors))
 }

@@ -1,6 +1,6 @@
 //! The init of a sandbox, PID 1 of its namespaces: it reaps orphans (by ignoring `SIGCHLD`) and does for the worker what that cannot, being
 //! outside of the programs' process ids and tied by Landlock: kill every program, mount a fresh work directory, mount large files in the
-//! box. When it ends, the kernel kills every process of the sandbox.
+//! box. It ends when the worker's socket closes, and the kernel then kills every process of the sandbox.
 //!
 //! It has all capabilities and the password that the filter asks for, so no program may reach it:
 //!
@@ -9,7 +9,7 @@
 //! - the programs' filter refuses calls that change the limits or the priority of another process.
 
 use std::io::{Error, ErrorKind, Result};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use runner::protocol::Setup;
 
@@ -29,30 +29,50 @@ const DONE: u8 = b'.';
 /// The worker's handle of it.
 pub(crate) struct Init {
     socket: OwnedFd,
-    pub(crate) pid: libc::pid_t,
+}
+
+/// The worker's way into what the init has made.
+pub(crate) struct Entrance {
+    /// The namespace of process ids.
+    pub(crate) processes: OwnedFd,
+    /// The namespace of mounts.
+    pub(crate) mounts: OwnedFd,
+    /// The box, to put files into.
+    pub(crate) place: OwnedFd,
+}
+
+/// Forks an init into new namespaces of process ids and mounts. Returns its process id, and the socket for [`Init::meet`].
+pub(crate) fn fork(setup: &Setup) -> Result<(libc::pid_t, OwnedFd)> {
+    let (ours, theirs) = sys::packet_pair()?;
+    let pid = sys::fork_into(libc::CLONE_NEWPID | libc::CLONE_NEWNS)?;
+    if pid == 0 {
+        let outcome = new_session().and_then(|()| serve(&theirs, setup));
+        sys::exit_now(i32::from(outcome.is_err()));
+    }
+    Ok((pid, ours))
 }
 
 impl Init {
-    /// Forks it into the namespaces that this process has unshared.
-    pub(crate) fn fork(setup: &Setup) -> Result<Self> {
-        let (ours, theirs) = sys::packet_pair()?;
-        let pid = sys::fork()?;
-        if pid == 0 {
-            let outcome = new_session().and_then(|()| serve(&theirs, setup));
-            sys::exit_now(i32::from(outcome.is_err()));
-        }
-        drop(theirs);
-        let socket = aside(ours)?;
-        let init = Self { socket, pid };
-        init.answer()?;
-        Ok(init)
+    /// Waits until the init at the other end of `socket` has made its mounts.
+    pub(crate) fn meet(socket: OwnedFd) -> Result<(Self, Entrance)> {
+        let socket = aside(socket)?;
+        let init = Self { socket };
+        let Ok([processes, mounts, place]) = <[OwnedFd; 3]>::try_from(init.answer()?) else {
+            return Err(Error::from_raw_os_error(libc::EBADF));
+        };
+        let entrance = Entrance {
+            processes,
+            mounts,
+            place,
+        };
+        Ok((init, entrance))
     }
 
-    fn answer(&self) -> Result<()> {
+    fn answer(&self) -> Result<Vec<OwnedFd>> {
         let mut byte = [0_u8; 4];
-        match sys::read(self.socket.as_raw_fd(), &mut byte)? {
-            1 if byte[0] == DONE => Ok(()),
-            0 => Err(Error::new(
+        match handover::receive(self.socket.as_raw_fd(), &mut byte)? {
+            (1, descriptors) if byte[0] == DONE => Ok(descriptors),
+            (0, _) => Err(Error::new(
                 ErrorKind::BrokenPipe,
                 "the init of the sandbox is gone",
             )),
@@ -60,34 +80,29 @@ impl Init {
         }
     }
 
-    fn ask(&self, what: u8) -> Result<()> {
-        sys::write_all(self.socket.as_raw_fd(), &[what])?;
-        self.answer()
+    fn ask(&self, request: &[u8], descriptors: &[RawFd]) -> Result<()> {
+        handover::send(self.socket.as_raw_fd(), request, descriptors)?;
+        self.answer().map(drop)
     }
 
     /// Mounts a file at `path` in the box.
     pub(crate) fn show(&self, path: &str, mount: &OwnedFd) -> Result<()> {
-        let request = [&[SHOW], path.as_bytes()].concat();
-        let mount = Some(mount.as_raw_fd());
-        handover::send(self.socket.as_raw_fd(), &request, mount)?;
-        self.answer()
+        self.ask(&[&[SHOW], path.as_bytes()].concat(), &[mount.as_raw_fd()])
     }
 
     /// Unmounts the file at `path` in the box.
     pub(crate) fn hide(&self, path: &str) -> Result<()> {
-        let request = [&[HIDE], path.as_bytes()].concat();
-        handover::send(self.socket.as_raw_fd(), &request, None)?;
-        self.answer()
+        self.ask(&[&[HIDE], path.as_bytes()].concat(), &[])
     }
 
     /// Sends the kill signal to every other process of the sandbox.
     pub(crate) fn kill_all(&self) -> Result<()> {
-        self.ask(KILL)
+        self.ask(&[KILL], &[])
     }
 
     /// Replaces the work directory. The caller holds no descriptor of the old one.
     pub(crate) fn fresh_work(&self) -> Result<()> {
-        self.ask(FRESH_WORK)
+        self.ask(&[FRESH_WORK], &[])
     }
 }
 
@@ -100,12 +115,17 @@ fn new_session() -> Result<()> {
 fn serve(socket: &OwnedFd, setup: &Setup) -> Result<()> {
     let prepared = prepare(socket, setup);
     let socket = 3;
-    report(socket, &prepared)?;
-    prepared?;
+    match prepared {
+        Ok(entrance) => {
+            let descriptors = [&entrance.processes, &entrance.mounts, &entrance.place];
+            handover::send(socket, &[DONE], &descriptors.map(AsRawFd::as_raw_fd))?;
+        }
+        Err(error) => return report(socket, &Err(error)),
+    }
     loop {
         let mut request = [0_u8; LONGEST];
-        let (length, descriptor) = match handover::receive(socket, &mut request) {
-            Ok((length, descriptor)) if length > 0 => (length, descriptor),
+        let (length, descriptors) = match handover::receive(socket, &mut request) {
+            Ok((length, descriptors)) if length > 0 => (length, descriptors),
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             _ => return Ok(()),
         };
@@ -114,7 +134,7 @@ fn serve(socket: &OwnedFd, setup: &Setup) -> Result<()> {
                 Err(error) if error.raw_os_error() == Some(libc::ESRCH) => Ok(()),
                 other => other,
             },
-            SHOW => in_box(&request[1..length]).and_then(|path| show(descriptor.as_ref(), &path)),
+            SHOW => in_box(&request[1..length]).and_then(|path| show(descriptors.first(), &path)),
             HIDE => in_box(&request[1..length]).and_then(|path| sys::detach(&path)),
             _ => sys::detach("/tmp").and_then(|()| mount_work("/tmp", setup)),
         };
@@ -158,7 +178,7 @@ fn mount_work(target: &str, setup: &Setup) -> Result<()> {
 }
 
 /// Only the runner writes to the box. Where programs run as the runner's user, they see the box through a read-only mount. The worker
-/// fills it through another mount, which it takes out of the tree.
+/// fills it through another mount.
 fn mount_box(target: &str, setup: &Setup) -> Result<()> {
     let data = format!("size={},nr_inodes=65536,mode=755", setup.box_bytes);
     let flags = libc::MS_NOSUID | libc::MS_NODEV;
@@ -170,7 +190,18 @@ fn mount_box(target: &str, setup: &Setup) -> Result<()> {
     sys::protect(target, libc::MOUNT_ATTR_NODEV, 0)
 }
 
-fn prepare(socket: &OwnedFd, setup: &Setup) -> Result<()> {
+/// Opens the box to put files into. Where programs see it through a read-only mount, this is the writable one, taken out of the tree.
+fn open_box(setup: &Setup) -> Result<OwnedFd> {
+    let directory = libc::O_RDONLY | libc::O_DIRECTORY;
+    if !setup.isolation.shares_user() {
+        return sys::open(&format!("{TREE}/box"), directory);
+    }
+    let place = sys::open(BOX, directory)?;
+    sys::detach(BOX)?;
+    Ok(place)
+}
+
+fn prepare(socket: &OwnedFd, setup: &Setup) -> Result<Entrance> {
     // SAFETY: no pointers. This process does not use what had the number 3 in its parent.
     sys::check(unsafe { libc::dup2(socket.as_raw_fd(), 3) })?;
     // SAFETY: no pointers; every descriptor but the standard streams and the socket is closed for good.
@@ -195,6 +226,12 @@ fn prepare(socket: &OwnedFd, setup: &Setup) -> Result<()> {
     }
     mount_work(&format!("{TREE}/tmp"), setup)?;
     mount_box(&format!("{TREE}/box"), setup)?;
+    let place = open_box(setup)?;
     sys::chroot(TREE)?;
-    sys::chdir("/")
+    sys::chdir("/")?;
+    Ok(Entrance {
+        processes: sys::open("/proc/1/ns/pid", libc::O_RDONLY)?,
+        mounts: sys::open("/proc/1/ns/mnt", libc::O_RDONLY)?,
+        place,
+    })
 }

@@ -52,15 +52,13 @@ impl First {
 }
 
 impl First {
-    /// Reaps the worker's children other than the init: siblings that a program made of itself with `CLONE_PARENT`.
+    /// Reaps the worker's children: siblings that a program made of itself with `CLONE_PARENT`.
     fn reap_siblings(&self, proc: &OwnedFd) -> Step<()> {
-        let Self::Init(init) = self else {
+        if matches!(self, Self::Ourselves) {
             return Ok(());
-        };
+        }
         for child in children(proc).step("list children")? {
-            if child != init.pid {
-                let _ = sys::wait(child, libc::WNOHANG);
-            }
+            let _ = sys::wait(child, libc::WNOHANG);
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 //!
 //! | mode | what it is |
 //! |---|---|
-//! | `shim` | prepares the sandboxes of one slot: forks a worker for each, which forks an init, PID 1 of the sandbox |
+//! | `shim` | prepares the sandboxes of one slot: forks an init for each, PID 1 of the sandbox, and sends a worker into it |
 //! | `box` | PID 1 of a container, and the worker of the container's one sandbox |
 //! | `workspace` | PID 1 of a workspace |
 //! | `launch` | starts a virtual machine and is its parent |
@@ -20,6 +20,7 @@ mod container;
 mod descriptors;
 mod dialogue;
 mod ended_run;
+mod entering;
 mod faults;
 mod files;
 mod floor;
@@ -52,6 +53,7 @@ mod untouched;
 mod users;
 mod watching;
 mod worker;
+mod worker_handle;
 
 use std::os::fd::AsRawFd;
 

@@ -129,7 +129,7 @@ impl Worker<'_> {
         let stdin = match stdin {
             None => None,
             Some(file) => {
-                let again = reopen(&self.own, file.as_raw_fd(), libc::O_RDONLY)
+                let again = reopen(self.own, file.as_raw_fd(), libc::O_RDONLY)
                     .step("open standard input")?;
                 awaited |= again.is_none();
                 Some(again.unwrap_or(file))
@@ -248,7 +248,7 @@ impl Worker<'_> {
         next: &mut impl FnMut(&str) -> Step<OwnedFd>,
     ) -> Step<(Option<OwnedFd>, OutputFile, Option<OwnedFd>)> {
         let write_only = |file: &OwnedFd| {
-            reopen(&self.own, file.as_raw_fd(), libc::O_WRONLY).step("open standard output")
+            reopen(self.own, file.as_raw_fd(), libc::O_WRONLY).step("open standard output")
         };
         let (number, travels) = match &run.stdout {
             Output::Kept { number, travels } => (*number, *travels),

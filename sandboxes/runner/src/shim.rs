@@ -1,5 +1,6 @@
 //! The shim of a slot: a small process that prepares sandboxes. It owns what is expensive to make (network namespace, root, open
-//! directories) and forks a worker for each sandbox. It is the only process that the daemon itself starts on a slot.
+//! directories) and forks the init of each sandbox and the workers that serve them. It is the only process that the daemon itself starts on
+//! a slot.
 //!
 //! **Invariants:** it is single-threaded and small, so its forks cost about 0.1 ms. When the daemon's socket closes, it destroys
 //! every sandbox and exits. It is the subreaper of its workers, and reaps whatever a dead one leaves.
@@ -15,18 +16,18 @@ use crate::descriptors::aside;
 use crate::faults::{Named, Step, broken};
 use crate::groups::{Group, Parents};
 use crate::processes::{children, kill_children};
-use crate::slot::{Room, Slot, WorkerBuilt};
-use crate::{restraint, root, sys, users, worker};
+use crate::slot::{Room, Slot, ToWorker};
+use crate::worker_handle::WorkerHandle;
+use crate::{entering, init, restraint, root, sys, users};
 
 /// How long a killed init may take to end before the shim looks for dead programs that keep it.
 const UNAIDED: Duration = Duration::from_millis(5);
 
 struct Sandbox {
     id: u64,
-    room: Room,
-    worker: libc::pid_t,
-    pidfd: OwnedFd,
-    init: libc::pid_t,
+    worker: WorkerHandle,
+    /// A trusted sandbox has none.
+    init: Option<libc::pid_t>,
 }
 
 /// Runs the shim to its end.
@@ -51,20 +52,17 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     while let Some(sandbox) = shim.sandboxes.pop() {
         let _ = shim.remove(sandbox);
     }
-    if let (Some((_, group)), Some(parents)) = (&shim.idle, &shim.slot.parents) {
-        let _ = group.remove(parents);
+    if let Some(worker) = shim.idle.take() {
+        let _ = shim.dismiss(worker);
     }
     outcome
 }
 
 pub(crate) fn first_request(channel: &mut Channel) -> Result<Option<Setup>> {
-    loop {
-        match channel.buffered::<ShimRequest>()? {
-            Some((ShimRequest::Setup(setup), _)) => return Ok(Some(*setup)),
-            Some(_) => return Err(std::io::Error::from(std::io::ErrorKind::InvalidData)),
-            None if !channel.fill(true)? => return Ok(None),
-            None => {}
-        }
+    match channel.receive()? {
+        Some((ShimRequest::Setup(setup), _)) => Ok(Some(*setup)),
+        Some(_) => Err(std::io::Error::from(std::io::ErrorKind::InvalidData)),
+        None => Ok(None),
     }
 }
 
@@ -135,7 +133,6 @@ fn empty_network(proc: &OwnedFd) -> Result<OwnedFd> {
 /// The only sandbox of a virtual machine, whose worker speaks over the machine's port.
 pub(crate) struct OneSandbox {
     shim: Shim,
-    gate: Option<Channel>,
 }
 
 impl OneSandbox {
@@ -149,23 +146,22 @@ impl OneSandbox {
             sandboxes: Vec::new(),
             idle: None,
         };
-        let (_, gate) = shim.start_worker(1, port, None, true)?;
-        Ok(Self {
-            shim,
-            gate: Some(gate),
-        })
+        let worker = shim.new_worker(1)?;
+        shim.build(1, worker, &port)?;
+        Ok(Self { shim })
     }
 
     /// Lets the worker read from the port.
-    pub(crate) fn begin(&mut self) {
-        self.gate = None;
+    pub(crate) fn begin(&mut self) -> Result<()> {
+        let mut sandboxes = self.shim.sandboxes.iter_mut();
+        sandboxes.try_for_each(|sandbox| sandbox.worker.channel.send(&ToWorker::Begin, &[]))
     }
 
     /// Waits until the worker has ended.
     pub(crate) fn wait(&self) -> Result<()> {
         for sandbox in &self.shim.sandboxes {
             // Orphans that end in the meantime are reaped as well.
-            while sys::wait(-1, 0)?.is_some_and(|(pid, ..)| pid != sandbox.worker) {}
+            while sys::wait(-1, 0)?.is_some_and(|(pid, ..)| pid != sandbox.worker.pid) {}
         }
         Ok(())
     }
@@ -176,9 +172,9 @@ struct Shim {
     channel: Option<Channel>,
     slot: Slot,
     sandboxes: Vec<Sandbox>,
-    /// The group of a sandbox that has ended, for the next one, with its number, because making and removing groups is slow. There is
-    /// one however many sandboxes there were, and it is the one with the lowest number.
-    idle: Option<(u32, Group)>,
+    /// The worker and the group of a native sandbox that has ended, for the next one, because making and removing them is slow. There is
+    /// one however many sandboxes there were, and it is the one whose group has the lowest number.
+    idle: Option<WorkerHandle>,
 }
 
 impl Shim {
@@ -192,7 +188,7 @@ impl Shim {
                 continue;
             }
             let mut watched = vec![sys::readable(channel.raw())];
-            let workers = self.sandboxes.iter().map(|it| it.pidfd.as_raw_fd());
+            let workers = self.sandboxes.iter().map(|it| it.worker.channel.raw());
             watched.extend(workers.map(sys::readable));
             sys::poll(&mut watched, None)?;
             // From the back: `swap_remove` then moves none that is still to be looked at.
@@ -231,7 +227,7 @@ impl Shim {
                         let sandbox = self.sandboxes.swap_remove(index);
                         self.remove(sandbox)
                     }
-                    // Its worker had died, so it is removed already.
+                    // Its worker had left it or died, so it is removed already.
                     None => Ok(()),
                 };
                 self.reply(&ShimReply::Destroyed { id, result }, None)
@@ -253,12 +249,9 @@ impl Shim {
         else {
             return Ok(Room::Directory(id.to_string()));
         };
-        if let Some((number, group)) = self.idle.take() {
-            return Ok(Room::Group(number, group));
-        }
         let is_taken = |number: &u32| {
-            let mut rooms = self.sandboxes.iter().map(|sandbox| &sandbox.room);
-            rooms.any(|room| matches!(room, Room::Group(taken, _) if taken == number))
+            let mut rooms = self.sandboxes.iter().map(|sandbox| &sandbox.worker.room);
+            rooms.any(|room| room.number() == Some(*number))
         };
         let number = (0..).find(|number| !is_taken(number)).unwrap_or(u32::MAX);
         let group = Group::make(parents, &format!("{group_prefix}-{number}"));
@@ -266,111 +259,163 @@ impl Shim {
     }
 
     fn prepare(&mut self, id: u64) -> Step<OwnedFd> {
-        let (ours, theirs) = sys::stream_pair().step("make the worker's socket")?;
-        let (ours, _) = self.start_worker(id, theirs, Some(ours), false)?;
-        ours.ok_or_else(|| broken("keep the worker's socket"))
+        let idle = self.idle.take();
+        // The idle one may have been killed. Then, and whenever it cannot enter a sandbox, a new one is tried.
+        if let Some(Ok(socket)) = idle.map(|worker| self.connect(id, worker)) {
+            return Ok(socket);
+        }
+        let worker = self.new_worker(id)?;
+        self.connect(id, worker)
     }
 
-    /// Forks a worker that speaks over `theirs`, and waits until it has built its sandbox. `ours`, the other end, is closed in the
-    /// worker and returned. A gated worker reads its first request only when the returned channel is dropped.
-    fn start_worker(
-        &mut self,
-        id: u64,
-        theirs: OwnedFd,
-        ours: Option<OwnedFd>,
-        gated: bool,
-    ) -> Step<(Option<OwnedFd>, Channel)> {
-        let (status, report) = sys::stream_pair().step("make the worker's status socket")?;
+    /// Builds a sandbox, and returns the socket for the host.
+    fn connect(&mut self, id: u64, worker: WorkerHandle) -> Step<OwnedFd> {
+        let (ours, theirs) = match sys::stream_pair() {
+            Ok(pair) => pair,
+            Err(error) => {
+                let _ = self.dismiss(worker);
+                return Err(error).step("make the worker's socket");
+            }
+        };
+        self.build(id, worker, &theirs)?;
+        Ok(ours)
+    }
+
+    fn new_worker(&mut self, id: u64) -> Step<WorkerHandle> {
         let room = self.room(id)?;
+        self.fork_worker(room)
+    }
+
+    fn fork_worker(&mut self, room: Room) -> Step<WorkerHandle> {
+        let (ours, theirs) = sys::stream_pair().step("make the worker's status socket")?;
         let pid = sys::fork().step("fork the worker")?;
         if pid == 0 {
             self.channel = None;
             self.sandboxes.clear();
             self.idle = None;
-            drop((ours, status));
-            worker::run(&self.slot, room, theirs, report, gated);
+            drop(ours);
+            entering::run(&self.slot, room, theirs);
         }
-        drop((theirs, report));
-        let pidfd = match sys::pidfd_open(pid) {
-            Ok(pidfd) => pidfd,
-            Err(error) => {
-                let _ = sys::kill(pid, libc::SIGKILL);
-                let _ = sys::wait(pid, 0);
-                return Err(error).step("watch the worker");
-            }
-        };
-        let mut status = Channel::new(status);
-        let built = loop {
-            match status
-                .buffered::<WorkerBuilt>()
-                .step("read the worker's status")?
-            {
-                Some((built, _)) => break built,
-                None if status.fill(true).step("read the worker's status")? => {}
-                None => {
-                    break WorkerBuilt {
-                        init: 0,
-                        result: Err(broken("start the worker (it died)")),
-                    };
-                }
-            }
-        };
-        let sandbox = Sandbox {
-            id,
-            room,
-            worker: pid,
-            pidfd,
-            init: built.init,
-        };
-        if let Err(fault) = built.result {
-            let _ = self.remove(sandbox);
-            return Err(fault);
-        }
-        self.sandboxes.push(sandbox);
-        Ok((ours, status))
+        let channel = Channel::new(ours);
+        Ok(WorkerHandle { pid, room, channel })
     }
 
-    /// Kills, reaps and removes everything of a sandbox.
-    fn remove(&mut self, sandbox: Sandbox) -> Step<()> {
-        let _ = sys::kill(sandbox.worker, libc::SIGKILL);
-        sys::wait(sandbox.worker, 0).step("reap the worker")?;
+    /// Builds a sandbox whose worker speaks over `socket`.
+    fn build(&mut self, id: u64, worker: WorkerHandle, socket: &OwnedFd) -> Step<()> {
+        let mut sandbox = Sandbox {
+            id,
+            worker,
+            init: None,
+        };
+        let entered = match sandbox.worker.room {
+            Room::Directory(_) => sandbox.worker.enter(&[socket.as_raw_fd()]),
+            Room::Group(..) => init::fork(&self.slot.setup)
+                .step("start the init")
+                .and_then(|(pid, init)| {
+                    sandbox.init = Some(pid);
+                    let descriptors = [socket.as_raw_fd(), init.as_raw_fd()];
+                    sandbox.worker.enter(&descriptors)
+                }),
+        };
+        if entered.is_err() {
+            let _ = self.tear_down(sandbox).and_then(|room| self.vacate(room));
+            return entered;
+        }
+        self.sandboxes.push(sandbox);
+        Ok(())
+    }
+
+    /// Kills, reaps and removes everything of a sandbox. Its worker becomes the idle one if it can, and else a new worker does.
+    fn remove(&mut self, mut sandbox: Sandbox) -> Step<()> {
+        let Some(init) = sandbox.init else {
+            return self.tear_down(sandbox).map(drop);
+        };
+        if !sandbox.worker.leaves() {
+            let room = self.tear_down(sandbox)?;
+            return self.replace_worker(room);
+        }
+        let worker = sandbox.worker;
+        if let Err(fault) = self.end_init(init, Some(worker.pid)) {
+            let _ = worker.end();
+            return Err(fault);
+        }
+        let is_empty = matches!((&worker.room, &self.slot.parents),
+            (Room::Group(_, group), Some(parents)) if group.is_empty(parents, true));
+        if !is_empty {
+            return self.replace_worker(worker.end()?);
+        }
+        if !self.make_way(&worker.room)? {
+            return self.dismiss(worker);
+        }
+        self.idle = Some(worker);
+        Ok(())
+    }
+
+    /// Ends every process of a sandbox, and returns what had been made for its worker.
+    fn tear_down(&mut self, sandbox: Sandbox) -> Step<Room> {
+        let room = sandbox.worker.end()?;
         if let (Isolation::Trusted { base }, Room::Directory(name)) =
-            (&self.slot.setup.isolation, &sandbox.room)
+            (&self.slot.setup.isolation, &room)
         {
-            kill_children(&self.slot.proc, &self.others(&sandbox)).step("end the programs")?;
+            kill_children(&self.slot.proc, &self.lasting()).step("end the programs")?;
             let _ = std::fs::remove_dir_all(format!("{base}/{name}"));
-            return Ok(());
         }
-        if sandbox.init > 0 {
-            // It may have been killed already, when the worker died. It ends only after every process of its namespace, and some of
-            // those may be children of the worker, which this process has to reap now.
-            let _ = sys::kill(sandbox.init, libc::SIGKILL);
-            self.reap_until(sandbox.init, &sandbox)?;
+        if let Some(init) = sandbox.init {
+            self.end_init(init, None)?;
         }
-        if let (Room::Group(number, group), Some(parents)) = (sandbox.room, &self.slot.parents) {
-            let mut emptied = (number, group.emptied(parents).step("empty the groups")?);
-            if let Some(mut idle) = self.idle.take() {
-                if idle.0 < emptied.0 {
-                    std::mem::swap(&mut idle, &mut emptied);
-                }
-                idle.1.remove(parents).step("remove the groups")?;
-            }
-            self.idle = Some(emptied);
+        Ok(room)
+    }
+
+    /// Forks an idle worker into the room of one that has ended, unless the idle one has a better room.
+    fn replace_worker(&mut self, room: Room) -> Step<()> {
+        if !self.make_way(&room)? {
+            return self.vacate(room);
+        }
+        if let (Room::Group(number, group), Some(parents)) = (room, &self.slot.parents) {
+            let group = group.emptied(parents).step("empty the groups")?;
+            self.idle = Some(self.fork_worker(Room::Group(number, group))?);
         }
         Ok(())
     }
 
-    fn others(&self, gone: &Sandbox) -> Vec<libc::pid_t> {
-        self.sandboxes
-            .iter()
-            .filter(|other| other.id != gone.id)
-            .map(|other| other.worker)
-            .collect()
+    /// Dismisses the idle worker if its group has a higher number than that of `room`. Says whether there is none now.
+    fn make_way(&mut self, room: &Room) -> Step<bool> {
+        let is_worse = |idle: &mut WorkerHandle| idle.room.number() > room.number();
+        if let Some(idle) = self.idle.take_if(is_worse) {
+            self.dismiss(idle)?;
+        }
+        Ok(self.idle.is_none())
     }
 
-    fn reap_until(&self, wanted: libc::pid_t, sandbox: &Sandbox) -> Step<()> {
+    /// Ends a worker that is in no sandbox.
+    fn dismiss(&self, worker: WorkerHandle) -> Step<()> {
+        self.vacate(worker.end()?)
+    }
+
+    fn vacate(&self, room: Room) -> Step<()> {
+        match (room, &self.slot.parents) {
+            (Room::Group(_, group), Some(parents)) => {
+                group.remove(parents).step("remove the groups")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The children that belong to other sandboxes than the one being removed, or to none.
+    fn lasting(&self) -> Vec<libc::pid_t> {
+        let sandboxes = self.sandboxes.iter();
+        let theirs = sandboxes.flat_map(|it| [Some(it.worker.pid), it.init]);
+        let idle = self.idle.as_ref().map(|worker| worker.pid);
+        theirs.chain([idle]).flatten().collect()
+    }
+
+    /// Kills and reaps an init; `spared` is its worker, if that lives on.
+    fn end_init(&self, wanted: libc::pid_t, spared: Option<libc::pid_t>) -> Step<()> {
+        // It ends only after every process of its namespace. Some of those may be
+        // children of a dead worker, which this process has to reap.
+        let _ = sys::kill(wanted, libc::SIGKILL);
         let deadline = sys::now_ns() + 5_000_000_000;
-        let others = self.others(sandbox);
+        let others: Vec<_> = self.lasting().into_iter().chain(spared).collect();
         // Usually no program is left and the init ends by itself, so that no children need be listed.
         if let Ok(pidfd) = sys::pidfd_open(wanted) {
             let _ = sys::poll(&mut [sys::readable(pidfd.as_raw_fd())], Some(UNAIDED));

@@ -1,4 +1,4 @@
-//! What the sandboxes of a slot share, and what a worker tells about its own.
+//! What the sandboxes of a slot share, and what its shim and its workers tell each other.
 
 use std::os::fd::OwnedFd;
 
@@ -7,12 +7,22 @@ use runner::protocol::{Fault, Setup};
 
 use crate::groups::{Group, Parents};
 
-/// What a worker tells the shim once, when it has built its sandbox or failed to.
+/// What the shim tells a worker.
 #[derive(Encode, Decode)]
-pub(crate) struct WorkerBuilt {
-    /// The process id of the sandbox's init, 0 if there is none.
-    pub(crate) init: i32,
-    pub(crate) result: Result<(), Fault>,
+pub(crate) enum ToWorker {
+    /// Serve a new sandbox. The descriptors are the host's socket and, in a native sandbox, that of its init.
+    Enter,
+    /// Read from the host now. Only the worker of a virtual machine waits for this.
+    Begin,
+}
+
+/// What a worker tells the shim.
+#[derive(Encode, Decode)]
+pub(crate) enum FromWorker {
+    /// It is in its sandbox, or has failed and ends.
+    Entered(Result<(), Fault>),
+    /// The host has ended the sandbox between two requests. The worker holds nothing of it, and can serve another.
+    Left,
 }
 
 /// What every worker of the slot inherits.
@@ -31,10 +41,20 @@ pub(crate) struct Slot {
     pub(crate) null: OwnedFd,
 }
 
-/// What the shim has made for a new sandbox.
+/// What the shim has made for a new worker.
 pub(crate) enum Room {
     /// Its number among those of the slot, and itself.
     Group(u32, Group),
     /// The name of a trusted sandbox's directory.
     Directory(String),
+}
+
+impl Room {
+    /// The number of its group.
+    pub(crate) fn number(&self) -> Option<u32> {
+        match self {
+            Self::Group(number, _) => Some(*number),
+            Self::Directory(_) => None,
+        }
+    }
 }

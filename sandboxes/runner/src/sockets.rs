@@ -40,6 +40,11 @@ impl Sockets {
         Ok(count.fold(0, |number, digit| number * 10 + u64::from(digit - b'0')))
     }
 
+    /// Whether there were none after the last run.
+    pub(crate) fn are_gone(&self) -> bool {
+        self.usual == 0
+    }
+
     /// Has the sockets collected that dead processes left in flight.
     pub(crate) fn collect(&mut self) -> Result<()> {
         let mut now = self.now()?;

@@ -11,7 +11,7 @@ use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
 pub(crate) use self::clocks::{coarse_time, now_ns, own_cpu_ns};
 pub(crate) use self::mounts::{
-    attach, chroot, detach, mount, name_host, pivot_here, protect, setns, unshare,
+    attach, chroot, detach, fork_into, mount, name_host, pivot_here, protect, setns, unshare,
 };
 pub(crate) use self::signals::{child_dies_within, heed_signals, outlive_readers, watch_children};
 
@@ -416,6 +416,32 @@ pub(crate) fn any_dead_child() -> Result<Option<libc::pid_t>> {
 pub(crate) fn return_memory() {
     // SAFETY: touches free memory only.
     unsafe { libc::malloc_trim(0) };
+}
+
+/// The most that this process has had in memory, bytes.
+pub(crate) fn peak_bytes() -> u64 {
+    // SAFETY: `rusage` is plain data for which zero is valid; the call fills it in, and cannot fail for this process.
+    let usage = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::getrusage(libc::RUSAGE_SELF, &raw mut usage);
+        usage
+    };
+    usage.ru_maxrss.cast_unsigned() * 1024
+}
+
+/// Has this much more in memory for a moment, and returns [`peak_bytes`].
+pub(crate) fn raise_peak(bytes: usize) -> Result<u64> {
+    let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_POPULATE;
+    let access = libc::PROT_READ | libc::PROT_WRITE;
+    // SAFETY: the map is new, nothing refers to it, and it is removed with its own length.
+    unsafe {
+        let map = libc::mmap(std::ptr::null_mut(), bytes, access, flags, -1, 0);
+        if map == libc::MAP_FAILED {
+            return Err(Error::last_os_error());
+        }
+        libc::munmap(map, bytes);
+    }
+    Ok(peak_bytes())
 }
 
 /// `fork`: in the child `Ok(0)`.

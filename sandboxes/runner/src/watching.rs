@@ -190,12 +190,12 @@ impl Worker<'_> {
             piped_bytes = dialogue.written(self.proc, pid);
         }
         let talks = output.dialogue().is_some();
-        let before = self.account.as_ref().filter(|_| talks);
+        let before = self.account.filter(|_| talks);
         let before = before.and_then(dialogue::account);
         let reaped = sys::wait(pid, libc::WNOHANG).step("reap the program")?;
         if let (Some(dialogue), Some(before)) = (output.dialogue(), before) {
             // In a user namespace the account of a dead process cannot be read, but it is added to this process's when it is reaped.
-            let after = self.account.as_ref().and_then(dialogue::account);
+            let after = self.account.and_then(dialogue::account);
             let inherited = after.unwrap_or(before).saturating_sub(before);
             piped_bytes = piped_bytes.max(dialogue.inherited(inherited));
         }

@@ -15,15 +15,12 @@ use crate::descriptors::{ChildTable, aside};
 use crate::faults::{Named, Step, broken};
 use crate::files::{self, Bounds};
 use crate::groups::Parents;
-use crate::init::Init;
-use crate::jail::{First, Jail};
+use crate::jail::Jail;
 use crate::outputs::{Outputs, StandardError};
-use crate::root::{BOX, TREE};
-use crate::slot::{Room, Slot, WorkerBuilt};
-use crate::sockets::Sockets;
+use crate::slot::Slot;
 use crate::spawn::ChildStack;
 use crate::untouched::Untouched;
-use crate::{landlock, restraint, sys, taking, trusted};
+use crate::{restraint, sys, taking};
 
 /// Descriptors beside one reply.
 const FILES_PER_REPLY: usize = 64;
@@ -32,17 +29,17 @@ const FILES_PER_REPLY: usize = 64;
 /// so the worker never waits for it.
 const OUTCOMES_HELD: usize = 10;
 
-/// Everything a sandbox's worker holds.
+/// Everything a worker holds of one sandbox.
 pub(crate) struct Worker<'a> {
     pub(crate) channel: Channel,
     pub(crate) jail: Jail<'a>,
     /// This process's own descriptors, as files to open again.
-    pub(crate) own: OwnedFd,
+    pub(crate) own: &'a OwnedFd,
     /// The host's `/proc`.
     pub(crate) proc: &'a OwnedFd,
     pub(crate) null: &'a OwnedFd,
     /// `/proc/self/io`: what this process and all that it has reaped have written, among other things.
-    pub(crate) account: Option<OwnedFd>,
+    pub(crate) account: Option<&'a OwnedFd>,
     pub(crate) uid: Option<u32>,
     /// Programs run as the worker's own user. Files that they must not change have to be protected against their owner, too.
     pub(crate) shares_user: bool,
@@ -61,7 +58,7 @@ pub(crate) struct Worker<'a> {
     /// Whether some run has brought a file as its program.
     pub(crate) has_program: bool,
     /// Readable when a child has died.
-    pub(crate) deaths: OwnedFd,
+    pub(crate) deaths: &'a OwnedFd,
     /// Runs up to this number are cancelled.
     pub(crate) cancelled_through: u64,
     pub(crate) runs_started: u64,
@@ -80,168 +77,67 @@ pub(crate) struct Worker<'a> {
     queue: VecDeque<(Request, Vec<OwnedFd>)>,
 }
 
-/// Runs a worker to its end, in a process that the shim has just forked. Over `report` it says whether it could be built. A gated
-/// worker then waits until the shim closes the other end of `report` before it reads any request.
-pub(crate) fn run(slot: &Slot, room: Room, socket: OwnedFd, report: OwnedFd, gated: bool) -> ! {
-    let mut report = Channel::new(report);
-    let mut init = 0;
-    let (mut worker, result) = match build(slot, room, socket, &mut init) {
-        Ok(worker) => (Some(worker), Ok(())),
-        Err(fault) => (None, Err(fault)),
-    };
-    let told = report.send(&WorkerBuilt { init, result }, &[]);
-    while gated && matches!(report.fill(true), Ok(true)) {}
-    drop(report);
-    let outcome = match (worker.as_mut(), told) {
-        (Some(worker), Ok(())) => worker.serve(),
-        _ => Err(broken("start the worker")),
-    };
-    sys::exit_now(i32::from(outcome.is_err()));
+/// What a worker's process holds whichever sandbox it serves.
+pub(crate) struct Process {
+    own: OwnedFd,
+    account: Option<OwnedFd>,
+    deaths: OwnedFd,
+    child_table: ChildTable,
 }
 
-fn build<'a>(slot: &'a Slot, room: Room, socket: OwnedFd, init_pid: &mut i32) -> Step<Worker<'a>> {
-    sys::name_process(c"gavel-worker");
-    restraint::tie_to_shim()?;
-    let directory = libc::O_RDONLY | libc::O_DIRECTORY;
-    let own = sys::openat(slot.proc.as_raw_fd(), c"self/fd", directory, 0)
-        .step("open our own descriptors")?;
-    let (jail, work, place) = match (&slot.setup.isolation, &slot.parents, room) {
-        (Isolation::Native { .. }, Some(parents), Room::Group(_, mut group)) => {
-            new_namespaces(parents)?;
-            let init = Init::fork(&slot.setup).step("start the init")?;
-            *init_pid = init.pid;
-            if let Some(network) = slot.network.as_ref().filter(|_| landlock::scopes_sockets()) {
-                sys::setns(network.as_raw_fd(), libc::CLONE_NEWNET).step("enter the network")?;
-            }
-            let place = open_box(slot.setup.isolation.shares_user())?;
-            sys::chroot(TREE).step("change the root")?;
-            sys::chdir("/tmp").step("enter the work directory")?;
-            let work = sys::open("/tmp", directory).step("open the work directory")?;
-            group.enter().step("enter the group")?;
-            (
-                Jail::Native {
-                    group,
-                    parents,
-                    first: First::Init(init),
-                    sockets: Some(Sockets::count_from(&slot.proc).step("count sockets")?),
-                    is_alone: slot.is_alone,
-                },
-                work,
-                place,
-            )
-        }
-        (Isolation::Trusted { base }, _, Room::Directory(name)) => {
-            sys::prctl(libc::PR_SET_CHILD_SUBREAPER, 1).step("become a subreaper")?;
-            let (work, place) = trusted_directories(base, &name, slot.setup.uid)?;
-            (
-                Jail::Trusted(trusted::Trusted::new(&slot.proc)),
-                work,
-                place,
-            )
-        }
-        _ => return Err(broken("find the groups of the slot")),
-    };
-    let channel = conversation(slot, socket)?;
-    Worker::assemble(slot, channel, own, jail, (work, place))
-}
-
-/// Opens the box to put files into. Where programs run as the worker's user, they see it through a read-only mount, and this opens the
-/// writable one and takes it out of the tree.
-fn open_box(shares_user: bool) -> Step<OwnedFd> {
-    let directory = libc::O_RDONLY | libc::O_DIRECTORY;
-    if !shares_user {
-        return sys::open(&format!("{TREE}/box"), directory).step("open the box");
+impl Process {
+    /// Restricts this process as programs are to be, for good. Its root is that of a sandbox by now.
+    pub(crate) fn restrict(slot: &Slot) -> Step<Self> {
+        let kept = |file| aside(file).step("keep a descriptor");
+        let directory = libc::O_RDONLY | libc::O_DIRECTORY;
+        let own = sys::openat(slot.proc.as_raw_fd(), c"self/fd", directory, 0)
+            .step("open our own descriptors")?;
+        let account = restraint::use_own_files(&slot.proc)?;
+        let deaths = sys::watch_children().step("watch children")?;
+        restraint::restrict(slot)?;
+        Ok(Self {
+            own: kept(own)?,
+            account: account.map(kept).transpose()?,
+            deaths: kept(deaths)?,
+            child_table: ChildTable::supported(),
+        })
     }
-    let place = sys::open(BOX, directory).step("open the box")?;
-    sys::detach(BOX).step("hide the box")?;
-    Ok(place)
-}
-
-/// The channel to the host, in the form that the slot's setup asks for.
-fn conversation(slot: &Slot, socket: OwnedFd) -> Step<Channel> {
-    let socket = aside(socket).step("keep the host's socket")?;
-    if !slot.setup.over_stream {
-        return Ok(Channel::new(socket));
-    }
-    sys::outlive_readers().step("block a signal")?;
-    let writer = socket.try_clone().step("make a stream of the socket")?;
-    Ok(Channel::over_stream(socket, writer))
-}
-
-/// The network namespace is the slot's: it is empty, and making one costs more than all others together. Only where Landlock cannot
-/// keep the abstract sockets of two sandboxes apart does each sandbox get its own.
-fn new_namespaces(parents: &Parents) -> Step<()> {
-    let network = if landlock::scopes_sockets() {
-        0
-    } else {
-        libc::CLONE_NEWNET
-    };
-    let flags =
-        libc::CLONE_NEWNS | libc::CLONE_NEWPID | libc::CLONE_NEWIPC | libc::CLONE_NEWUTS | network;
-    // On version 2 the worker stays in the shim's cgroup namespace: it could start no program in a group outside of its own.
-    let flags = match parents {
-        Parents::V1 { .. } => flags | libc::CLONE_NEWCGROUP,
-        Parents::V2 { .. } => flags,
-    };
-    sys::unshare(flags).step("make namespaces")?;
-    sys::name_host(c"box").step("set the host name")
-}
-
-fn trusted_directories(base: &str, name: &str, uid: Option<u32>) -> Step<(OwnedFd, OwnedFd)> {
-    let root = format!("{base}/{name}");
-    let (work, place) = (format!("{root}/work"), format!("{root}/box"));
-    for path in [&root, &work, &place] {
-        std::fs::create_dir(path).step("make the directories of the sandbox")?;
-    }
-    if let Some(uid) = uid {
-        std::os::unix::fs::chown(&work, Some(uid), Some(uid))
-            .step("give the work directory away")?;
-    }
-    sys::chdir(&work).step("enter the work directory")?;
-    let flags = libc::O_RDONLY | libc::O_DIRECTORY;
-    Ok((
-        sys::open(&work, flags).step("open the work directory")?,
-        sys::open(&place, flags).step("open the box")?,
-    ))
 }
 
 impl<'a> Worker<'a> {
-    /// A worker in what has been built around it, restricted as programs are to be; `places` are the work directory and the box.
+    /// A worker in what has been built around it; `places` are the work directory and the box.
     pub(crate) fn assemble(
         slot: &'a Slot,
         channel: Channel,
-        own: OwnedFd,
+        process: &'a Process,
         jail: Jail<'a>,
         (work, place): (OwnedFd, OwnedFd),
     ) -> Step<Self> {
         let kept = |file| aside(file).step("keep a descriptor");
-        let account = restraint::use_own_files(&slot.proc)?;
-        let deaths = sys::watch_children().step("watch children")?;
         let processor = match (&slot.setup.isolation, &slot.parents) {
             (Isolation::Container { .. }, Some(Parents::V2 { .. })) => {
                 Some(sys::processor(slot.setup.cpu).step("name the processor")?)
             }
             _ => None,
         };
-        restraint::restrict(slot)?;
         Ok(Worker {
             channel,
             jail,
-            own: kept(own)?,
+            own: &process.own,
             proc: &slot.proc,
             null: &slot.null,
-            account: account.map(kept).transpose()?,
+            account: process.account.as_ref(),
             uid: slot.setup.uid,
             shares_user: slot.setup.isolation.shares_user(),
             gives_files: slot.setup.isolation.gives_files(),
             new_sessions: matches!(slot.setup.isolation, Isolation::Container { .. }),
-            child_table: ChildTable::supported(),
+            child_table: process.child_table,
             processor,
             outputs: Outputs::default(),
             stderr: StandardError::new().step("make a pipe for standard error")?,
             stack: ChildStack::new(),
             has_program: false,
-            deaths: kept(deaths)?,
+            deaths: &process.deaths,
             cancelled_through: 0,
             runs_started: 0,
             heard: VecDeque::new(),

@@ -83,7 +83,7 @@ fn owned_network() -> Result<()> {
         let made = sys::unshare(libc::CLONE_NEWUSER | libc::CLONE_NEWNET)
             .and_then(|()| sys::open("/proc/self/ns/net", libc::O_RDONLY));
         let sent =
-            made.and_then(|made| handover::send(theirs.as_raw_fd(), b".", Some(made.as_raw_fd())));
+            made.and_then(|made| handover::send(theirs.as_raw_fd(), b".", &[made.as_raw_fd()]));
         sys::exit_now(
             sent.err()
                 .and_then(|error| error.raw_os_error())
@@ -94,7 +94,9 @@ fn owned_network() -> Result<()> {
     let (_, made) = handover::receive(ours.as_raw_fd(), &mut [0])?;
     let errno = sys::wait(child, 0)?.map_or(0, |(_, status, _)| libc::WEXITSTATUS(status));
     sys::setns(
-        made.ok_or(Error::from_raw_os_error(errno))?.as_raw_fd(),
+        made.first()
+            .ok_or(Error::from_raw_os_error(errno))?
+            .as_raw_fd(),
         libc::CLONE_NEWNET,
     )
 }

@@ -101,6 +101,19 @@ pub(crate) fn unshare(flags: c_int) -> Result<()> {
     unsafe { call(libc::SYS_unshare, [flags.into(), 0, 0, 0, 0]) }
 }
 
+/// `fork`, with the child in these new namespaces; there it returns `Ok(0)`. The C library does not learn of it, so the child must start no
+/// thread.
+pub(crate) fn fork_into(namespaces: c_int) -> Result<libc::pid_t> {
+    // `struct clone_args`, of which only the flags and the signal of the child's end are set.
+    let mut arguments = [0_u64; 8];
+    arguments[0] = namespaces.cast_unsigned().into();
+    arguments[4] = libc::SIGCHLD.cast_unsigned().into();
+    let (at, size) = (arguments.as_ptr(), size_of_val(&arguments));
+    // SAFETY: pointer and size are those of the arguments. The process has one thread, and the child has a copy of its memory.
+    let pid = check_long(unsafe { libc::syscall(libc::SYS_clone3, at, size, password()) })?;
+    Ok(libc::pid_t::try_from(pid).unwrap_or(-1))
+}
+
 pub(crate) fn setns(namespace: RawFd, kind: c_int) -> Result<()> {
     // SAFETY: no pointers; the process has one thread, so nobody is surprised.
     unsafe { call(libc::SYS_setns, [namespace.into(), kind.into(), 0, 0, 0]) }

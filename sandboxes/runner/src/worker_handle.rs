@@ -1,0 +1,46 @@
+//! The shim's handle of a worker: sends it into a sandbox, hears that it has left, and ends it.
+
+use std::os::fd::RawFd;
+use std::time::Duration;
+
+use crate::channel::Channel;
+use crate::faults::{Named, Step, broken};
+use crate::slot::{FromWorker, Room, ToWorker};
+use crate::sys;
+
+/// How long a worker may take to leave a sandbox that the host has ended. One that takes longer is in the middle of a run.
+const LEAVING: Duration = Duration::from_millis(5);
+
+/// One worker, a child of this process.
+pub(crate) struct WorkerHandle {
+    pub(crate) pid: libc::pid_t,
+    pub(crate) room: Room,
+    /// Readable when the worker has left its sandbox, or has died.
+    pub(crate) channel: Channel,
+}
+
+impl WorkerHandle {
+    /// Sends it into a sandbox, and waits until it is there.
+    pub(crate) fn enter(&mut self, descriptors: &[RawFd]) -> Step<()> {
+        // One that has failed already may have said why.
+        let _ = self.channel.send(&ToWorker::Enter, descriptors);
+        match self.channel.receive().step("read the worker's status")? {
+            Some((FromWorker::Entered(result), _)) => result,
+            _ => Err(broken("start the worker (it died)")),
+        }
+    }
+
+    /// Whether it leaves its sandbox, and can serve another.
+    pub(crate) fn leaves(&mut self) -> bool {
+        let mut watched = [sys::readable(self.channel.raw())];
+        sys::poll(&mut watched, Some(LEAVING)).is_ok_and(|ready| ready > 0)
+            && matches!(self.channel.receive(), Ok(Some((FromWorker::Left, _))))
+    }
+
+    /// Kills and reaps it.
+    pub(crate) fn end(self) -> Step<Room> {
+        let _ = sys::kill(self.pid, libc::SIGKILL);
+        sys::wait(self.pid, 0).step("reap the worker")?;
+        Ok(self.room)
+    }
+}
