@@ -1,8 +1,12 @@
 //! What one program did, measured from outside it.
 
 use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
+
+use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 /// How a program ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,13 +32,87 @@ pub enum Stop {
     Cancelled,
 }
 
-/// Captured output: a file nobody else writes any more. Read it with `pread` or map it; its offset is unspecified.
+/// Captured output, which nobody writes any more; cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Captured {
-    /// The bytes, from offset 0. Recycled by the sandbox once every clone is dropped.
-    pub file: Arc<File>,
-    /// How many there are.
+    held: Held,
+    /// How many bytes there are.
     pub len: u64,
+}
+
+#[derive(Clone, Debug)]
+enum Held {
+    Bytes(Arc<Vec<u8>>),
+    /// Its offset is unspecified, and it may be longer than the output.
+    File(Arc<File>),
+}
+
+impl Captured {
+    /// These bytes.
+    #[must_use]
+    pub fn of_bytes(bytes: Vec<u8>) -> Self {
+        Self {
+            len: bytes.len() as u64,
+            held: Held::Bytes(Arc::new(bytes)),
+        }
+    }
+
+    /// The first `len` bytes of a file.
+    #[must_use]
+    pub fn of_file(file: File, len: u64) -> Self {
+        Self {
+            held: Held::File(Arc::new(file)),
+            len,
+        }
+    }
+
+    /// Its first bytes, at most so many.
+    ///
+    /// # Errors
+    /// When its file cannot be read.
+    pub fn start(&self, most: u64) -> io::Result<Vec<u8>> {
+        let len = usize::try_from(self.len.min(most)).map_err(io::Error::other)?;
+        match &self.held {
+            Held::Bytes(bytes) => Ok(bytes[..len.min(bytes.len())].to_vec()),
+            Held::File(file) => {
+                let mut bytes = vec![0; len];
+                file.read_exact_at(&mut bytes, 0)?;
+                Ok(bytes)
+            }
+        }
+    }
+
+    /// All of it.
+    ///
+    /// # Errors
+    /// When its file cannot be read.
+    pub fn bytes(&self) -> io::Result<Vec<u8>> {
+        self.start(self.len)
+    }
+
+    /// A file that begins with it, for another program or to be read with `pread`.
+    ///
+    /// # Errors
+    /// When it has no file, and none can be made.
+    pub fn file(&self) -> io::Result<Arc<File>> {
+        match &self.held {
+            Held::Bytes(bytes) => sealed_file(bytes),
+            Held::File(file) => Ok(Arc::clone(file)),
+        }
+    }
+}
+
+/// A file in memory with this content, which nobody can change.
+///
+/// # Errors
+/// When there is no memory or no descriptor for it.
+pub fn sealed_file(content: &[u8]) -> io::Result<Arc<File>> {
+    let flags = MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING;
+    let file = File::from(memfd_create("gavel-content", flags)?);
+    file.write_all_at(content, 0)?;
+    let seals = SealFlags::WRITE | SealFlags::GROW | SealFlags::SHRINK;
+    fcntl_add_seals(&file, seals)?;
+    Ok(Arc::new(file))
 }
 
 /// What one run did. This includes a program's misbehaviour; a failure of the sandbox is a [`crate::sandbox::WallError`].

@@ -9,7 +9,6 @@ mod microvm {
     use std::collections::BTreeSet;
     use std::fs::File;
     use std::io::Write;
-    use std::os::unix::fs::FileExt;
     use std::os::unix::process::ExitStatusExt;
     use std::path::{Path, PathBuf};
     use std::process::{Command, Stdio};
@@ -100,8 +99,7 @@ int main(int count, char **args) {
     async fn run(sandbox: &mut dyn Sandbox, run: Run) -> (Outcome, String) {
         sandbox.start(run).await.unwrap();
         let outcome = sandbox.finish().await.unwrap();
-        let mut text = vec![0; usize::try_from(outcome.stdout.len).unwrap()];
-        outcome.stdout.file.read_exact_at(&mut text, 0).unwrap();
+        let text = outcome.stdout.bytes().unwrap();
         (outcome, String::from_utf8(text).unwrap())
     }
 

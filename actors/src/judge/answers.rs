@@ -5,8 +5,6 @@
 //! last part (`03.out`) where no other testcase ends so. A lone file, whatever it is called, answers the only testcase, or the
 //! only secret one. What has no answer is wrong.
 
-use std::io;
-
 use judging::answers;
 use judging::packages::{MOST_HANDED_IN, ProblemPackage};
 use judging::submissions::SourceFile;
@@ -48,16 +46,9 @@ impl Answers {
     }
 
     /// The answer to a testcase, as if a program had printed it.
-    pub(super) fn get(&self, testcase: usize) -> io::Result<Option<Captured>> {
-        let Some(index) = self.of_testcase.get(testcase).copied().flatten() else {
-            return Ok(None);
-        };
-        let content = &self.files[index].content;
-
-        Ok(Some(Captured {
-            file: super::output::memory_file(content)?,
-            len: content.len() as u64,
-        }))
+    pub(super) fn get(&self, testcase: usize) -> Option<Captured> {
+        let index = self.of_testcase.get(testcase).copied().flatten()?;
+        Some(Captured::of_bytes(self.files[index].content.to_vec()))
     }
 }
 

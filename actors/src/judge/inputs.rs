@@ -14,7 +14,6 @@ use super::environment::Environment;
 use super::errors::{AttemptError, Trouble};
 use super::evidence::evidence;
 use super::jury::{self, JuryProgram};
-use super::output::read_start;
 use super::prepared::input_files;
 use crate::pool::{SlotLease, Urgency};
 use crate::sandbox::SandboxHandle;
@@ -141,7 +140,7 @@ fn refusal(
     }
     let mut said = outcome.stderr.clone();
     if said.is_empty() {
-        said = read_start(&outcome.stdout, SAID_BYTES).unwrap_or_default();
+        said = outcome.stdout.start(SAID_BYTES).unwrap_or_default();
     }
     let said = String::from_utf8_lossy(&said);
     Ok(Some(format!("{}: {}", ended(&evidence), said.trim())))

@@ -11,7 +11,6 @@ use std::sync::Arc;
 use judging::judgements::Attachment;
 use judging::outputs::{STDERR, STDOUT, attach};
 use judging::validation::{Comparison, Flags, compare, compare_readers};
-use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 use sandboxes::outcome::{Captured, Outcome, Stop};
 
 use crate::problems::{Answer, OpenTestcase};
@@ -19,34 +18,25 @@ use crate::problems::{Answer, OpenTestcase};
 /// Outputs up to this size are compared at once: it takes about 0.1 ms, and using another thread would not be worth it.
 const INLINE_BYTES: u64 = 64 << 10;
 
-/// Compares `output` with the answer of `testcase`. `buffer` is scratch space, kept between runs.
+/// Compares `output` with the answer of `testcase`.
 pub(super) async fn compare_output(
     output: &Captured,
     testcase: &Arc<OpenTestcase>,
     flags: &Flags,
-    buffer: &mut Vec<u8>,
 ) -> io::Result<Comparison> {
     if let (Answer::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
-        // At most INLINE_BYTES, hence no truncation.
-        buffer.resize(output.len as usize, 0);
-        output.file.read_exact_at(buffer, 0)?;
-        return Ok(compare(buffer, answer, flags));
+        return Ok(compare(&output.bytes()?, answer, flags));
     }
     let (output, testcase, flags) = (output.clone(), Arc::clone(testcase), flags.clone());
     let compared = tokio::task::spawn_blocking(move || compare_large(&output, &testcase, &flags));
     compared.await.map_err(io::Error::other)?
 }
 
-/// The first `most` bytes of an output.
-pub(super) fn read_start(output: &Captured, most: u64) -> io::Result<Vec<u8>> {
-    read_all(&output.file, output.len.min(most))
-}
-
 /// Standard output and error of a run as attachments, of `most` bytes together.
 pub(super) fn kept(outcome: &Outcome, most: u64) -> io::Result<Vec<Attachment>> {
     // Each gets half at least.
     let for_errors = (outcome.stderr.len() as u64).min(most - outcome.stdout.len.min(most / 2));
-    let stdout = read_start(&outcome.stdout, most - for_errors)?;
+    let stdout = outcome.stdout.start(most - for_errors)?;
     let is_cut =
         (stdout.len() as u64) < outcome.stdout.len || outcome.stop == Some(Stop::OutputLimit);
     let stderr = outcome.stderr[..for_errors as usize].to_vec();
@@ -56,26 +46,13 @@ pub(super) fn kept(outcome: &Outcome, most: u64) -> io::Result<Vec<Attachment>> 
     ])
 }
 
-/// A file in memory with this content, which nobody can change.
-pub(super) fn memory_file(content: &[u8]) -> io::Result<Arc<File>> {
-    let file = File::from(memfd_create(
-        "gavel-content",
-        MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING,
-    )?);
-    file.write_all_at(content, 0)?;
-    fcntl_add_seals(
-        &file,
-        SealFlags::WRITE | SealFlags::GROW | SealFlags::SHRINK,
-    )?;
-    Ok(Arc::new(file))
-}
-
 fn compare_large(
     output: &Captured,
     testcase: &OpenTestcase,
     flags: &Flags,
 ) -> io::Result<Comparison> {
-    let output = Part::of(&output.file, output.len);
+    let file = output.file()?;
+    let output = Part::of(&file, output.len);
     match &testcase.answer {
         Answer::Bytes(answer) => compare_readers(output, answer.as_slice(), flags),
         Answer::File(file, len) => compare_readers(output, Part::of(file, *len), flags),

@@ -42,8 +42,6 @@ pub(super) struct SlotRuns<'a> {
     queue: VecDeque<usize>,
     /// The package's output validators; `None` for the default one.
     pub(super) validators: Option<Validators<'a>>,
-    /// Scratch space for comparing outputs.
-    buffer: Vec<u8>,
 }
 
 /// What became of a run that was to be started ahead.
@@ -74,7 +72,6 @@ impl<'a> SlotRuns<'a> {
             helper,
             queue: VecDeque::new(),
             validators: validators.map(|programs| Validators::new(lease, programs, scoring)),
-            buffer: Vec::new(),
         }
     }
 

@@ -99,15 +99,19 @@ impl<'a> Validators<'a> {
         turn: &Turn<'_>,
         output: &Captured,
     ) -> Result<(Decision, Feedback), WallError> {
+        let output = output.file().map_err(|source| WallError::Step {
+            step: "make a file of an output",
+            source,
+        })?;
         let mut decisions = Vec::new();
         let mut feedback = Feedback::default();
         for index in self.asked(turn.testcase) {
             let (decision, said) = if self.role(index) == Some(TestlibRole::Checker) {
-                let output = Content::File(Arc::clone(&output.file));
+                let output = Content::File(Arc::clone(&output));
                 self.check(index, turn, output).await?
             } else {
                 let (sandbox, mut run) = self.prepare(index, turn).await?;
-                run.stdin = Some(Arc::clone(&output.file));
+                run.stdin = Some(Arc::clone(&output));
                 let outcome = sandbox.run(run).await;
                 self.conclude(index, outcome).await?
             };

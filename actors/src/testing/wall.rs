@@ -258,7 +258,7 @@ impl Scripted {
         match program.as_str() {
             "--version" if take(&self.script.brittle) => return Err(broken()),
             "--version" => {
-                outcome.stdout = captured(b"toy 1.0");
+                outcome.stdout = Captured::of_bytes(b"toy 1.0".to_vec());
                 return Ok(outcome);
             }
             "--check" => {
@@ -290,7 +290,7 @@ impl Scripted {
             self.obey(command, run, &input, &mut outcome, &mut output)
                 .await?;
         }
-        outcome.stdout = captured(&output);
+        outcome.stdout = Captured::of_bytes(output);
         Ok(outcome)
     }
 
@@ -361,17 +361,10 @@ fn blank() -> Outcome {
         oom_kills: 0,
         left_over_processes: 0,
         ended_at: Duration::ZERO,
-        stdout: captured(b""),
+        stdout: Captured::of_bytes(Vec::new()),
         piped_bytes: 0,
         stderr: Vec::new(),
         stderr_len: 0,
-    }
-}
-
-fn captured(bytes: &[u8]) -> Captured {
-    Captured {
-        file: Arc::new(file_of(bytes)),
-        len: bytes.len() as u64,
     }
 }
 

@@ -1,7 +1,6 @@
-//! Where a program's two outputs go: standard output into a file of the host or to another program, standard error into a pipe of
+//! Where a program's two outputs go: standard output into a file in memory or to another program, standard error into a pipe of
 //! ours.
 
-use std::collections::HashMap;
 use std::io::{ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
@@ -11,30 +10,24 @@ use crate::faults::{Named, Step};
 use crate::pump::Pump;
 use crate::sys;
 
-/// The host's output files, by number. The host hands each over once and says which one a run uses. Where it cannot, there is
-/// one file of our own, whose content is sent after each run.
+/// The file that the runs of a sandbox write their standard output into, one after the other.
 #[derive(Default)]
 pub(crate) struct Outputs {
-    hosts: HashMap<u32, OwnedFd>,
     own: Option<OwnedFd>,
 }
 
 impl Outputs {
-    pub(crate) fn keep(&mut self, number: u32, file: OwnedFd) -> Result<()> {
-        self.hosts.insert(number, aside(file)?);
-        Ok(())
+    /// Gives the file away; the next run gets a new one.
+    pub(crate) fn take(&mut self) -> Option<OwnedFd> {
+        self.own.take()
     }
 
-    pub(crate) fn get(&self, number: u32) -> Option<RawFd> {
-        self.hosts.get(&number).map(AsRawFd::as_raw_fd)
-    }
-
-    /// Our own, made when it is first asked for.
+    /// The file, made when it is first asked for.
     pub(crate) fn own(&mut self, uid: Option<u32>) -> Result<RawFd> {
         if let Some(file) = &self.own {
             return Ok(file.as_raw_fd());
         }
-        let file = sys::memfd(c"gavel-output", 0)?;
+        let file = aside(sys::memfd(c"gavel-output", 0)?)?;
         let raw = file.as_raw_fd();
         // A program may open /dev/stdout; nobody else may open it.
         // SAFETY: no pointers.
@@ -50,8 +43,7 @@ impl Outputs {
 
 /// What a run's standard output is connected to.
 pub(crate) enum OutputFile {
-    Kept(i32),
-    Inline(OwnedFd),
+    Kept(RawFd),
     /// Nothing is kept: another program reads it.
     Piped(Dialogue),
 }
@@ -60,7 +52,6 @@ impl OutputFile {
     pub(crate) fn raw(&self) -> i32 {
         match self {
             Self::Kept(fd) => *fd,
-            Self::Inline(fd) => fd.as_raw_fd(),
             Self::Piped(dialogue) => dialogue.output(),
         }
     }
@@ -69,14 +60,14 @@ impl OutputFile {
     pub(crate) fn input(&self) -> Option<i32> {
         match self {
             Self::Piped(dialogue) => dialogue.input(),
-            Self::Kept(_) | Self::Inline(_) => None,
+            Self::Kept(_) => None,
         }
     }
 
     pub(crate) fn dialogue(&mut self) -> Option<&mut Dialogue> {
         match self {
             Self::Piped(dialogue) => Some(dialogue),
-            Self::Kept(_) | Self::Inline(_) => None,
+            Self::Kept(_) => None,
         }
     }
 

@@ -306,14 +306,7 @@ pub enum Program {
 /// Where standard output goes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Output {
-    /// A file of the host: kept by the worker under this number; the descriptor travels with its first use.
-    Kept {
-        /// The number.
-        number: u32,
-        /// Whether the descriptor travels with this frame.
-        travels: bool,
-    },
-    /// Sent back inline in [`Measured::stdout`].
+    /// Over a socket: up to [`INLINE_OUTPUT_BYTES`] are sent back in [`Measured::stdout`], more as a descriptor beside [`Reply::Finished`].
     Inline,
     /// Sent back with [`Reply::Finished`] as an attachment, if it is not empty.
     Attached,
@@ -333,6 +326,10 @@ impl Output {
         matches!(self, Self::Pipe | Self::Pumped { .. })
     }
 }
+
+/// The longest output that travels inside its outcome, bytes. Those of all queued runs fit into the socket together, so a worker need not wait
+/// for the host while a program runs.
+pub const INLINE_OUTPUT_BYTES: u64 = 8 << 10;
 
 /// How much of a dialogue may be under way in one direction before the receiver has taken it, bytes.
 pub const PIPED_BYTES: usize = 64 << 10;

@@ -4,7 +4,8 @@ use std::ffi::CString;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::{
-    Blob, Ended, Fault, FaultKind, Measured, Output, Program, RunRequest, Stopped,
+    Blob, Ended, Fault, FaultKind, INLINE_OUTPUT_BYTES, Measured, Output, Program, RunRequest,
+    Stopped,
 };
 
 use crate::descriptors;
@@ -20,9 +21,8 @@ use crate::{files, outputs, sys};
 /// What a run needs, and the files that have to stay open for it.
 struct Streams {
     launch: Launch,
-    /// Keep the descriptors open until the program has its own.
+    /// Keeps the descriptor open until the program has its own.
     _stdin: Option<OwnedFd>,
-    _stdout: Option<OwnedFd>,
     output: OutputFile,
     /// The other end of a stream is a pipe whose reader waits for its end, so it must not stay open here.
     awaited: bool,
@@ -125,7 +125,7 @@ impl Worker<'_> {
             Some(Blob::Inline(bytes)) => Some(memory_file(&bytes)?),
             Some(Blob::Mount) => return Err(broken("use a mount as standard input")),
         };
-        let mut awaited = !matches!(run.stdout, Output::Kept { .. });
+        let mut awaited = run.stdout != Output::Inline;
         let stdin = match stdin {
             None => None,
             Some(file) => {
@@ -135,7 +135,7 @@ impl Worker<'_> {
                 Some(again.unwrap_or(file))
             }
         };
-        let (stdin, output, stdout) = self.output(run, stdin, &mut next)?;
+        let (stdin, output) = self.output(run, stdin, &mut next)?;
         self.stderr
             .begin(run.stderr_bytes)
             .step("prepare standard error")?;
@@ -153,7 +153,7 @@ impl Worker<'_> {
                 .map(AsRawFd::as_raw_fd)
                 .or(output.input())
                 .unwrap_or(self.null.as_raw_fd()),
-            stdout: stdout.as_ref().map_or(output.raw(), AsRawFd::as_raw_fd),
+            stdout: output.raw(),
             joins_errors: run.joins_errors,
             directory,
             uid: self.uid,
@@ -178,23 +178,17 @@ impl Worker<'_> {
         Ok(Streams {
             launch,
             _stdin: stdin,
-            _stdout: stdout,
             output,
             awaited,
         })
     }
 
-    /// Makes the programs' user the owner of a file, where the host could not: a program may open `/dev/stdout`.
-    fn give(&self, file: &OwnedFd) -> std::io::Result<()> {
-        files::give(file, self.uid.filter(|_| self.gives_files))
-    }
-
-    /// As [`Self::give`], but only if it is a pipe.
+    /// Makes the programs' user the owner of a pipe, where the host could not: a program may open `/dev/stdout`.
     fn give_pipe(&self, end: &OwnedFd) -> std::io::Result<()> {
         if sys::fstat(end.as_raw_fd())?.st_mode & libc::S_IFMT != libc::S_IFIFO {
             return Ok(());
         }
-        self.give(end)
+        files::give(end, self.uid.filter(|_| self.gives_files))
     }
 
     /// A file that a program may read and must not change, although it may be its owner.
@@ -246,48 +240,29 @@ impl Worker<'_> {
         run: &RunRequest,
         stdin: Option<OwnedFd>,
         next: &mut impl FnMut(&str) -> Step<OwnedFd>,
-    ) -> Step<(Option<OwnedFd>, OutputFile, Option<OwnedFd>)> {
-        let write_only = |file: &OwnedFd| {
-            reopen(self.own, file.as_raw_fd(), libc::O_WRONLY).step("open standard output")
-        };
-        let (number, travels) = match &run.stdout {
-            Output::Kept { number, travels } => (*number, *travels),
+    ) -> Step<(Option<OwnedFd>, OutputFile)> {
+        match &run.stdout {
             Output::Pipe => {
                 let pipe = next("standard output")?;
                 // The input as well. It is the partner's output, and the partner, which may start later, may open it again.
                 for end in stdin.iter().chain([&pipe]) {
                     self.give_pipe(end).step("give a pipe away")?;
                 }
-                let dialogue = Dialogue::new(stdin, pipe)?;
-                return Ok((None, OutputFile::Piped(dialogue), None));
+                Ok((None, OutputFile::Piped(Dialogue::new(stdin, pipe)?)))
             }
             Output::Pumped { input } => {
                 let dialogue = Dialogue::pumped(run.number, *input, self.uid)?;
-                return Ok((stdin, OutputFile::Piped(dialogue), None));
+                Ok((stdin, OutputFile::Piped(dialogue)))
             }
-            Output::Attached => {
+            Output::Attached | Output::Inline => {
                 let output = self.outputs.own(self.uid).step("make an output file")?;
                 outputs::rewind(output).step("empty the output file")?;
-                outputs::disown(output).step("disown the output file")?;
-                return Ok((stdin, OutputFile::Kept(output), None));
+                if run.stdout == Output::Attached {
+                    outputs::disown(output).step("disown the output file")?;
+                }
+                Ok((stdin, OutputFile::Kept(output)))
             }
-            Output::Inline => {
-                let file = sys::memfd(c"gavel-output", 0).step("make an output file")?;
-                let stdout = write_only(&file)?;
-                return Ok((stdin, OutputFile::Inline(file), stdout));
-            }
-        };
-        if travels {
-            let file = next("standard output")?;
-            self.give(&file).step("give an output file away")?;
-            let file = write_only(&file)?.unwrap_or(file);
-            let kept = self.outputs.keep(number, file);
-            kept.step("keep an output file")?;
         }
-        let output = self.outputs.get(number);
-        let output = output.ok_or_else(|| broken("find the output file"))?;
-        outputs::rewind(output).step("empty the output file")?;
-        Ok((stdin, OutputFile::Kept(output), None))
     }
 }
 
@@ -326,11 +301,11 @@ fn finished(
     };
     let stdout_bytes = bytes.min(run.output_bytes);
     let mut stdout = Vec::new();
-    if let OutputFile::Inline(file) = output {
+    if run.stdout == Output::Inline && stdout_bytes <= INLINE_OUTPUT_BYTES {
         stdout = vec![0; usize::try_from(stdout_bytes).unwrap_or(0)];
         let mut done = 0;
         while done < stdout.len() {
-            let count = sys::pread(file.as_raw_fd(), &mut stdout[done..], done as i64)
+            let count = sys::pread(output.raw(), &mut stdout[done..], done as i64)
                 .step("read the output")?
                 .len();
             if count == 0 {

@@ -7,11 +7,14 @@
 use std::collections::VecDeque;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::protocol::{FileToPlace, Isolation, Output, Piped, Reply, Request, RunRequest};
+use runner::protocol::{
+    FileToPlace, INLINE_OUTPUT_BYTES, Isolation, Measured, Output, Piped, Reply, Request,
+    RunRequest,
+};
 
 use crate::beginning::HERE;
 use crate::channel::{Channel, Enclosed};
-use crate::descriptors::{ChildTable, aside};
+use crate::descriptors::{self, ChildTable, aside};
 use crate::faults::{Named, Step, broken};
 use crate::files::{self, Bounds};
 use crate::groups::Parents;
@@ -247,6 +250,8 @@ impl Worker<'_> {
         let (number, keep_work) = (run.number, run.keep_work);
         let attached = run.stdout == Output::Attached;
         let result = self.run(run, descriptors).map(Box::new);
+        let is_long = |it: &Measured| !attached && it.stdout_bytes > INLINE_OUTPUT_BYTES;
+        let long = result.as_deref().is_ok_and(is_long);
         let output = match &result {
             Ok(measured) if attached && measured.stdout_bytes > 0 => Some(Enclosed {
                 file: self.outputs.own(self.uid).step("find the output")?,
@@ -260,9 +265,12 @@ impl Worker<'_> {
             .filter(|fault| fault.kind == runner::protocol::FaultKind::Wall)
             .cloned();
         let finished = Reply::Finished { number, result };
-        self.channel
-            .hold_back(&finished, output)
-            .step("answer the host")?;
+        if long {
+            self.hand_over_output(&finished)?;
+        } else {
+            let held = self.channel.hold_back(&finished, output);
+            held.step("answer the host")?;
+        }
         if fatal.is_some() || self.channel.held() >= OUTCOMES_HELD {
             self.channel.flush().step("answer the host")?;
         }
@@ -270,6 +278,15 @@ impl Worker<'_> {
             return Err(fault);
         }
         if keep_work { Ok(()) } else { self.empty_work() }
+    }
+
+    /// Sends an outcome with the file of its output. Nothing of it stays here, so its memory is free as soon as the host has read it.
+    fn hand_over_output(&mut self, finished: &Reply) -> Step<()> {
+        descriptors::let_go(self.null).step("let go of the program's streams")?;
+        let file = self.outputs.take();
+        let file = file.ok_or_else(|| broken("find the output"))?;
+        let sent = self.channel.send(finished, &[file.as_raw_fd()]);
+        sent.step("answer the host")
     }
 
     /// Puts files into the box. A file that is mounted there cannot be replaced, so mounts with the same paths are removed first.

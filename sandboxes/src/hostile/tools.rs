@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::Write;
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -116,13 +115,7 @@ pub(super) async fn run(sandbox: &mut dyn Sandbox, run: Run) -> Result<Outcome, 
 
 /// What it printed.
 pub(super) fn read_back(outcome: &Outcome) -> Result<Vec<u8>, SuiteError> {
-    let mut bytes = vec![0; usize::try_from(outcome.stdout.len).unwrap_or(0)];
-    outcome
-        .stdout
-        .file
-        .read_exact_at(&mut bytes, 0)
-        .map_err(host("read an output"))?;
-    Ok(bytes)
+    outcome.stdout.bytes().map_err(host("read an output"))
 }
 
 /// The verdict in a ruling.

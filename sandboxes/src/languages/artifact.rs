@@ -16,6 +16,9 @@ use crate::sandbox::{Content, PlacedFile};
 
 const MANIFEST: &str = "manifest.toml";
 
+/// What is written at once. Newer kernels keep each such piece together in memory, and start a program the faster the fewer it has.
+const PIECE_BYTES: u64 = 2 << 20;
+
 /// A program as it came out of the sandbox that compiled it; [`Artifact::write`] keeps it.
 #[derive(Debug)]
 pub struct Compiled {
@@ -318,7 +321,11 @@ fn write_file(path: &Path, produced: &Produced) -> Result<ManifestFile, Artifact
             let mut file = file.as_ref();
             file.rewind()
                 .map_err(io_error("rewind the source of", path))?;
-            let mut buffer = vec![0; 64 * 1024];
+            let size = file
+                .metadata()
+                .map_err(io_error("stat the source of", path))?
+                .len();
+            let mut buffer = vec![0; size.clamp(1, PIECE_BYTES) as usize];
             loop {
                 match file
                     .read(&mut buffer)

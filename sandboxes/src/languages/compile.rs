@@ -3,7 +3,6 @@
 
 use std::fmt;
 use std::io::{Read, Seek};
-use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -208,16 +207,9 @@ impl CompileReport {
         self.wall += outcome.wall;
         self.memory_bytes = self.memory_bytes.max(outcome.memory_bytes);
         let most = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
-        let mut said = vec![
-            0;
-            usize::try_from(outcome.stdout.len)
-                .unwrap_or(usize::MAX)
-                .min(most)
-        ];
-        outcome
+        let mut said = outcome
             .stdout
-            .file
-            .read_exact_at(&mut said, 0)
+            .start(plan.bounds.message_bytes)
             .map_err(|source| WallError::Step {
                 step: "read what the compiler said",
                 source,

@@ -1,7 +1,6 @@
 //! Decides whether a language is on: its toy program must compile and run in a sandbox, and its version must be readable
 //! there. Ways to compile are tried best first, so a host without a static libc links dynamically.
 
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -233,17 +232,12 @@ fn input(text: &str) -> std::io::Result<std::fs::File> {
 }
 
 fn stdout(outcome: &Outcome) -> Result<String, Failed> {
-    let mut bytes = vec![0; usize::try_from(outcome.stdout.len).unwrap_or(usize::MAX)];
-    outcome
-        .stdout
-        .file
-        .read_exact_at(&mut bytes, 0)
-        .map_err(|source| {
-            Failed::Wall(WallError::Step {
-                step: "read what the self-test printed",
-                source,
-            })
-        })?;
+    let bytes = outcome.stdout.bytes().map_err(|source| {
+        Failed::Wall(WallError::Step {
+            step: "read what the self-test printed",
+            source,
+        })
+    })?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 

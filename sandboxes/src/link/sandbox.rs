@@ -42,7 +42,6 @@ pub(crate) struct RunnerSandbox {
     /// The programs' user, where the host gives files to it.
     uid: Option<u32>,
     relocate: Option<Relocate>,
-    outputs: Vec<Arc<File>>,
     /// The executable the worker already holds.
     program: Option<Arc<File>>,
     unfinished: VecDeque<Unfinished>,
@@ -94,7 +93,6 @@ impl RunnerSandbox {
             wire,
             uid,
             relocate,
-            outputs: Vec::new(),
             program: None,
             unfinished: VecDeque::new(),
             arrived: VecDeque::new(),

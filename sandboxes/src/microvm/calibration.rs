@@ -52,8 +52,9 @@ pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f
         if outcome.exit != Exit::Code(0) {
             return Err(broken(&ended(&outcome)));
         }
-        let mut text = vec![0; usize::try_from(outcome.stdout.len).unwrap_or(0)];
-        std::os::unix::fs::FileExt::read_exact_at(&*outcome.stdout.file, &mut text, 0)
+        let text = outcome
+            .stdout
+            .bytes()
             .map_err(step("read what the machine computed"))?;
         let result = Measured {
             cpu: after.saturating_sub(before),

@@ -8,7 +8,7 @@ use sandboxes::sandbox::WallError;
 
 use crate::stand::{Proof, Stand, deed, one};
 
-fn children(of: u32) -> Vec<u32> {
+pub(crate) fn children(of: u32) -> Vec<u32> {
     let tasks = std::fs::read_dir(format!("/proc/{of}/task"))
         .unwrap()
         .flatten();
@@ -23,7 +23,7 @@ fn children(of: u32) -> Vec<u32> {
         .collect()
 }
 
-fn kill(pid: u32) {
+pub(crate) fn kill(pid: u32) {
     let pid = i32::try_from(pid).unwrap();
     // SAFETY: no pointers; the process is one the back end under test has started.
     let killed = unsafe { libc::kill(pid, libc::SIGKILL) };

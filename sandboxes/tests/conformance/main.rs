@@ -19,6 +19,7 @@ mod limits;
 mod programs;
 mod stand;
 mod streams;
+mod workers;
 
 use stand::Stand;
 

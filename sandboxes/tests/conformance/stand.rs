@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::future::Future;
-use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -317,9 +316,7 @@ pub(crate) async fn one(sandbox: &mut dyn Sandbox, run: Run) -> Outcome {
 
 /// The bytes of a captured output.
 pub(crate) fn bytes(captured: &Captured) -> Vec<u8> {
-    let mut bytes = vec![0; usize::try_from(captured.len).unwrap()];
-    captured.file.read_exact_at(&mut bytes, 0).unwrap();
-    bytes
+    captured.bytes().unwrap()
 }
 
 /// The captured output as text.

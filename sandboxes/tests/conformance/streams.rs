@@ -163,11 +163,13 @@ pub(crate) async fn no_descriptors_leak(proof: Arc<Proof>) {
 pub(crate) async fn outputs_stay_while_held(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let mut held = Vec::new();
-    for length in 1..10_u64 {
+    // Around the length up to which an output travels inside its outcome.
+    let lengths = [3, 8193, 1, 8192, 0, 8191, 100_000, 20_000, 2];
+    for length in lengths {
         let outcome = one(&mut *sandbox, deed(&["print", &length.to_string()])).await;
         held.push(outcome.stdout);
     }
-    for (captured, length) in held.iter().zip(1..) {
+    for (captured, length) in held.iter().zip(lengths) {
         assert_eq!(bytes(captured), vec![b'x'; length]);
     }
     sandbox.destroy().await.unwrap();

@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::Write;
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
@@ -195,7 +194,6 @@ pub(crate) async fn run_in(sandbox: &mut dyn Sandbox, run: Run) -> Outcome {
 }
 
 pub(crate) fn stdout(outcome: &Outcome) -> String {
-    let mut bytes = vec![0; usize::try_from(outcome.stdout.len).unwrap()];
-    outcome.stdout.file.read_exact_at(&mut bytes, 0).unwrap();
+    let bytes = outcome.stdout.bytes().unwrap();
     String::from_utf8_lossy(&bytes).into_owned()
 }

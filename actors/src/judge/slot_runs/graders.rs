@@ -14,7 +14,6 @@ use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
 use crate::judge::evidence::evidence;
 use crate::judge::jury::JuryProgram;
-use crate::judge::output::read_start;
 
 /// How much of an answer is read; it is one line.
 const ANSWER_BYTES: u64 = 4 << 10;
@@ -69,7 +68,7 @@ impl SlotRuns<'_> {
         if let Some(what) = went_wrong(&evidence) {
             return failed(format!("{what}{}", stderr(&outcome)));
         }
-        let answer = read_start(&outcome.stdout, ANSWER_BYTES);
+        let answer = outcome.stdout.start(ANSWER_BYTES);
         let answer = answer.map_err(|e| RunError::Attempt(AttemptError::Output(e)))?;
         match GraderReply::read(&answer) {
             Ok(reply) => Ok(Ok(reply)),

@@ -83,9 +83,7 @@ impl SlotRuns<'_> {
             return self.static_pass(args).await;
         }
         if let Submitted::Answers(answers) = &self.prepared.submitted {
-            let answer = answers.get(index);
-            let answer = answer.map_err(|error| RunError::Attempt(AttemptError::Output(error)))?;
-            return self.answered(turn, answer).await;
+            return self.answered(turn, answers.get(index)).await;
         }
         let outcome = self.run_alone(sandbox, turn, 1).await?;
         self.plain_pass(sandbox, turn, outcome).await
@@ -198,7 +196,7 @@ impl SlotRuns<'_> {
             return Ok(PassEnding::Judged(decision, feedback));
         }
         let flags = &turn.testcase.flags;
-        let compared = compare_output(output, turn.files, flags, &mut self.buffer).await;
+        let compared = compare_output(output, turn.files, flags).await;
         let compared = compared.map_err(|error| RunError::Attempt(AttemptError::Output(error)))?;
         let (decision, said) = match compared {
             Comparison::Accepted => (Decision::Accept, None),

@@ -9,7 +9,7 @@ use judging::rules::RunLimits;
 use judging::snippets::{File, Input, MOST_OUTPUT_BYTES, Snippet};
 use judging::verdicts::Verdict;
 use sandboxes::languages::RunPlan;
-use sandboxes::outcome::Outcome;
+use sandboxes::outcome::{Outcome, sealed_file};
 use sandboxes::sandbox::{
     BOX_DIR, Content, FURNISHED_DIR, Limits, Manner, PlacedFile, Run, Sandbox, WallError,
     WantedFile,
@@ -17,7 +17,7 @@ use sandboxes::sandbox::{
 
 use crate::judge::errors::AttemptError;
 use crate::judge::evidence::{enforced_limits, evidence};
-use crate::judge::output::{kept, memory_file, read_all, read_start};
+use crate::judge::output::{kept, read_all};
 use crate::judge::program::Program;
 use crate::judge::slot_runs::never_executed;
 use crate::pool::SlotLease;
@@ -190,7 +190,7 @@ impl Running<'_> {
             ..enforced_limits(&self.limits, 0)
         };
         let stdin = (!input.stdin.is_empty())
-            .then(|| memory_file(&input.stdin))
+            .then(|| sealed_file(&input.stdin))
             .transpose()?;
         let mut run = self.program.run(args, stdin, limits, !fetch.is_empty());
         run.args.splice(1..1, self.snippet.runtime_options.clone());
@@ -211,12 +211,10 @@ impl Running<'_> {
             ) {
                 (Some(failed), _) => report(failed.verdict, &failed.message, evidence),
                 (None, None) => report(Verdict::Ac, "ended well", evidence),
-                (None, Some(expected)) => {
-                    match is_expected(&read_start(&outcome.stdout, u64::MAX)?, expected) {
-                        true => report(Verdict::Ac, "accepted", evidence),
-                        false => report(Verdict::Wa, "the output is wrong", evidence),
-                    }
-                }
+                (None, Some(expected)) => match is_expected(&outcome.stdout.bytes()?, expected) {
+                    true => report(Verdict::Ac, "accepted", evidence),
+                    false => report(Verdict::Wa, "the output is wrong", evidence),
+                },
             },
         )
     }

@@ -49,7 +49,7 @@ pub struct Measured {
     pub left_over: u32,
     /// Size of the standard output, at most the cap.
     pub stdout_bytes: u64,
-    /// The output itself for [`super::Output::Inline`].
+    /// The output itself, if it is short and [`super::Output::Inline`].
     pub stdout: Vec<u8>,
     /// First bytes of the standard error.
     pub stderr: Vec<u8>,

@@ -9,7 +9,6 @@ use std::time::Duration;
 use runner::protocol::{
     Blob, Ended, Fault, Measured, Output, Program, Pulse, Reply, Request, RunRequest, Stopped,
 };
-use rustix::fs::{Gid, MemfdFlags, Mode, Uid};
 
 use super::RunnerSandbox;
 use crate::dialogue::{self, Dialogue, Meter};
@@ -34,9 +33,9 @@ pub(super) struct Unfinished {
 
 /// Where a run's standard output goes.
 enum Connected {
-    /// Into this one of our output files.
-    File(usize),
-    /// It comes back with the outcome.
+    /// It comes back over a socket: inside the outcome, or as a file beside it.
+    Inline,
+    /// It comes back over a stream, after the outcome.
     Attached,
     /// To another program; here it is watched.
     Dialogue(Arc<Meter>),
@@ -78,29 +77,6 @@ impl Arrived {
 }
 
 impl RunnerSandbox {
-    /// An output file nobody reads any more, or a new one.
-    fn output(&mut self) -> Result<(usize, bool), WallError> {
-        let free = (0..self.outputs.len()).find(|index| {
-            let taken =
-                |run: &Unfinished| matches!(run.connected, Connected::File(at) if at == *index);
-            !self.unfinished.iter().any(taken) && Arc::strong_count(&self.outputs[*index]) == 1
-        });
-        if let Some(index) = free {
-            return Ok((index, false));
-        }
-        let file = rustix::fs::memfd_create("gavel-output", MemfdFlags::CLOEXEC)
-            .map_err(|error| step("make an output file")(error.into()))?;
-        // A program may open /dev/stdout; nobody else may open it.
-        rustix::fs::fchmod(&file, Mode::RUSR | Mode::WUSR)
-            .map_err(|error| step("make an output file")(error.into()))?;
-        if let Some(uid) = self.uid {
-            rustix::fs::fchown(&file, Some(Uid::from_raw(uid)), Some(Gid::from_raw(uid)))
-                .map_err(|error| step("make an output file")(error.into()))?;
-        }
-        self.outputs.push(Arc::new(File::from(file)));
-        Ok((self.outputs.len() - 1, true))
-    }
-
     /// Where a run's standard input comes from and its output goes; what has to travel for it joins `files`.
     fn connect(
         &mut self,
@@ -113,8 +89,11 @@ impl RunnerSandbox {
                 files.push(file);
                 Blob::Descriptor
             });
-            let (stdout, connected) = self.captured_output(files)?;
-            return Ok((stdin, stdout, connected));
+            return Ok(if self.is_over_stream() {
+                (stdin, Output::Attached, Connected::Attached)
+            } else {
+                (stdin, Output::Inline, Connected::Inline)
+            });
         };
         let meter = Connected::Dialogue(meter);
         if let Wire::Stream(stream) = &mut self.wire {
@@ -135,22 +114,6 @@ impl RunnerSandbox {
         });
         files.push(stdout);
         Ok((stdin, Output::Pipe, meter))
-    }
-
-    /// Where an output that is kept goes.
-    fn captured_output(
-        &mut self,
-        files: &mut Vec<Arc<File>>,
-    ) -> Result<(Output, Connected), WallError> {
-        if self.is_over_stream() {
-            return Ok((Output::Attached, Connected::Attached));
-        }
-        let (index, travels) = self.output()?;
-        if travels {
-            files.push(Arc::clone(&self.outputs[index]));
-        }
-        let number = u32::try_from(index).unwrap_or(u32::MAX);
-        Ok((Output::Kept { number, travels }, Connected::File(index)))
     }
 
     /// Notes what the worker says about a run under way.
@@ -296,9 +259,8 @@ impl RunnerSandbox {
             return Err(WallError::Lost("no outcome arrived".to_owned()));
         };
         match arrived.result {
-            Ok(measured) => {
-                let output =
-                    self.captured(&run.connected, arrived.output, measured.stdout_bytes)?;
+            Ok(mut measured) => {
+                let output = self.captured(&run.connected, arrived.output, &mut measured)?;
                 Ok(outcome(*measured, output, self.clock_offset_ns))
             }
             Err(fault) => {
@@ -311,39 +273,35 @@ impl RunnerSandbox {
         }
     }
 
-    /// The file with a run's output.
+    /// A run's output. What a runner says about itself is believed no further than it can be seen.
     fn captured(
         &mut self,
         connected: &Connected,
-        attached: Option<OwnedFd>,
-        bytes: u64,
-    ) -> Result<Arc<File>, WallError> {
-        match (connected, attached) {
-            (Connected::File(index), _) => Ok(Arc::clone(&self.outputs[*index])),
-            (Connected::Attached, Some(file)) => {
-                let file = File::from(file);
-                // What a runner says about itself is believed no further than it can be seen.
-                if file.metadata().map_or(0, |metadata| metadata.len()) != bytes {
-                    return Err(self.lose("an output of another size than said".to_owned()));
-                }
-                Ok(Arc::new(file))
+        file: Option<OwnedFd>,
+        measured: &mut Measured,
+    ) -> Result<Captured, WallError> {
+        let said = measured.stdout_bytes;
+        let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
+        match (connected, file.map(File::from)) {
+            (Connected::Dialogue(_), _) => Ok(Captured::of_bytes(Vec::new())),
+            (Connected::Attached, None) if said == 0 => Ok(Captured::of_bytes(Vec::new())),
+            (Connected::Inline, None) if measured.stdout.len() as u64 == said => {
+                Ok(Captured::of_bytes(std::mem::take(&mut measured.stdout)))
             }
-            (Connected::Attached, None) if bytes > 0 => {
-                Err(self.lose("an outcome without its output".to_owned()))
+            (_, None) => Err(self.lose("an outcome without its output".to_owned())),
+            // The program's own file also holds what it wrote beyond the cap.
+            (Connected::Inline, Some(file)) if size(&file) >= said => {
+                Ok(Captured::of_file(file, said))
             }
-            (Connected::Attached, None) | (Connected::Dialogue(_), _) => {
-                nothing().map_err(step("open an empty output"))
+            (Connected::Attached, Some(file)) if size(&file) == said => {
+                Ok(Captured::of_file(file, said))
             }
+            (_, Some(_)) => Err(self.lose("an output of another size than said".to_owned())),
         }
     }
 }
 
-/// What a program whose output went elsewhere has written for us.
-fn nothing() -> std::io::Result<Arc<File>> {
-    File::open("/dev/null").map(Arc::new)
-}
-
-fn outcome(measured: Measured, output: Arc<File>, clock_offset_ns: i64) -> Outcome {
+fn outcome(measured: Measured, stdout: Captured, clock_offset_ns: i64) -> Outcome {
     Outcome {
         exit: match measured.ended {
             Ended::Code(code) => Exit::Code(code),
@@ -362,10 +320,7 @@ fn outcome(measured: Measured, output: Arc<File>, clock_offset_ns: i64) -> Outco
         oom_kills: measured.oom_kills,
         left_over_processes: measured.left_over,
         ended_at: Duration::from_nanos(measured.ended_ns.saturating_add_signed(clock_offset_ns)),
-        stdout: Captured {
-            file: output,
-            len: measured.stdout_bytes,
-        },
+        stdout,
         piped_bytes: measured.piped_bytes,
         stderr: measured.stderr,
         stderr_len: measured.stderr_bytes,

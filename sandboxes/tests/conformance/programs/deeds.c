@@ -237,6 +237,11 @@ int main(int count, char **args) {
 #define DEED(name) if (!strcmp(deed, name))
   DEED("nothing") return 0;
   DEED("exit") return n;
+  DEED("inherited") {
+    struct rusage usage;
+    return getrusage(RUSAGE_SELF, &usage) || printf("%d %ld", getpid(), usage.ru_maxrss) < 0;
+  }
+  DEED("complain") return put(2, n);
   DEED("signal") return signal(n, SIG_DFL), raise(n), 9;
   DEED("echo") return echo();
   DEED("spin") return spin(), 0;

@@ -1,0 +1,76 @@
+//! A worker of the native back end serves one sandbox after another, and carries nothing from one to the next.
+
+use std::sync::Arc;
+
+use crate::faults::{children, kill};
+use crate::stand::{Proof, Stand, deed, one};
+
+/// The worker that waits for the next sandbox, when there is no sandbox: the shim's only child.
+fn idle_worker() -> u32 {
+    let found = children(children(std::process::id())[0]);
+    assert_eq!(found.len(), 1, "{found:?}");
+    found[0]
+}
+
+/// The process id of the first program of a sandbox, and the peak of memory that it inherits, KiB.
+async fn inherited(proof: &Proof) -> (u32, u64) {
+    let said = proof.succeeds(deed(&["inherited"])).await;
+    let (pid, peak) = said.split_once(' ').unwrap();
+    (pid.parse().unwrap(), peak.parse().unwrap())
+}
+
+/// Whether the groups of this host serve more than one run: on version 2 they do since Linux 6.12.
+fn groups_last() -> bool {
+    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
+    let numbers = release.split(['.', '-']).take(2);
+    let version: Vec<u32> = numbers.map(|it| it.trim().parse().unwrap()).collect();
+    std::path::Path::new("/sys/fs/cgroup/memory").is_dir() || version[..] >= [6, 12][..]
+}
+
+async fn a_worker_stays_and_holds_nothing(proof: Arc<Proof>) {
+    let mut workers = Vec::new();
+    for _ in 0..20 {
+        assert_eq!(inherited(&proof).await.0, 2, "process ids begin anew");
+        let worker = idle_worker();
+        let mounts = std::fs::read_to_string(format!("/proc/{worker}/mountinfo")).unwrap();
+        assert!(!mounts.contains("/box "), "{mounts}");
+        workers.push(worker);
+    }
+    // On a busy machine a worker may leave too late, and is replaced.
+    let stayed = workers.windows(2).any(|pair| pair[0] == pair[1]);
+    assert_eq!(stayed, groups_last(), "{workers:?}");
+}
+
+async fn a_worker_that_grew_is_replaced(proof: Arc<Proof>) {
+    let (_, before) = inherited(&proof).await;
+    let mut run = deed(&["complain", "12000000"]);
+    run.limits.stderr_bytes = 12_000_000;
+    let mut sandbox = proof.sandbox().await;
+    assert_eq!(one(&mut *sandbox, run).await.stderr.len(), 12_000_000);
+    sandbox.destroy().await.unwrap();
+    let (_, after) = inherited(&proof).await;
+    assert!(after < before + 4096, "{before} KiB, then {after} KiB");
+}
+
+async fn a_dead_idle_worker_is_replaced(proof: Arc<Proof>) {
+    proof.succeeds(deed(&["nothing"])).await;
+    let dead = idle_worker();
+    kill(dead);
+    proof.succeeds(deed(&["nothing"])).await;
+    assert_ne!(idle_worker(), dead);
+}
+
+#[test]
+fn workers_that_stay() {
+    Stand::native("a_worker_stays_and_holds_nothing").prove(a_worker_stays_and_holds_nothing);
+}
+
+#[test]
+fn workers_that_grow() {
+    Stand::native("a_worker_that_grew_is_replaced").prove(a_worker_that_grew_is_replaced);
+}
+
+#[test]
+fn dead_idle_workers() {
+    Stand::native("a_dead_idle_worker_is_replaced").prove(a_dead_idle_worker_is_replaced);
+}
