@@ -211,7 +211,7 @@ tests_cgroup-v2() {
   suite=$(cargo test --locked --workspace --test conformance --no-run 2>&1 | tee /dev/stderr | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
   once_more deploy/vm/run --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 900 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
-    -- /suite/conformance --test-threads=1 lasting:: "${cases[@]}"
+    -- /suite/conformance --test-threads=1 lasting:: workers:: "${cases[@]}"
   deploy/vm/run --user --file "$suite:/suite/conformance" --memory 3072 --deadline 200 \
     -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
   is_full || return 0
@@ -220,8 +220,8 @@ tests_cgroup-v2() {
   once_more deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- sh -e -c '
-      /suite/conformance --test-threads=1 native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_ native::memory_ faults::
-      /usr/bin/setpriv --no-new-privs /suite/conformance --test-threads=1 native:: faults:: --skip bomb --skip five_hundred --skip limit --skip sleep \
+      /suite/conformance --test-threads=1 native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_ native::memory_ faults:: workers::
+      /usr/bin/setpriv --no-new-privs /suite/conformance --test-threads=1 native:: faults:: workers:: --skip bomb --skip five_hundred --skip limit --skip sleep \
         --skip large_files --skip slow_ --skip floods --skip megabytes'
 }
 
