@@ -6,11 +6,11 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
 use runner::protocol::{self, Blob, FileToPlace, FileWanted, Reply, Request};
-use rustix::fs::MemfdFlags;
 
 use super::RunnerSandbox;
 use crate::link::faults::{step, wall_error};
 use crate::link::shown;
+use crate::outcome::sealed_file;
 use crate::sandbox::{
     CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, WallError, WantedFile,
 };
@@ -42,8 +42,8 @@ impl Batch {
                 Blob::Inline(bytes)
             }
             Content::Bytes(bytes) => {
-                let file = memory_file(&bytes).map_err(step("make a memory file"))?;
-                self.descriptors.push(Arc::new(file));
+                let file = sealed_file(&bytes).map_err(step("make a memory file"))?;
+                self.descriptors.push(file);
                 Blob::Descriptor
             }
             Content::File(file) => {
@@ -85,16 +85,6 @@ fn shown_in_place(file: &File) -> Option<File> {
             None
         }
     }
-}
-
-fn memory_file(bytes: &[u8]) -> std::io::Result<File> {
-    use std::io::Write;
-    let mut file = File::from(rustix::fs::memfd_create(
-        "gavel-content",
-        MemfdFlags::CLOEXEC,
-    )?);
-    file.write_all(bytes)?;
-    Ok(file)
 }
 
 /// The path below the work directory.
