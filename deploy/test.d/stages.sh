@@ -216,13 +216,14 @@ tests_cgroup-v2() {
     -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
   is_full || return 0
   # Once more as an ordinary user: with subordinate users what concerns users and files, and all that is not about resources with a
-  # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way.
+  # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way. Only root can leave a socket.
   once_more deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- sh -e -c '
-      /suite/conformance --test-threads=1 native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_ native::memory_ faults:: workers::
+      /suite/conformance --test-threads=1 native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_ native::memory_ faults:: workers:: \
+        --skip left_sockets
       /usr/bin/setpriv --no-new-privs /suite/conformance --test-threads=1 native:: faults:: workers:: --skip bomb --skip five_hundred --skip limit --skip sleep \
-        --skip large_files --skip slow_ --skip floods --skip megabytes'
+        --skip large_files --skip slow_ --skip floods --skip megabytes --skip left_sockets'
 }
 
 # Each bench once, quickly, in a debug build, the longest ones only with --full: they run, and every line says what it should. The figures

@@ -1,6 +1,10 @@
 //! A worker of the native back end serves one sandbox after another, and carries nothing from one to the next.
 
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixDatagram;
 use std::sync::Arc;
+
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::faults::{children, kill};
 use crate::stand::{Proof, Stand, deed, one};
@@ -52,6 +56,28 @@ async fn a_worker_that_grew_is_replaced(proof: Arc<Proof>) {
     assert!(after < before + 4096, "{before} KiB, then {after} KiB");
 }
 
+/// A socket in the network namespace of a process. Only root can make one.
+fn socket_beside(pid: u32) -> UnixDatagram {
+    let network = std::fs::File::open(format!("/proc/{pid}/ns/net")).unwrap();
+    let make = move || {
+        move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network)).unwrap();
+        UnixDatagram::unbound().unwrap()
+    };
+    std::thread::spawn(make).join().unwrap()
+}
+
+async fn a_worker_with_a_left_socket_is_replaced(proof: Arc<Proof>) {
+    proof.succeeds(deed(&["nothing"])).await;
+    for _ in 0..5 {
+        let worker = idle_worker();
+        let mut sandbox = proof.sandbox().await;
+        let _left = socket_beside(worker);
+        one(&mut *sandbox, deed(&["nothing"])).await;
+        sandbox.destroy().await.unwrap();
+        assert_ne!(idle_worker(), worker);
+    }
+}
+
 async fn a_dead_idle_worker_is_replaced(proof: Arc<Proof>) {
     proof.succeeds(deed(&["nothing"])).await;
     let dead = idle_worker();
@@ -68,6 +94,12 @@ fn workers_that_stay() {
 #[test]
 fn workers_that_grow() {
     Stand::native("a_worker_that_grew_is_replaced").prove(a_worker_that_grew_is_replaced);
+}
+
+#[test]
+fn left_sockets() {
+    Stand::native("a_worker_with_a_left_socket_is_replaced")
+        .prove(a_worker_with_a_left_socket_is_replaced);
 }
 
 #[test]
