@@ -184,8 +184,8 @@ fn forbidden_by() -> &'static str {
     ) {
         "give gavel an AppArmor profile with `userns,` or sysctl kernel.apparmor_restrict_unprivileged_userns=0; or run as root"
     } else {
-        "in a service leave out ProtectKernelTunables, ProtectKernelLogs, ProtectProc and RestrictNamespaces, in a container \
-         unmask /proc; or run as root"
+        "in a service leave out ProtectKernelTunables, ProtectKernelLogs, ProtectProc and RestrictNamespaces, and give \
+         CapabilityBoundingSet CAP_SETUID, CAP_SETGID, CAP_DAC_OVERRIDE and CAP_SYS_ADMIN; in a container unmask /proc; or run as root"
     }
 }
 
