@@ -85,6 +85,13 @@ pub(crate) fn stand_in(paths: &mut Paths) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Forgets the usual directory of problems where it is missing: a judgehost gets them from gateways.
+pub(crate) fn do_without(paths: &mut Paths) {
+    if is_open(&paths.problems, &Paths::default().problems) {
+        paths.problems.clear();
+    }
+}
+
 /// Whether nobody says where something lies: the key has its default, and there is no such directory.
 fn is_open(given: &[PathBuf], usual: &[PathBuf]) -> bool {
     let missing = |path: &PathBuf| matches!(path.try_exists(), Ok(false));

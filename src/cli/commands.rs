@@ -12,11 +12,6 @@ use super::{
 };
 use crate::system::Role;
 
-/// The allocator of the whole program; Cargo.toml says why.
-#[cfg(feature = "jemalloc")]
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
-
 /// Exit code of a failure of ours, bad usage included.
 pub(crate) const OWN_FAILURE: u8 = 2;
 

@@ -126,6 +126,9 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
         .context("failed to give up the privileges that walls do not need")?;
     logging::init(&config.log)?;
+    // No thread may start before the privileges are dropped.
+    #[cfg(feature = "jemalloc")]
+    crate::process::allocator::return_memory_at_rest();
     let addresses = Addresses::bind(&config, role)?;
     actix::System::new().block_on(serve(config, role, addresses))
 }
@@ -136,6 +139,8 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
 
     if role.keeps() {
         built_in::stand_in(&mut config.paths)?;
+    } else {
+        built_in::do_without(&mut config.paths);
     }
     let launch = Launch {
         role,

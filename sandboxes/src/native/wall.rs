@@ -72,10 +72,11 @@ impl NativeWall {
     ///
     /// # Errors
     /// [`WallError::Missing`] for the first mechanism that is missing. Nothing is ever left out instead.
-    pub fn new(config: NativeConfig) -> Result<Self, WallError> {
+    pub fn new(mut config: NativeConfig) -> Result<Self, WallError> {
         let mode = Mode::detect();
         probe::require(&mode)?;
-        let root = entries(&config.root)?;
+        // Its files may have megabytes, which need not be kept twice.
+        let root = entries(&std::mem::take(&mut config.root))?;
         let groups = InstanceGroups::make()?;
         Ok(Self {
             config,

@@ -1,0 +1,45 @@
+//! The allocator of the whole program, and when it returns memory to the kernel. Cargo.toml says why it is jemalloc.
+
+use tikv_jemalloc_ctl::{background_thread, max_background_threads};
+
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
+/// Starts a thread that returns what has been free for ten seconds. Without it jemalloc does that only while it allocates, so a server
+/// that comes to rest keeps the memory of its busiest moment.
+pub(crate) fn return_memory_at_rest() {
+    let started = max_background_threads::write(1).and_then(|()| background_thread::write(true));
+    if let Err(error) = started {
+        tracing::warn!(%error, "free memory is returned only while there is work");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn anonymous_mib() -> u64 {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap();
+        let (_, rest) = status.split_once("RssAnon:").unwrap();
+        let kib = rest.split_whitespace().next().unwrap();
+        kib.parse::<u64>().unwrap() >> 10
+    }
+
+    #[test]
+    fn what_a_resting_thread_has_freed_is_returned() {
+        return_memory_at_rest();
+        let before = anonymous_mib();
+        let blocks: Vec<_> = (0..1024).map(|_| vec![1_u8; 64 << 10]).collect();
+        assert!(anonymous_mib() >= before + 48);
+        // Every eighth stays: jemalloc returns at once what has grown together to several megabytes.
+        let kept: Vec<_> = blocks.into_iter().step_by(8).collect();
+        let is_returned = |_| {
+            std::thread::sleep(Duration::from_secs(2));
+            anonymous_mib() < before + 32
+        };
+        assert!((0..15).any(is_returned), "{} MiB", anonymous_mib());
+        drop(kept);
+    }
+}
