@@ -101,7 +101,7 @@ check_hostile() {
 
 tests_whole-program() {
   local targets=()
-  if is_full; then export GAVEL_TEST_OUTAGE=60; else export CRASH_MOMENTS=8; fi
+  if is_full; then export OUTAGE_SECONDS=60; else export CRASH_MOMENTS=8; fi
   mapfile -t targets < <(test_files . | grep -vxE -e '--test=(tidy|cluster)')
   # What needs a daemon or images is in the stages that make them.
   leave_out="::microvm_ ::docker_" run_tests "${targets[@]}"

@@ -34,11 +34,11 @@ fn has_all_in_order(receiver: &Receiver, ids: &[String]) {
     }
 }
 
-/// `GAVEL_TEST_OUTAGE` says for how many seconds; `deploy/test --full` says 60.
+/// `OUTAGE_SECONDS` says for how many seconds; `deploy/test --full` says 60.
 #[test]
 fn after_an_outage_each_event_arrives_in_order() {
     let outage =
-        Duration::from_secs(std::env::var("GAVEL_TEST_OUTAGE").map_or(3, |it| it.parse().unwrap()));
+        Duration::from_secs(std::env::var("OUTAGE_SECONDS").map_or(3, |it| it.parse().unwrap()));
     let (open, faults) = (
         Open::with(&["webhooks.timeout=2s"]),
         [FAILS, HANGS, BREAKS_OFF, REDIRECTS],
