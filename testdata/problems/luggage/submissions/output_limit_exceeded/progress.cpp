@@ -3,6 +3,7 @@
 
 int main() {
     std::ios::sync_with_stdio(false);
+    std::cin.tie(nullptr);
     int n, tag, left = 0;
     std::cin >> n;
     for (int i = 0; i < n && std::cin >> tag; i++) {
