@@ -216,7 +216,7 @@ tests_cgroup-v2() {
     -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
   is_full || return 0
   # Once more as an ordinary user: with subordinate users what concerns users and files, and all that is not about resources with a
-  # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way. Only root can leave a socket.
+  # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way. The test left_sockets needs root.
   once_more deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- sh -e -c '
