@@ -23,6 +23,7 @@ mod golden;
 mod groups;
 mod intake;
 mod keys;
+mod layer;
 mod news;
 mod pages;
 mod queries;

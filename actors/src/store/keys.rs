@@ -51,7 +51,8 @@ pub(super) fn everybody() -> Vec<u8> {
 
 /// The list of what one user of a tenant handed in.
 pub(super) fn of_user(tenant: &str, user: &str) -> Vec<u8> {
-    of_user_at(&[&[1][..], &text(tenant)].concat(), user)
+    let (tenant, user) = (tenant.as_bytes(), user.as_bytes());
+    [&[1][..], &length(tenant), tenant, &length(user), user].concat()
 }
 
 /// Where the lists of users begin, and what comes behind them.
@@ -86,11 +87,11 @@ pub(super) fn in_list(list: &[u8], seq: u64) -> Vec<u8> {
 }
 
 fn text(text: &str) -> Vec<u8> {
-    [
-        &u32::try_from(text.len()).unwrap_or(u32::MAX).to_be_bytes(),
-        text.as_bytes(),
-    ]
-    .concat()
+    [&length(text.as_bytes()), text.as_bytes()].concat()
+}
+
+fn length(text: &[u8]) -> [u8; 4] {
+    u32::try_from(text.len()).unwrap_or(u32::MAX).to_be_bytes()
 }
 
 pub(super) fn idempotency(tenant: &TenantId, key: &str) -> Vec<u8> {

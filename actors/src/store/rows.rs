@@ -1,21 +1,18 @@
 //! Rows as they are now: those that the redo files have and sled does not yet, in memory, before those of sled.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use parking_lot::RwLock;
 
 use super::StoreError;
-use super::bundles::{Bundle, unbundled, write_row};
+use super::bundles::{Bundle, Write, unbundled, write_row};
 use super::database::Writes;
+use super::layer::Layer;
 
 /// Bytes that sled is given at once: it can hang for good on a deep queue of unflushed writes.
 const STEP: usize = 128 * 1024;
-
-/// The newest of each row; `None` where it is removed.
-type Layer = BTreeMap<Vec<u8>, Option<sled::IVec>>;
 
 /// What sled does not have yet.
 #[derive(Default)]
@@ -86,7 +83,10 @@ impl Rows {
             .into_iter()
             .map(|(key, value)| (key, value.map(sled::IVec::from)));
         let rows: Vec<_> = rows.collect();
-        self.fresh.write().newest.extend(rows);
+        let newest = &mut self.fresh.write().newest;
+        for (key, value) in rows {
+            newest.insert(key, value);
+        }
     }
 
     /// Sends what was committed on its way into sled: [`Rows::store`] comes next, before anything else is sent.
@@ -101,24 +101,31 @@ impl Rows {
         flush: impl Fn() -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         let leaving = Arc::clone(&self.fresh.read().leaving);
-        let writes = leaving
-            .iter()
-            .map(|(key, value)| (&key[..], value.as_ref()));
-        let together = |a: &[u8], b| Bundle::of(a).is_some_and(|it| Bundle::of(b) == Some(it));
         let mut bytes = 0;
-        // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
-        for writes in Vec::from_iter(writes).chunk_by(|a, b| together(a.0, b.0)) {
-            match Bundle::of(writes[0].0) {
-                Some(bundle) => bundle.write(&self.stored, writes)?,
-                None => write_row(&self.stored, writes[0])?,
-            }
+        let mut count = |writes: &[Write]| {
             for (key, value) in writes {
                 bytes += key.len() + value.map_or(0, |value| value.len());
             }
-            if bytes >= STEP {
-                flush()?;
-                bytes = 0;
+            if bytes < STEP {
+                return Ok(());
             }
+            bytes = 0;
+            flush()
+        };
+        // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
+        let submissions = Vec::from_iter(leaving.submissions());
+        let submissions = submissions.iter().map(|(key, value)| (&key[..], *value));
+        for writes in
+            Vec::from_iter(submissions).chunk_by(|a, b| Bundle::of(a.0) == Bundle::of(b.0))
+        {
+            let bundle = Bundle::of(writes[0].0).expect("the layer keeps others apart");
+            bundle.write(&self.stored, writes)?;
+            count(writes)?;
+        }
+        for (key, value) in &leaving.others {
+            let write = (&key[..], value.as_ref());
+            write_row(&self.stored, write)?;
+            count(&[write])?;
         }
         Ok(())
     }
@@ -139,7 +146,8 @@ impl Rows {
     /// Forgets what was on its way and is in sled for good now.
     pub(super) fn forget(&self) -> Result<(), StoreError> {
         let leaving = Arc::clone(&self.fresh.read().leaving);
-        let newest = leaving.keys().rev().find_map(|key| Bundle::of(key));
+        let newest = leaving.submissions().next_back();
+        let newest = newest.and_then(|(key, _)| Bundle::of(&key));
         let vacant = newest.map(|it| it.vacant_behind(&self.stored));
         let vacant = vacant.transpose()?;
         let mut fresh = self.fresh.write();
@@ -193,7 +201,7 @@ impl Found<'_> {
             let stored = end.of(self.rows.stored.range::<&[u8], _>(left));
             let stored = stored.transpose().map_err(StoreError::Read)?;
             let stored = stored.map(|(key, value)| (key.to_vec(), Some(value)));
-            let layers = [&*fresh.leaving, &fresh.newest];
+            let layers = [&fresh.leaving.others, &fresh.newest.others];
             let nearest = layers.into_iter().fold(stored, |nearest, layer| {
                 match (end.of(layer.range::<[u8], _>(left)), nearest) {
                     (Some((key, _)), Some(nearest)) if end.is_nearer(&nearest.0, key) => {
@@ -259,6 +267,8 @@ impl DoubleEndedIterator for Found<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use proptest::prelude::*;
 
     use super::*;
