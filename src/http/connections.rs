@@ -10,7 +10,7 @@ use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::pin::Pin;
 use std::rc::{Rc, Weak};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use actix_tls::accept::rustls_0_23::TlsStream;
@@ -18,7 +18,7 @@ use actix_web::HttpMessage;
 use actix_web::body::{BodySize, BoxBody, MessageBody};
 use actix_web::dev::{Extensions, Payload, ServiceRequest};
 use actix_web::error::PayloadError;
-use actix_web::http::Method;
+use actix_web::http::{Method, Version};
 use actix_web::web::Bytes;
 use futures_util::Stream;
 use rustix::net::{SendFlags, Shutdown};
@@ -55,6 +55,8 @@ struct Peer {
     naps: Cell<u32>,
     has_spoken: Cell<bool>,
     is_dismissed: Cell<bool>,
+    /// Has begun to wait for a body without a timer, and is woken after the next nap: see [`Incoming::look_quietly`].
+    untimed: Cell<Option<Waker>>,
 }
 
 /// Holds a connection that has just been made to a patience.
@@ -86,6 +88,7 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
         naps: Cell::new(0),
         has_spoken: Cell::new(false),
         is_dismissed: Cell::new(false),
+        untimed: Cell::new(None),
     });
     // It ends with the connection, whose data it lies with.
     actix::spawn(await_requests(Rc::downgrade(&peer)));
@@ -120,6 +123,9 @@ impl Peer {
 
     /// Counts a nap; after the last one the connection ends.
     fn has_overslept(&self) -> bool {
+        if let Some(task) = self.untimed.take() {
+            task.wake();
+        }
         if self.in_hand.get() == 0 {
             self.naps.set(self.naps.get() + 1);
         }
@@ -163,11 +169,11 @@ fn late(message: &str) -> ApiError {
 pub(super) struct InHand(Option<Rc<Peer>>);
 
 impl InHand {
-    /// Takes a request in hand, and holds its body to the patience.
+    /// Takes a request in hand, and holds its body to the patience. `task` is the one that answers it.
     ///
     /// # Errors
     /// When its connection was given up a moment ago: whoever sent it was told so, and sends it again.
-    pub(super) fn take(request: &mut ServiceRequest) -> Result<Self, ApiError> {
+    pub(super) fn take(request: &mut ServiceRequest, task: Waker) -> Result<Self, ApiError> {
         // Tests have requests without a connection.
         let Some(peer) = request.conn_data::<Rc<Peer>>().cloned() else {
             return Ok(Self(None));
@@ -179,7 +185,8 @@ impl InHand {
         peer.in_hand.set(peer.in_hand.get() + 1);
         // What comes after a GET is no body, but the frames of a WebSocket.
         if request.method() != Method::GET {
-            let body = Incoming::new(request.take_payload(), peer.patience.request);
+            let reader = (request.version() <= Version::HTTP_11).then(|| (task, Rc::clone(&peer)));
+            let body = Incoming::new(request.take_payload(), peer.patience.request, reader);
             request.set_payload(Payload::Stream {
                 payload: Box::pin(body),
             });
@@ -226,19 +233,37 @@ struct Incoming {
     /// All in all, and since the last piece.
     naps: (u32, u32),
     nap: Option<Pin<Box<Sleep>>>,
-    has_waited: bool,
+    /// Until it is first looked at: the task that reads the connection, if that is the one that answers, as with HTTP/1.
+    reader: Option<(Waker, Rc<Peer>)>,
 }
 
 impl Incoming {
-    fn new(body: Payload, patience: Duration) -> Self {
+    fn new(body: Payload, patience: Duration, reader: Option<(Waker, Rc<Peer>)>) -> Self {
         Self {
             body,
             patience,
             taken: 0,
             naps: (0, 0),
             nap: None,
-            has_waited: false,
+            reader,
         }
+    }
+
+    fn look(&mut self, cx: &mut Context<'_>) -> Poll<Option<<Self as Stream>::Item>> {
+        let piece = ready!(Pin::new(&mut self.body).poll_next(cx));
+        if let Some(Ok(piece)) = &piece {
+            self.taken += piece.len() as u64;
+            self.naps.1 = 0;
+        }
+        Poll::Ready(piece)
+    }
+
+    /// The server hands a request over before it reads the body that came with it, and polls the handler again whenever it has read. That
+    /// moment is not worth a timer, and a waking would have the whole request polled once more for nothing. If nothing is read any more,
+    /// the peer's next nap ends the wait.
+    fn look_quietly(&mut self, task: Waker, peer: &Peer) -> Poll<Option<<Self as Stream>::Item>> {
+        peer.untimed.set(Some(task));
+        self.look(&mut Context::from_waker(Waker::noop()))
     }
 
     fn is_too_slow(&self) -> bool {
@@ -253,17 +278,13 @@ impl Stream for Incoming {
 
     fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = self.get_mut();
-        if let Poll::Ready(piece) = Pin::new(&mut this.body).poll_next(cx) {
-            if let Some(Ok(piece)) = &piece {
-                this.taken += piece.len() as u64;
-                this.naps.1 = 0;
-            }
-            return Poll::Ready(piece);
+        if let Some((task, peer)) = this.reader.take()
+            && task.will_wake(cx.waker())
+        {
+            return this.look_quietly(task, &peer);
         }
-        // The server hands a request over before it reads the body that came with it. That moment is not worth a timer.
-        if !std::mem::replace(&mut this.has_waited, true) {
-            cx.waker().wake_by_ref();
-            return Poll::Pending;
+        if let Poll::Ready(piece) = this.look(cx) {
+            return Poll::Ready(piece);
         }
         while !this.is_too_slow() {
             let nap = this.patience / NAPS;

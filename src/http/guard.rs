@@ -1,10 +1,10 @@
 //! What every request passes: a request id in and out, panics become an answer, failures get their one form, headers that
 //! keep browsers from doing harm, counters.
 
-use std::fmt::Write;
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, OnceLock};
+use std::task::Poll;
 use std::time::Instant;
 
 use actix_web::body::{BoxBody, EitherBody, MessageBody};
@@ -37,7 +37,8 @@ pub(super) async fn guard<B: MessageBody + 'static>(
     mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<Answer>, Error> {
-    let in_hand = InHand::take(&mut request)?;
+    let task = std::future::poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
+    let in_hand = InHand::take(&mut request, task)?;
     let id = request_id(request.headers());
     let began = Instant::now();
     let outcome = AssertUnwindSafe(next.call(request)).catch_unwind().await;
@@ -102,17 +103,14 @@ fn request_id(headers: &HeaderMap) -> RequestId {
 
 /// Unique over restarts by a random part per process, cheap by a counter within one.
 fn fresh_id() -> HeaderValue {
-    static PROCESS: LazyLock<u32> = LazyLock::new(|| {
-        uuid::Uuid::now_v7().as_fields().3[4..]
-            .iter()
-            .fold(0, |id, byte| (id << 8) | u32::from(*byte))
+    static PROCESS: LazyLock<String> = LazyLock::new(|| {
+        // Its last four bytes are random.
+        format!("{:08x}-", uuid::Uuid::now_v7().as_u128() as u32)
     });
     static COUNTER: AtomicU64 = AtomicU64::new(1);
     let count = COUNTER.fetch_add(1, Ordering::Relaxed);
-    let mut id = String::with_capacity(32);
-    // A string takes everything.
-    let _ = write!(id, "{:08x}-{count:x}", *PROCESS);
-    HeaderValue::from_str(&id).unwrap_or(HeaderValue::from_static("unnamed"))
+    let id = [&PROCESS, itoa::Buffer::new().format(count)].concat();
+    HeaderValue::try_from(id).unwrap_or(HeaderValue::from_static("unnamed"))
 }
 
 fn panicked(panic: &(dyn std::any::Any + Send), id: &RequestId) -> ApiError {

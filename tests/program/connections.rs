@@ -75,6 +75,22 @@ fn what_stops_half_way_holds_no_connection() {
     assert_eq!(second.matches("HTTP/1.1 ").count(), 1, "{second}");
 }
 
+/// Their bodies are first looked at when nothing is left to read.
+#[test]
+fn requests_behind_each_other_are_answered_and_the_last_is_not_awaited_for_ever() {
+    let server = impatient();
+    let post = |body: &str, length: usize| {
+        let head =
+            "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\ncontent-type: application/json";
+        format!("{head}\r\ncontent-length: {length}\r\n\r\n{body}")
+    };
+    let body = json!({"problem": "hello", "language": "c", "source": "int main() {}"}).to_string();
+    let whole = post(&body, body.len());
+    let answers = answer(connect(&server, &format!("{whole}{whole}{}", post("", 9))));
+    let statuses = answers.split("HTTP/1.1 ").skip(1).map(|it| &it[..3]);
+    assert_eq!(Vec::from_iter(statuses), ["202", "202", "408"], "{answers}");
+}
+
 /// In twice the time that a request may be silent.
 #[test]
 fn a_body_that_keeps_coming_is_taken() {
