@@ -225,7 +225,7 @@ pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), Refusal> 
     for (index, file) in files.iter().enumerate() {
         let at = |refusal: Refusal| refusal.at(format!("/files/{index}/name"));
         check_name(&file.name).map_err(at)?;
-        if !names.insert(file.name.as_str()) {
+        if files.len() > 1 && !names.insert(file.name.as_str()) {
             let sentence = format!("two files are named {:?}", file.name);
             return Err(at(Refusal::new(Code::InvalidFileName, sentence)));
         }

@@ -1,17 +1,16 @@
 //! `RateLimit` and `RateLimit-Policy` (draft-ietf-httpapi-ratelimit-headers): on answers and refusals alike.
 
-use std::fmt::Write;
 use std::time::Duration;
 
 use actix_web::dev::ServiceResponse;
-use actix_web::http::header::{HeaderName, HeaderValue};
+use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
 use actix_web::{HttpMessage, HttpRequest};
 use actors::admission::Standing;
 
 pub(super) const LEFT: HeaderName = HeaderName::from_static("ratelimit");
 pub(super) const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
 
-/// Keeps with a request what its answer has to say.
+/// Keeps with a request what its answer has to say, for an answer that is made elsewhere.
 pub(super) fn note(request: &HttpRequest, standings: Vec<Standing>) {
     if !standings.is_empty() {
         request.extensions_mut().insert(standings);
@@ -20,26 +19,39 @@ pub(super) fn note(request: &HttpRequest, standings: Vec<Standing>) {
 
 /// Writes what was noted.
 pub(super) fn write<B>(response: &mut ServiceResponse<B>) {
-    let Some(all) = response
+    let noted = response
         .request()
         .extensions_mut()
-        .remove::<Vec<Standing>>()
-    else {
-        return;
+        .remove::<Vec<Standing>>();
+    say(response.headers_mut(), &noted.unwrap_or_default());
+}
+
+/// Says in an answer what is left of these limits.
+pub(super) fn say(headers: &mut HeaderMap, all: &[Standing]) {
+    let policy = |one: &Standing| {
+        item(
+            one.name,
+            (";q=", one.limit),
+            (";w=", seconds(one.window).max(1)),
+        )
     };
-    let [mut policy, mut left] = [64; 2].map(String::with_capacity);
-    for one in all {
-        let (name, comma) = (one.name, if left.is_empty() { "" } else { ", " });
-        let (window, more_in) = (seconds(one.window).max(1), seconds(one.more_in));
-        // A string takes everything.
-        let _ = write!(policy, "{comma}\"{name}\";q={};w={window}", one.limit);
-        let _ = write!(left, "{comma}\"{name}\";r={};t={more_in}", one.left);
-    }
-    for (name, text) in [(POLICY, policy), (LEFT, left)] {
-        if let Ok(value) = HeaderValue::try_from(text) {
-            response.headers_mut().insert(name, value);
+    let left = |one: &Standing| item(one.name, (";r=", one.left), (";t=", seconds(one.more_in)));
+    let list = |before: String, item: String| before + ", " + &item;
+    for (name, text) in [
+        (POLICY, all.iter().map(policy).reduce(list)),
+        (LEFT, all.iter().map(left).reduce(list)),
+    ] {
+        if let Some(Ok(value)) = text.map(HeaderValue::try_from) {
+            headers.insert(name, value);
         }
     }
+}
+
+/// A limit with two parameters: `"rate";r=9;t=1`.
+fn item(name: &str, count: (&str, u32), time: (&str, u64)) -> String {
+    let (mut first, mut second) = (itoa::Buffer::new(), itoa::Buffer::new());
+    let (many, seconds) = (first.format(count.1), second.format(time.1));
+    ["\"", name, "\"", count.0, many, time.0, seconds].concat()
 }
 
 /// Whole seconds, never too early.

@@ -1,6 +1,7 @@
 //! What is outstanding: accepted and without a verdict, by priority and tenant. Counts reservations too, so that a burst that is
 //! not durable yet is seen by the next request.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -133,24 +134,22 @@ impl Load {
         priority: Priority,
         now: Duration,
     ) {
-        if self.members.contains_key(&id.number()) {
+        let passes = self.has_backlog()
+            && (priority == Priority::High || !self.waiting(tenant).is_longest());
+        let Entry::Vacant(unknown) = self.members.entry(id.number()) else {
             return;
-        }
-        if self.has_backlog() && (priority == Priority::High || !self.waiting(tenant).is_longest())
-        {
+        };
+        if passes {
             self.passing.verdict(now);
         }
         self.arrivals += 1;
-        self.members.insert(
-            id.number(),
-            Member {
-                tenant,
-                priority,
-                number: self.arrivals,
-                has_begun: false,
-                added_at: now,
-            },
-        );
+        unknown.insert(Member {
+            tenant,
+            priority,
+            number: self.arrivals,
+            has_begun: false,
+            added_at: now,
+        });
         *self.tenants.entry(tenant).or_default() += 1;
         *self.slot(priority) += 1;
         self.changed(now);

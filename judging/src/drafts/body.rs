@@ -5,7 +5,7 @@
 mod snippet;
 
 pub use self::snippet::SnippetBody;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::{Code, FileDraft, Refusal, Source};
 use crate::ids::{ContestId, ProblemId, TeamId};
@@ -39,7 +39,8 @@ pub enum Names {
 
 /// The fields of an object that are not read yet.
 pub struct Fields {
-    map: Map<String, Value>,
+    /// By their names. Most names that are asked for are not there, which a list tells sooner than a map.
+    unread: Vec<(String, Value)>,
     /// Where the object lies in the body, as a JSON pointer.
     at: String,
     names: Names,
@@ -59,7 +60,7 @@ impl Fields {
     fn within(value: Value, at: String, names: Names) -> Result<Self, Refusal> {
         match value {
             Value::Object(map) => Ok(Self {
-                map,
+                unread: map.into_iter().collect(),
                 at,
                 names,
                 unread_below: Vec::new(),
@@ -86,7 +87,10 @@ impl Fields {
     /// The fields that were not read, as JSON pointers.
     #[must_use]
     pub fn unread(self) -> Vec<String> {
-        let own = self.map.keys().map(|name| format!("{}/{name}", self.at));
+        let own = self
+            .unread
+            .iter()
+            .map(|(name, _)| format!("{}/{name}", self.at));
         own.chain(self.unread_below).collect()
     }
 
@@ -95,7 +99,7 @@ impl Fields {
     /// # Errors
     /// [`Code::InvalidRequest`] for another type.
     pub fn text(&mut self, field: &str) -> Result<Option<String>, Refusal> {
-        match self.map.remove(field) {
+        match self.take(field) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text)),
             Some(_) => Err(self.invalid(field, format!("{field} should be a text"))),
@@ -113,12 +117,17 @@ impl Fields {
     ) -> Result<Option<T>, Refusal> {
         let found = spellings
             .iter()
-            .find_map(|field| Some((field, self.map.remove(*field).filter(|it| !it.is_null())?)));
+            .find_map(|field| Some((field, self.take(field).filter(|it| !it.is_null())?)));
         let read = |(field, value): (&&str, _)| {
             serde_json::from_value(value)
                 .map_err(|_| self.invalid(field, format!("{field} should be {should}")))
         };
         found.map(read).transpose()
+    }
+
+    fn take(&mut self, field: &str) -> Option<Value> {
+        let at = self.unread.iter().position(|(name, _)| name == field)?;
+        Some(self.unread.remove(at).1)
     }
 
     fn invalid(&self, field: &str, sentence: impl Into<String>) -> Refusal {
@@ -171,7 +180,7 @@ impl Fields {
 
     fn source(&mut self) -> Result<Source, Refusal> {
         let source = self.text("source")?;
-        let files = match self.map.remove("files") {
+        let files = match self.take("files") {
             None | Some(Value::Null) => None,
             Some(Value::Array(files)) => {
                 let read = |(index, file)| {

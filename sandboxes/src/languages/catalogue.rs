@@ -140,7 +140,8 @@ impl Catalogue {
     /// By id or alias, in any case.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Arc<Language>> {
-        self.languages.get(self.names.get(&name.to_lowercase())?)
+        let by_other_name = || self.languages.get(self.names.get(&name.to_lowercase())?);
+        self.languages.get(name).or_else(by_other_name)
     }
 
     /// Forgets all languages but these, by id or alias, and those that only packages use.

@@ -179,7 +179,7 @@ impl Access {
     ) -> Result<Option<Caller>, Refusal> {
         let caller = match grant {
             Grant::Open => self.is_open()?.then(|| {
-                let name = address.map(|it| it.to_string()).unwrap_or_default();
+                let name = address.map(name_of).unwrap_or_default();
                 self.limited(Caller::command(&name))
             }),
             Grant::Public => Some(public(address)),
@@ -268,9 +268,32 @@ impl Access {
     }
 }
 
+/// An address as it is displayed, without the cost of formatting.
+fn name_of(address: IpAddr) -> String {
+    let IpAddr::V4(address) = address else {
+        return address.to_string();
+    };
+    let mut name = String::with_capacity(16);
+    for octet in address.octets() {
+        name.extend([itoa::Buffer::new().format(octet), "."]);
+    }
+    name.pop();
+    name
+}
+
 fn public(address: Option<IpAddr>) -> Caller {
     Caller {
         address,
         ..Caller::new("".into(), "".into(), Role::Public.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    proptest::proptest! {
+        #[test]
+        fn an_address_is_named_as_it_is_displayed(address: std::net::IpAddr) {
+            proptest::prop_assert_eq!(super::name_of(address), address.to_string());
+        }
     }
 }
