@@ -8,13 +8,18 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use crate::common::feed::Feed;
+use crate::common::packages;
 use crate::common::server::{Options, Server};
 
 const REQUEST_MORE: &str = "GET /healthz HTTP/1.1\r\nhost: gavel\r\n\r\n";
 const REQUEST: &str = "GET /healthz HTTP/1.1\r\nhost: gavel\r\nconnection: close\r\n\r\n";
 
 fn impatient() -> Server {
-    let options = Options::default().with("http.request_timeout=1s");
+    impatient_with(Options::default())
+}
+
+fn impatient_with(options: Options) -> Server {
+    let options = options.with("http.request_timeout=1s");
     Server::start(
         options
             .with("http.keep_alive=5s")
@@ -78,13 +83,18 @@ fn what_stops_half_way_holds_no_connection() {
 /// Their bodies are first looked at when nothing is left to read.
 #[test]
 fn requests_behind_each_other_are_answered_and_the_last_is_not_awaited_for_ever() {
-    let server = impatient();
+    let dir = tempfile::tempdir().unwrap();
+    packages::sum(dir.path());
+    let server = impatient_with(Options {
+        problems: vec![dir.path().to_owned()],
+        ..Options::default()
+    });
     let post = |body: &str, length: usize| {
         let head =
             "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\ncontent-type: application/json";
         format!("{head}\r\ncontent-length: {length}\r\n\r\n{body}")
     };
-    let body = json!({"problem": "hello", "language": "c", "source": "int main() {}"}).to_string();
+    let body = json!({"problem": "sum", "language": "c", "source": "int main() {}"}).to_string();
     let whole = post(&body, body.len());
     let answers = answer(connect(&server, &format!("{whole}{whole}{}", post("", 9))));
     let statuses = answers.split("HTTP/1.1 ").skip(1).map(|it| &it[..3]);
