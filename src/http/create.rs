@@ -67,18 +67,8 @@ pub(crate) async fn create(
     draft.idempotency_key = idempotency_key(request.headers())?;
 
     let taken = system.service().submit(&caller, draft).await;
-    let standings = system.service().allowances(&caller);
-    match taken {
-        Ok(taken) => {
-            let mut answer = answer(taken, warnings);
-            rate_limits::say(answer.headers_mut(), &standings);
-            Ok(answer)
-        }
-        Err(refusal) => {
-            rate_limits::note(&request, standings);
-            Err(refusal.into())
-        }
-    }
+    rate_limits::note(&request, system.service().allowances(&caller));
+    Ok(answer(taken?, warnings))
 }
 
 /// Who hands something in, and its JSON of `most` bytes.

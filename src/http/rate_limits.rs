@@ -10,7 +10,7 @@ use actors::admission::Standing;
 pub(super) const LEFT: HeaderName = HeaderName::from_static("ratelimit");
 pub(super) const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
 
-/// Keeps with a request what its answer has to say, for an answer that is made elsewhere.
+/// Keeps with a request what its answer has to say.
 pub(super) fn note(request: &HttpRequest, standings: Vec<Standing>) {
     if !standings.is_empty() {
         request.extensions_mut().insert(standings);
@@ -27,7 +27,7 @@ pub(super) fn write<B>(response: &mut ServiceResponse<B>) {
 }
 
 /// Says in an answer what is left of these limits.
-pub(super) fn say(headers: &mut HeaderMap, all: &[Standing]) {
+fn say(headers: &mut HeaderMap, all: &[Standing]) {
     let policy = |one: &Standing| {
         item(
             one.name,
