@@ -1,40 +1,59 @@
-//! What self-tests found out about this machine's languages, kept between tests: they take most of a minute of both processors, and
-//! every server of a test would begin with them.
+//! What a server finds out about this machine's languages and prepares for them, kept between tests: it takes minutes of a processor, and
+//! every server of a test would begin with it.
 
+use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::http::get;
 use super::server::{Options, Server};
 
-/// How long all self-tests may take.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// How long all self-tests and preparations may take.
+const PATIENCE: Duration = Duration::from_secs(500);
 
 /// Gives a server that will have its data in `data` what others found out; who comes first finds out for all.
 pub(crate) fn recall(data: &Path) {
-    let (kept, own) = (kept(), data.join("languages"));
+    if data.join("languages").exists() {
+        return;
+    }
+    let kept = kept();
+    mirror(&kept.join("languages"), &data.join("languages"), copy).unwrap();
+    // Too large to be copied, and never changed. On another file system the server makes its own.
+    let prepared = data.join("prepared");
+    let link = |from: &Path, to: &Path| std::fs::hard_link(from, to);
+    if let Err(error) = mirror(&kept.join("prepared"), &prepared, link) {
+        assert_eq!(error.kind(), io::ErrorKind::CrossesDevices);
+        std::fs::remove_dir_all(prepared).unwrap();
+    }
+}
+
+fn kept() -> PathBuf {
+    let all = Path::new(env!("CARGO_TARGET_TMPDIR")).join("languages");
+    let lock = File::create(all.with_extension("lock")).unwrap();
+    lock.lock().unwrap();
+    let kept = all.join(fingerprint());
     if !kept.exists() {
         let server = Server::start(Options {
             tests_languages: true,
             ..Options::default()
         });
         wait_for_all(&server);
-        let found = kept.with_extension(std::process::id().to_string());
-        copy(&server.data().join("languages"), &found);
-        // Another process may have been quicker.
-        if std::fs::rename(&found, &kept).is_err() {
-            assert!(kept.exists(), "{} cannot be made", kept.display());
-            std::fs::remove_dir_all(&found).unwrap();
+        if all.exists() {
+            std::fs::remove_dir_all(&all).unwrap();
         }
+        let partial = all.join("partial");
+        for part in ["languages", "prepared"] {
+            mirror(&server.data().join(part), &partial.join(part), copy).unwrap();
+        }
+        std::fs::rename(partial, &kept).unwrap();
     }
-    if !own.exists() {
-        copy(&kept, &own);
-    }
+    kept
 }
 
-/// Named after what the results depend on: the definitions, and what is installed.
-fn kept() -> PathBuf {
+/// Of what the results depend on: the definitions, and what is installed.
+fn fingerprint() -> String {
     let mut hasher = DefaultHasher::new();
     let definitions = Path::new(env!("CARGO_MANIFEST_DIR")).join("sandboxes/languages");
     let mut files: Vec<PathBuf> = std::fs::read_dir(definitions)
@@ -49,8 +68,7 @@ fn kept() -> PathBuf {
     if let Ok(installed) = std::fs::metadata("/var/lib/dpkg/status") {
         installed.modified().unwrap().hash(&mut hasher);
     }
-    let name = format!("languages-{:x}", hasher.finish());
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)
+    format!("{:x}", hasher.finish())
 }
 
 fn wait_for_all(server: &Server) {
@@ -58,26 +76,33 @@ fn wait_for_all(server: &Server) {
     loop {
         let answer = get(server.url(), "/api/v1/languages").json();
         let languages = answer["languages"].as_array().unwrap();
-        if languages
+        let mut in_pools = languages
             .iter()
-            .all(|language| language["state"] != "testing")
-        {
+            .flat_map(|language| language["pools"].as_array().unwrap());
+        if in_pools.all(|it| it["state"] != "testing" && it["preparing"] != true) {
             return;
         }
-        assert!(Instant::now() < deadline, "still testing: {answer}");
-        std::thread::sleep(Duration::from_millis(100));
+        assert!(Instant::now() < deadline, "still at work: {answer}");
+        std::thread::sleep(Duration::from_millis(250));
     }
 }
 
-fn copy(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    std::fs::copy(from, to).map(drop)
+}
+
+/// Makes the same tree, each file by `bring`.
+fn mirror(from: &Path, to: &Path, bring: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+    std::fs::create_dir_all(to)?;
+    std::fs::set_permissions(to, from.metadata()?.permissions())?;
+    for entry in std::fs::read_dir(from)? {
+        let entry = entry?;
         let to = to.join(entry.file_name());
         if entry.path().is_dir() {
-            copy(&entry.path(), &to);
+            mirror(&entry.path(), &to, bring)?;
         } else {
-            std::fs::copy(entry.path(), to).unwrap();
+            bring(&entry.path(), &to)?;
         }
     }
+    Ok(())
 }
