@@ -18,6 +18,7 @@ declare -A TESTED=(
   [docker]="sandboxes: workspaces tests/program/workspaces actors/src/pool.rs actors/src/pool actors/src/sandbox.rs src/config/pools.rs src/system/pools.rs tests/common tests/program/walls.rs tests/program/every_wall.rs deploy/images deploy/docker"
   [hostile]="sandboxes: testdata/hostile src/cli/verify deploy/images deploy/docker"
   [whole-program]=".: tests/common tests/program testdata deploy/schemas deploy/greet"
+  [page-lints]=".: web deploy/page"
   [page]=".: web deploy/page"
   [api]=".: deploy/api-check deploy/api-check.d"
   [broker]="cluster/src/topology.rs cluster/src/topology deploy/rabbitmq deploy/rabbitmq.d"

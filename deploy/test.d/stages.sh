@@ -269,12 +269,14 @@ check_api() {
   as_root env PATH="$PATH" deploy/api-check "${CARGO_TARGET_DIR:-target}/debug/gavel" "$(if is_full; then echo 200; else echo 20; fi)"
 }
 
-# The page: its format, lints and types, then in a browser.
+# The page's format, lints and types; those of the API come from the built program.
+check_page-lints() {
+  build_gavel
+  GAVEL=$(realpath "${CARGO_TARGET_DIR:-target}/debug/gavel") npm --prefix web run types
+  npm --prefix web run check
+}
+
 tests_page() {
   build_gavel
-  GAVEL=$(realpath "${CARGO_TARGET_DIR:-target}/debug/gavel")
-  export GAVEL
-  npm --prefix web run types
-  npm --prefix web run check
-  as_root env PATH="$PATH" GAVEL="$GAVEL" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web test
+  as_root env PATH="$PATH" GAVEL="$(realpath "${CARGO_TARGET_DIR:-target}/debug/gavel")" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web test
 }
