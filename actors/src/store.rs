@@ -35,6 +35,7 @@ mod redo;
 mod replica;
 mod retention;
 mod rows;
+mod rush;
 #[cfg(test)]
 pub(crate) mod samples;
 mod snapshot;

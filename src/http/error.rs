@@ -97,6 +97,7 @@ pub(crate) struct ApiError {
 
 impl ApiError {
     /// With a sentence for the client.
+    #[cold]
     pub(crate) fn new(code: Code, message: impl Into<String>) -> Self {
         let (status, code) = code.row();
         Self {

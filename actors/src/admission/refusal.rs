@@ -57,6 +57,7 @@ impl Refusal {
             .increment(1);
     }
 
+    #[cold]
     pub(crate) fn new(
         code: &'static str,
         kind: RefusalKind,

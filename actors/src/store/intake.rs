@@ -120,13 +120,14 @@ impl Intake {
         self.waiting.lock().closed
     }
 
-    /// Waits until so many requests are there, but no longer than `patience`.
-    pub(super) fn await_many(&self, wanted: usize, patience: Duration) {
+    /// Waits until so many requests are there, but no longer than `patience`. Answers how many are.
+    pub(super) fn await_many(&self, wanted: usize, patience: Duration) -> usize {
         let mut waiting = self.waiting.lock();
         waiting.wanted = wanted;
         let lacks = |it: &mut Waiting| it.requests.len() < wanted && !it.closed;
         self.arrived.wait_while_for(&mut waiting, lacks, patience);
         waiting.wanted = 0;
+        waiting.requests.len()
     }
 
     /// Takes up to `max_records` and `max_bytes`, at least one request; waits up to `patience` for the first.
@@ -228,10 +229,9 @@ mod tests {
         let intake = Intake::default();
         std::thread::scope(|scope| {
             scope.spawn(|| assert!((0..3).all(|_| push(&intake, 1))));
-            intake.await_many(3, Duration::from_secs(3600));
-            assert_eq!(intake.len(), 3);
+            assert_eq!(intake.await_many(3, Duration::from_secs(3600)), 3);
         });
-        intake.await_many(4, Duration::from_millis(1));
+        assert_eq!(intake.await_many(4, Duration::from_millis(1)), 3);
         assert_eq!(taken(&intake), 3);
     }
 

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 /// Requests in one commit that show a rush.
-pub(super) const RUSH: usize = 16;
+const RUSH: usize = 16;
 const DELAY: Duration = Duration::from_millis(5);
 
 #[derive(Default)]
@@ -14,11 +14,6 @@ pub(super) struct News {
 }
 
 impl News {
-    /// Whether a large group was committed a moment ago.
-    pub(super) fn is_rush(&self) -> bool {
-        self.due.is_some()
-    }
-
     /// How long the writer may sleep, if something is untold.
     pub(super) fn patience(&self) -> Option<Duration> {
         self.due

@@ -13,6 +13,9 @@ use super::layer::Layer;
 
 /// Bytes that sled is given at once: it can hang for good on a deep queue of unflushed writes.
 const STEP: usize = 128 * 1024;
+/// Rows that a leaf of sled holds, and those that it keeps when one more splits it.
+const LEAF: usize = 16;
+const SPLIT_LEAF: usize = 9;
 
 /// What sled does not have yet.
 #[derive(Default)]
@@ -115,14 +118,13 @@ impl Rows {
         // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
         let submissions = Vec::from_iter(leaving.submissions());
         let submissions = submissions.iter().map(|(key, value)| (&key[..], *value));
-        for writes in
-            Vec::from_iter(submissions).chunk_by(|a, b| Bundle::of(a.0) == Bundle::of(b.0))
-        {
+        let submissions = Vec::from_iter(submissions);
+        for writes in filling(submissions.chunk_by(|a, b| Bundle::of(a.0) == Bundle::of(b.0))) {
             let bundle = Bundle::of(writes[0].0).expect("the layer keeps others apart");
             bundle.write(&self.stored, writes)?;
             count(writes)?;
         }
-        for (key, value) in &leaving.others {
+        for (key, value) in filling(leaving.others.iter()) {
             let write = (&key[..], value.as_ref());
             write_row(&self.stored, write)?;
             count(&[write])?;
@@ -155,6 +157,15 @@ impl Rows {
         fresh.vacant = vacant.or(fresh.vacant.take());
         Ok(())
     }
+}
+
+/// Sorted rows in the order in which sled writes least. One after the other they would leave every leaf half empty, and each split writes
+/// both halves and their parent anew. So the leaves are split first, and filled then.
+fn filling<T>(sorted: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
+    let (first, then): (Vec<_>, Vec<_>) = sorted
+        .enumerate()
+        .partition(|(at, _)| at % LEAF < SPLIT_LEAF);
+    first.into_iter().chain(then).map(|(_, row)| row)
 }
 
 /// Rows in the order of their keys, the keys without their table. Each is as it is when it is reached.

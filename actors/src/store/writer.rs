@@ -19,8 +19,9 @@ use super::codec::decode;
 use super::database::{Database, Table};
 use super::fold::Batch;
 use super::intake::{Request, Taken};
-use super::news::{News, RUSH};
+use super::news::News;
 use super::records::AppliedRecord;
+use super::rush::{LINGER, Rush};
 use super::{Shared, StoreError, arrivals, keys, replica, retention, snapshot};
 use crate::event_log::LogError;
 use crate::room::{self, Room};
@@ -30,8 +31,6 @@ use crate::supervision::Beat;
 const MAX_RECORDS: usize = 100;
 /// Bytes of one group commit: sled can hang for good on a deep queue of unflushed writes.
 const MAX_BYTES: usize = 128 * 1024;
-/// How long a small group waits for more in a rush: a commit costs as much as several requests.
-const LINGER: Duration = Duration::from_micros(300);
 /// How long an idle thread waits before it ticks its beat again.
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -75,13 +74,13 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
     if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
         return;
     }
-    let mut news = News::default();
+    let (mut news, mut rush) = (News::default(), Rush::default());
     loop {
         beat.tick();
         let has_room = room(shared) == Room::Plenty;
         shared.has_room.store(has_room, Ordering::Relaxed);
-        if news.is_rush() {
-            shared.intake.await_many(RUSH, LINGER);
+        if let Some(wanted) = rush.wanted() {
+            rush.got(shared.intake.await_many(wanted, LINGER));
         }
         match shared
             .intake
@@ -94,7 +93,8 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
                     snapshot::answer(shared, snapshot, reply, beat);
                 }
                 let group = requests.len();
-                let has_events = or_fail(shared, "group commit", commit(shared, requests));
+                let committed = commit(shared, requests, &mut rush);
+                let has_events = or_fail(shared, "group commit", committed);
                 if news.is_due(has_events, group) {
                     wake(shared);
                 }
@@ -164,7 +164,7 @@ impl Answer {
     }
 }
 
-fn commit(shared: &Shared, requests: Vec<Request>) -> Result<bool, StoreError> {
+fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bool, StoreError> {
     let began = Instant::now();
     let guard = shared.database.read();
     let database = guard.as_ref().ok_or(StoreError::NotOpen)?;
@@ -226,6 +226,7 @@ fn commit(shared: &Shared, requests: Vec<Request>) -> Result<bool, StoreError> {
         records_changed(shared);
     }
     show(shared, &events);
+    rush.saw(answers.len() + shared.intake.len());
     // Before those who follow the log: clients wait for an answer, and there may be few processors.
     answers.into_iter().for_each(Answer::give);
     Ok(!events.is_empty())
