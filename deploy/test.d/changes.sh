@@ -25,7 +25,6 @@ declare -A TESTED=(
   [cluster]=".: tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d deploy/schemas deploy/asyncapi.yaml deploy/examples"
   [chaos]="cluster: src/amqp src/amqp.rs src/system src/system.rs tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d"
   [packages]=".: testdata deploy/large-packages deploy/testlib"
-  [doctests]=".:"
   [fuzz]="judging: fuzz"
   [cgroup-v2]="sandboxes: deploy/vm"
   [benches]=".:"

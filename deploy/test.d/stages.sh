@@ -49,12 +49,15 @@ tests_integration() {
 
 # The cases of the conformance suite that a wall is held to here: with --full all of them, else a choice that has one of every kind,
 # without those whose bounds of time are tight.
-CASES=(exit_codes signals_are what_cannot_be_executed daemons_are_dead runs_can_be_cancelled dropping_a_sandbox ten_megabytes
-  input_has outcomes_may output_at output_above arguments_and no_descriptors memory_bombs reserved_memory cpu_of_orphans runs_leave
-  sandboxes_leave kept_work placed_files paths_cannot links_and collections_are known_files large_files_are_shown
-  programs_share_no programs_see_only network_is new_namespaces dangerous_calls programs_have_no two_programs_talk pipes_close)
+CASES=(exit_codes what_cannot_be_executed daemons_are_dead runs_can_be_cancelled ten_megabytes output_above no_descriptors memory_bombs
+  cpu_of_orphans runs_leave sandboxes_leave placed_files links_and large_files_are_shown programs_share_no programs_see_only network_is
+  new_namespaces dangerous_calls programs_have_no two_programs_talk)
+# Variants of these. They are left to runc, where a sandbox is made soonest.
+VARIANTS=(signals_are dropping_a_sandbox input_has outcomes_may output_at arguments_and reserved_memory kept_work paths_cannot
+  collections_are known_files pipes_close)
+# cases_of WALL [MORE]...
 cases_of() {
-  if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}"; fi
+  if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}" "${@:2}"; fi
 }
 
 # The microVM wall: its conformance suite and what is special about machines, on the images that deploy/microvm/build makes; with --full
@@ -74,7 +77,7 @@ tests_docker() {
   DOCKER_HOST=unix://$(deploy/docker start)
   export DOCKER_HOST
   as_root env DOCKER_HOST="$DOCKER_HOST" deploy/images/build
-  only=$(cases_of docker_runc) run_tests --test conformance
+  only=$(cases_of docker_runc "${VARIANTS[@]}") run_tests --test conformance
   only=$(cases_of docker_runsc) run_tests --test conformance
   only="::docker_" run_tests --test program
 }
@@ -174,12 +177,12 @@ table_of_rows() {
 }
 
 # Every jury submission of the packages here keeps its promise, and packages too large to commit are judged within bounded memory. Most of
-# the time goes to seven packages, and to programs that run until their limit: of those, all but three packages' are left to --full.
+# the time goes to nine packages, and to programs that run until their limit: of those, all but three packages' are left to --full.
 check_packages() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel testlib megabytes=500 quick=() packages=(testdata/problems/*)
   if ! is_full; then
     megabytes=100
-    mapfile -t packages < <(printf '%s\n' testdata/problems/* | grep -vE '/(aquarium|babel|bells|caves|cyclists|luggage|signpost)$')
+    mapfile -t packages < <(printf '%s\n' testdata/problems/* | grep -vE '/(aquarium|babel|bells|caves|cyclists|ferry|hello|luggage|signpost)$')
     mapfile -t quick < <(find testdata/problems/*/submissions -mindepth 1 -maxdepth 1 -type d ! -name time_limit_exceeded -printf '--submission=%f/*\n' | sort -u)
   fi
   build_gavel
@@ -190,6 +193,7 @@ check_packages() {
   as_root deploy/large-packages --gavel "$gavel" --megabytes "$megabytes"
 }
 
+# Rustdoc has every library compiled once more for it.
 tests_doctests() { cargo test --workspace --doc --locked --no-fail-fast; }
 
 # Every fuzz target for a few seconds, from its seeds (fuzz/Cargo.toml says how to run one for longer).
@@ -236,7 +240,7 @@ check_benches() {
     trap 'deploy/rabbitmq wipe --name benches' EXIT
     broker=$(deploy/rabbitmq start --name benches)
   else
-    sed -i -E '/cluster|first|overload|runs|sessions|siege|trainers|users|walls|workspaces/d' "$logs/benches.list"
+    sed -i -E '/cluster|compare|first|overload|runs|sessions|siege|trainers|users|walls|workspaces/d' "$logs/benches.list"
   fi
   while read -r name; do
     as_root env GAVEL_BENCH_AMQP="$broker" "$gavel" bench "$name" --quick --json </dev/null
