@@ -159,7 +159,7 @@ impl Rows {
     }
 }
 
-/// Sorted rows in the order in which sled writes least. One after the other they would leave every leaf half empty, and each split writes
+/// Sorted rows in an order in which sled writes less. One after the other they would leave every leaf half empty, and each split writes
 /// both halves and their parent anew. So the leaves are split first, and filled then.
 fn filling<T>(sorted: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     let (first, then): (Vec<_>, Vec<_>) = sorted
