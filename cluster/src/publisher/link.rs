@@ -9,9 +9,10 @@ use actors::in_full;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{Channel, Confirmation, Connection};
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
-use super::Message;
+use super::{CONFIRM, Message};
 use crate::broker::{Broker, BrokerState, Purpose, backoff};
 use crate::topology::Topology;
 
@@ -32,6 +33,7 @@ pub(super) enum Outcome {
 #[derive(Debug)]
 pub(super) struct Link {
     connection: Connection,
+    runtime: Handle,
     state: watch::Receiver<BrokerState>,
     idle: Mutex<Vec<Channel>>,
     silences: Mutex<Silences>,
@@ -47,6 +49,7 @@ impl Link {
     ) -> Self {
         Self {
             connection,
+            runtime: Handle::current(),
             state,
             idle: Mutex::default(),
             silences: Mutex::new(silences),
@@ -83,6 +86,10 @@ impl Link {
 
     async fn attempt(&self, message: &Message) -> Result<Outcome, lapin::Error> {
         let channel = self.lend().await?;
+        let mut unanswered = Unanswered {
+            channel: Some(&channel),
+            runtime: &self.runtime,
+        };
         let options = BasicPublishOptions {
             mandatory: true,
             ..Default::default()
@@ -101,6 +108,8 @@ impl Link {
             )
             .await?;
         let confirmation = confirm.await?;
+        unanswered.channel = None;
+        drop(unanswered);
         self.idle.lock().push(channel);
         // An unroutable message comes back first and is acknowledged then.
         Ok(match confirmation {
@@ -147,6 +156,23 @@ impl Link {
                 _ => "the connection is closed".to_owned(),
             },
             () = self.giving_up.notified() => format!("no confirm for {} s", SILENCE.as_secs()),
+        }
+    }
+}
+
+/// Keeps the channel of an abandoned publish open until the broker has answered. That answer may be to close the channel, and the client
+/// library ends the whole connection when both sides do so at once.
+struct Unanswered<'a> {
+    channel: Option<&'a Channel>,
+    runtime: &'a Handle,
+}
+
+impl Drop for Unanswered<'_> {
+    fn drop(&mut self) {
+        if let Some(channel) = self.channel.cloned() {
+            self.runtime.spawn(async move {
+                let _ = tokio::time::timeout(CONFIRM, channel.wait_for_confirms()).await;
+            });
         }
     }
 }

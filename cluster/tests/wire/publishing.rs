@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use cluster::broker::BrokerState;
 use cluster::publisher::{CONFIRM, Message, PublishError};
 use cluster::topology::Topology;
-use futures_util::StreamExt;
 use futures_util::future::join_all;
+use futures_util::{FutureExt, StreamExt};
 use lapin::options::{
     BasicAckOptions, BasicConsumeOptions, BasicQosOptions, QueueBindOptions, QueueDeclareOptions,
 };
@@ -220,6 +220,39 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
     assert_eq!(stored.into_iter().collect::<HashSet<_>>().len(), 200);
     // On a machine this busy a confirm may come too late; else none was sent twice.
     assert!(copies == 200 || took >= CONFIRM, "{copies} in {took:?}");
+    bench.remove().await;
+}
+
+/// Its caller gives up just when the broker closes the channel.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
+    let _together = together().await;
+    let bench = Bench::new().await;
+    let good = || {
+        bench
+            .publisher
+            .publish(bench.message("ev.x", "m"), PATIENCE)
+    };
+    good().await.unwrap();
+    let mut state = bench.broker.state();
+    assert_eq!(*state.borrow_and_update(), BrokerState::Up);
+    let bad = Message {
+        exchange: "no.such.exchange".to_owned(),
+        ..bench.message("x", "bad")
+    };
+    for _ in 0..10 {
+        // These leave channels that are ready, so that each of the others is sent when it is first polled.
+        let stored = join_all((0..16).map(|_| good())).await;
+        assert!(stored.iter().all(Result::is_ok), "{stored:?}");
+        for _ in 0..16 {
+            bench
+                .publisher
+                .publish(bad.clone(), PATIENCE)
+                .now_or_never();
+        }
+    }
+    good().await.unwrap();
+    assert!(!state.has_changed().unwrap(), "{:?}", *state.borrow());
     bench.remove().await;
 }
 
