@@ -85,6 +85,7 @@ impl Health {
         line: impl Future<Output = Infallible> + Send + 'static,
     ) -> watch::Receiver<BrokerState> {
         let mut events = Box::pin(connection.events_listener());
+        let status = connection.status().clone();
         let number = self.parts.lock().begin(purpose, BrokerState::Up);
         let parts = self.parts.clone();
         let (own, receiver) = watch::channel(BrokerState::Up);
@@ -93,8 +94,8 @@ impl Health {
                 let state = match event {
                     Event::ConnectionBlocked(reason) => BrokerState::Blocked { reason },
                     Event::ConnectionUnblocked => BrokerState::Up,
-                    // It closed a channel; the connection stands.
-                    Event::Error(error) if is_soft(&error) => continue,
+                    // It closed a channel. The client library may end the connection with the same error.
+                    Event::Error(error) if is_soft(&error) && !status.errored() => continue,
                     Event::Error(error) => BrokerState::Down {
                         reason: error.to_string(),
                     },

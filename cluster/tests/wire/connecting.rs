@@ -4,8 +4,10 @@ use std::time::{Duration, Instant};
 
 use cluster::broker::{Broker, BrokerConfig, BrokerError, BrokerState, Purpose, Secret};
 use cluster::topology::Topology;
+use lapin::BasicProperties;
+use lapin::options::BasicPublishOptions;
 
-use crate::support::{Bench, broker_at, ctl, rabbitmq, together, url, url_with};
+use crate::support::{Bench, PATIENCE, broker_at, ctl, rabbitmq, together, url, url_with};
 
 async fn refusal(urls: &[String]) -> BrokerError {
     let error = broker_at(urls)
@@ -177,4 +179,37 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
     let facts = facts.unwrap();
     assert_ne!(facts.version, "unknown");
     rabbitmq(&[&["wipe"], &name[..]].concat()).await;
+}
+
+/// The client library ends a connection when both sides close a channel at once, and often gives the channel's error as the reason.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
+    let _together = together().await;
+    for _ in 0..5 {
+        let broker = broker_at(&[url()]);
+        let connection = broker.connect(Purpose::Publish).await;
+        let mut state = broker.state();
+        assert_eq!(*state.borrow(), BrokerState::Up);
+        let closing = async {
+            while connection.status().connected() {
+                let Ok(channel) = connection.create_channel().await else {
+                    continue;
+                };
+                let (exchange, key) = ("no.such.exchange".into(), "x".into());
+                let (options, properties) =
+                    (BasicPublishOptions::default(), BasicProperties::default());
+                let _ = channel
+                    .basic_publish(exchange, key, options, b"", properties)
+                    .await;
+            }
+        };
+        tokio::time::timeout(PATIENCE, closing)
+            .await
+            .expect("the connection ends");
+        let down = state.wait_for(|state| matches!(state, BrokerState::Down { .. }));
+        tokio::time::timeout(PATIENCE, down)
+            .await
+            .expect("its end is noticed")
+            .unwrap();
+    }
 }
