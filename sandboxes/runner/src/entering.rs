@@ -148,7 +148,9 @@ fn enter(socket: OwnedFd) -> Step<(Init, (OwnedFd, OwnedFd))> {
     sys::setns(entrance.processes.as_raw_fd(), libc::CLONE_NEWPID)
         .and_then(|()| sys::setns(entrance.mounts.as_raw_fd(), libc::CLONE_NEWNS))
         .step("enter the namespaces of the init")?;
-    sys::chroot(TREE).step("change the root")?;
+    sys::c(TREE)
+        .and_then(|tree| sys::chroot(&tree))
+        .step("change the root")?;
     sys::chdir("/tmp").step("enter the work directory")?;
     let work = sys::open("/tmp", libc::O_RDONLY | libc::O_DIRECTORY);
     Ok((

@@ -214,7 +214,7 @@ fn root() -> Step<()> {
     }
     sys::chdir(NEW_ROOT).step("enter the root")?;
     sys::mount(".", "/", "", libc::MS_MOVE, "").step("move the root")?;
-    sys::chroot(".").step("change the root")?;
+    sys::chroot(c".").step("change the root")?;
     sys::chdir("/").step("enter the root")?;
     // Programs may reserve far more than there is, as long as they do not use it: that is what their groups are for.
     std::fs::write("/proc/sys/vm/overcommit_memory", "1").step("allow reservations")?;

@@ -1,10 +1,18 @@
-//! One packet with a few descriptors beside it: how the worker and the init of its sandbox speak.
+//! One packet with a few descriptors beside it: how the worker and the init of its sandbox speak. An init runs this, so it allocates
+//! nothing and calls past the C library.
 
 use std::io::{Error, Result};
 use std::os::fd::{FromRawFd, OwnedFd, RawFd};
 
+use libc::c_long;
+
+use crate::sys::bare;
+
 /// Descriptors beside one packet.
 const MOST: usize = 3;
+
+/// Those that came with a packet.
+pub(crate) type Descriptors = [Option<OwnedFd>; MOST];
 
 /// Room for them, aligned as the kernel wants it.
 #[repr(align(8))]
@@ -41,17 +49,13 @@ pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptors: &[RawFd]) -> Result
             }
         }
     }
+    let (at, flags) = (&raw const message as c_long, libc::MSG_NOSIGNAL.into());
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
-    let count = unsafe { libc::sendmsg(socket, &raw const message, libc::MSG_NOSIGNAL) };
-    if usize::try_from(count) == Ok(bytes.len()) {
-        Ok(())
-    } else {
-        Err(Error::last_os_error())
-    }
+    unsafe { bare::call(libc::SYS_sendmsg, [socket.into(), at, flags, 0, 0]) }.map(drop)
 }
 
 /// Receives one packet; no bytes when the other end is gone.
-pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Vec<OwnedFd>)> {
+pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Descriptors)> {
     let mut control = ControlSpace([0; 64]);
     let mut vector = libc::iovec {
         iov_base: bytes.as_mut_ptr().cast(),
@@ -62,20 +66,22 @@ pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Vec<Own
     message.msg_iov = &raw mut vector;
     message.msg_iovlen = 1;
     message.msg_control = control.0.as_mut_ptr().cast();
-    message.msg_controllen = control.0.len();
+    // SAFETY: no pointers are followed. The kernel closes the descriptors that have no room.
+    message.msg_controllen = unsafe { libc::CMSG_LEN(size_of::<[RawFd; MOST]>() as u32) } as usize;
+    let (at, flags) = (&raw mut message as c_long, libc::MSG_CMSG_CLOEXEC.into());
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
-    let count = unsafe { libc::recvmsg(socket, &raw mut message, libc::MSG_CMSG_CLOEXEC) };
-    let count = usize::try_from(count).map_err(|_| Error::last_os_error())?;
+    let count = unsafe { bare::call(libc::SYS_recvmsg, [socket.into(), at, flags, 0, 0]) }?;
+    let count = usize::try_from(count).unwrap_or(0);
     // SAFETY: the kernel has filled `message` and its control area; a header that is not null holds what it says.
     let descriptors = unsafe {
         let part = libc::CMSG_FIRSTHDR(&raw const message);
         if part.is_null() || (*part).cmsg_type != libc::SCM_RIGHTS {
-            return Ok((count, Vec::new()));
+            return Ok((count, Descriptors::default()));
         }
         let data = libc::CMSG_DATA(part).cast::<RawFd>();
         let number = ((*part).cmsg_len - libc::CMSG_LEN(0) as usize) / size_of::<RawFd>();
         let take = |index| OwnedFd::from_raw_fd(data.add(index).read_unaligned());
-        (0..number).map(take).collect()
+        std::array::from_fn(|index| (index < number).then(|| take(index)))
     };
     Ok((count, descriptors))
 }

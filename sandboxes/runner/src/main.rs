@@ -2,7 +2,7 @@
 //!
 //! | mode | what it is |
 //! |---|---|
-//! | `shim` | prepares the sandboxes of one slot: forks an init for each, PID 1 of the sandbox, and sends a worker into it |
+//! | `shim` | prepares the sandboxes of one slot: starts an init for each, PID 1 of the sandbox, and sends a worker into it |
 //! | `box` | PID 1 of a container, and the worker of the container's one sandbox |
 //! | `workspace` | PID 1 of a workspace |
 //! | `launch` | starts a virtual machine and is its parent |

@@ -72,7 +72,7 @@ pub(crate) fn build(isolation: &Isolation, more: &[Device]) -> Step<()> {
     }
     sys::chdir(base).step("enter the root")?;
     sys::pivot_here().step("pivot to the root")?;
-    sys::detach(".").step("leave the old root")?;
+    sys::detach(c".").step("leave the old root")?;
     sys::chdir("/").step("enter the root")?;
     let read_only = libc::MS_REMOUNT | libc::MS_BIND | libc::MS_RDONLY | libc::MS_NOSUID;
     sys::mount("none", "/", "", read_only, "").step("make the root read-only")
@@ -104,7 +104,8 @@ fn devices(tree: &str, more: &[Device], by_root: bool) -> Step<()> {
             std::fs::File::create(&path).step(&format!("make a place for device {name}"))?;
             sys::mount(&format!("/dev/{name}"), &path, "", libc::MS_BIND, "")
                 .step(&format!("bind device {name}"))?;
-            sys::protect(&path, libc::MOUNT_ATTR_NOEXEC, 0)
+            sys::c(&path)
+                .and_then(|path| sys::protect(&path, libc::MOUNT_ATTR_NOEXEC, 0))
                 .step(&format!("protect device {name}"))?;
         }
     }
@@ -151,7 +152,8 @@ fn add(tree: &str, entry: &RootEntry, by_root: bool) -> Step<()> {
             };
             sys::mount(host, &target, "", libc::MS_BIND | and_below, "")
                 .step(&format!("bind {host}"))?;
-            sys::protect(&target, libc::MOUNT_ATTR_NODEV, all)
+            sys::c(&target)
+                .and_then(|target| sys::protect(&target, libc::MOUNT_ATTR_NODEV, all))
                 .step(&format!("make {inside} read-only"))
         }
         RootEntry::Symlink { inside, target } => {

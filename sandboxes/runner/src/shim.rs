@@ -1,5 +1,5 @@
 //! The shim of a slot: a small process that prepares sandboxes. It owns what is expensive to make (network namespace, root, open
-//! directories) and forks the init of each sandbox and the workers that serve them. It is the only process that the daemon itself starts on
+//! directories) and starts the init of each sandbox and the workers that serve them. It is the only process that the daemon itself starts on
 //! a slot.
 //!
 //! **Invariants:** it is single-threaded and small, so its forks cost about 0.1 ms. When the daemon's socket closes, it destroys
@@ -15,6 +15,7 @@ use crate::channel::Channel;
 use crate::descriptors::aside;
 use crate::faults::{Named, Step, broken};
 use crate::groups::{Group, Parents};
+use crate::init::Inits;
 use crate::processes::{children, kill_children};
 use crate::slot::{Room, Slot, ToWorker};
 use crate::worker_handle::WorkerHandle;
@@ -27,7 +28,7 @@ struct Sandbox {
     id: u64,
     worker: WorkerHandle,
     /// A trusted sandbox has none.
-    init: Option<libc::pid_t>,
+    init: Option<init::Started>,
 }
 
 /// Runs the shim to its end.
@@ -45,6 +46,7 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     let mut shim = Shim {
         channel: Some(channel),
         slot,
+        inits: Inits::default(),
         sandboxes: Vec::new(),
         idle: None,
     };
@@ -143,6 +145,7 @@ impl OneSandbox {
         let mut shim = Shim {
             channel: None,
             slot,
+            inits: Inits::default(),
             sandboxes: Vec::new(),
             idle: None,
         };
@@ -171,6 +174,7 @@ struct Shim {
     /// To the daemon. `None` in a forked worker, and in a virtual machine, whose one sandbox is never asked for.
     channel: Option<Channel>,
     slot: Slot,
+    inits: Inits,
     sandboxes: Vec<Sandbox>,
     /// The worker and the group of a native sandbox that has ended, for the next one, because making and removing them is slow. There is
     /// one however many sandboxes there were, and it is the one whose group has the lowest number.
@@ -309,10 +313,12 @@ impl Shim {
         };
         let entered = match sandbox.worker.room {
             Room::Directory(_) => sandbox.worker.enter(&[socket.as_raw_fd()]),
-            Room::Group(..) => init::fork(&self.slot.setup)
+            Room::Group(..) => self
+                .inits
+                .start(&self.slot.setup)
                 .step("start the init")
-                .and_then(|(pid, init)| {
-                    sandbox.init = Some(pid);
+                .and_then(|(started, init)| {
+                    sandbox.init = Some(started);
                     let descriptors = [socket.as_raw_fd(), init.as_raw_fd()];
                     sandbox.worker.enter(&descriptors)
                 }),
@@ -327,13 +333,13 @@ impl Shim {
 
     /// Kills, reaps and removes everything of a sandbox. Its worker becomes the idle one if it can, and else a new worker does.
     fn remove(&mut self, mut sandbox: Sandbox) -> Step<()> {
-        let Some(init) = sandbox.init else {
+        if sandbox.init.is_none() {
             return self.tear_down(sandbox).map(drop);
-        };
-        if !sandbox.worker.leaves() {
+        }
+        let Some(init) = sandbox.init.take_if(|_| sandbox.worker.leaves()) else {
             let room = self.tear_down(sandbox)?;
             return self.replace_worker(room);
-        }
+        };
         let worker = sandbox.worker;
         if let Err(fault) = self.end_init(init, Some(worker.pid)) {
             let _ = worker.end();
@@ -404,13 +410,15 @@ impl Shim {
     /// The children that belong to other sandboxes than the one being removed, or to none.
     fn lasting(&self) -> Vec<libc::pid_t> {
         let sandboxes = self.sandboxes.iter();
-        let theirs = sandboxes.flat_map(|it| [Some(it.worker.pid), it.init]);
+        let theirs =
+            sandboxes.flat_map(|it| [Some(it.worker.pid), it.init.as_ref().map(|init| init.pid)]);
         let idle = self.idle.as_ref().map(|worker| worker.pid);
         theirs.chain([idle]).flatten().collect()
     }
 
     /// Kills and reaps an init; `spared` is its worker, if that lives on.
-    fn end_init(&self, wanted: libc::pid_t, spared: Option<libc::pid_t>) -> Step<()> {
+    fn end_init(&mut self, init: init::Started, spared: Option<libc::pid_t>) -> Step<()> {
+        let wanted = init.pid;
         // It ends only after every process of its namespace. Some of those may be
         // children of a dead worker, which this process has to reap.
         let _ = sys::kill(wanted, libc::SIGKILL);
@@ -425,6 +433,8 @@ impl Shim {
                 .step("reap the init")?
                 .is_some()
             {
+                // SAFETY: it has just been reaped.
+                unsafe { self.inits.reaped(init) };
                 return Ok(());
             }
             for child in children(&self.slot.proc).unwrap_or_default() {

@@ -7,7 +7,7 @@ use std::ffi::CString;
 use std::io::{Error, Result};
 use std::os::fd::RawFd;
 
-use libc::{c_char, c_int, c_long, c_void};
+use libc::{c_char, c_int, c_void};
 
 use crate::descriptors::{self, ChildTable};
 use crate::groups::Join;
@@ -139,66 +139,21 @@ fn clone_plain(flags: c_int, stack: &mut ChildStack, argument: *mut c_void) -> R
     sys::check(unsafe { libc::clone(entry, stack.top(), flags | libc::SIGCHLD, argument) })
 }
 
-#[repr(C, align(8))]
-#[derive(Default)]
-struct CloneArgs {
-    flags: u64,
-    pidfd: u64,
-    child_tid: u64,
-    parent_tid: u64,
-    exit_signal: u64,
-    stack: u64,
-    stack_size: u64,
-    tls: u64,
-    set_tid: u64,
-    set_tid_size: u64,
-    cgroup: u64,
-}
-
 fn clone_into(
     group: RawFd,
     flags: c_int,
     stack: &mut ChildStack,
     argument: *mut c_void,
 ) -> Result<libc::pid_t> {
-    const CLONE_INTO_CGROUP: u64 = 0x2_0000_0000;
-    let args = CloneArgs {
-        flags: u64::from(flags.cast_unsigned()) | CLONE_INTO_CGROUP,
-        exit_signal: libc::SIGCHLD.cast_unsigned().into(),
-        stack: stack.0.as_mut_ptr() as u64,
-        stack_size: STACK_BYTES as u64,
-        cgroup: u64::from(group.cast_unsigned()),
-        ..CloneArgs::default()
+    let child = sys::Sharing {
+        flags,
+        group: Some(group),
+        stack: stack.0.as_mut_slice(),
+        entry,
+        argument,
     };
-    let result: c_long;
-    // SAFETY: the kernel reads `args`, which is alive. The child starts on its own stack, calls `entry` with
-    // `argument` (kept in registers the kernel preserves) and never returns here; we are suspended until it has left our memory.
-    unsafe {
-        std::arch::asm!(
-            "syscall",
-            "test rax, rax",
-            "jnz 2f",
-            "xor ebp, ebp",
-            "mov rdi, r12",
-            "call r13",
-            "ud2",
-            "2:",
-            inlateout("rax") libc::SYS_clone3 => result,
-            in("rdi") &raw const args,
-            in("rsi") size_of::<CloneArgs>(),
-            in("rdx") password(),
-            in("r12") argument,
-            in("r13") entry as extern "C" fn(*mut c_void) -> c_int,
-            lateout("rcx") _,
-            lateout("r11") _,
-        );
-    }
-    if result < 0 {
-        return Err(Error::from_raw_os_error(
-            i32::try_from(-result).unwrap_or(libc::EIO),
-        ));
-    }
-    Ok(libc::pid_t::try_from(result).unwrap_or(-1))
+    // SAFETY: as in `clone_plain`.
+    unsafe { child.start() }
 }
 
 /// Runs in the child.

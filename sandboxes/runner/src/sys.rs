@@ -1,6 +1,7 @@
 //! System calls as functions that return `io::Result`: the only place, with `spawn.rs`, where the runner touches raw pointers
 //! of the kernel's interface. Nothing here decides anything.
 
+pub(crate) mod bare;
 mod clocks;
 mod mounts;
 mod signals;
@@ -9,9 +10,10 @@ use std::ffi::{CStr, CString};
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
+pub(crate) use self::bare::Sharing;
 pub(crate) use self::clocks::{coarse_time, now_ns, own_cpu_ns};
 pub(crate) use self::mounts::{
-    attach, chroot, detach, fork_into, mount, name_host, pivot_here, protect, setns, unshare,
+    attach, chroot, detach, mount, mount_named, name_host, pivot_here, protect, setns, unshare,
 };
 pub(crate) use self::signals::{child_dies_within, heed_signals, outlive_readers, watch_children};
 
@@ -240,8 +242,15 @@ pub(crate) fn prctl(option: libc::c_int, value: libc::c_ulong) -> Result<()> {
 
 /// What people see in a list of processes.
 pub(crate) fn name_process(name: &CStr) {
+    let arguments = [
+        libc::PR_SET_NAME.into(),
+        name.as_ptr() as libc::c_long,
+        0,
+        0,
+        0,
+    ];
     // SAFETY: the name is NUL-terminated; the kernel cuts what is too long. A name is never worth a failure.
-    unsafe { libc::prctl(libc::PR_SET_NAME, name.as_ptr()) };
+    let _ = unsafe { bare::call(libc::SYS_prctl, arguments) };
 }
 
 /// The set of this processor only.

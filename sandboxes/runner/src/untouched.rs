@@ -8,13 +8,12 @@
 use std::io::Result;
 use std::os::fd::RawFd;
 
-use crate::sys;
+use crate::{files, sys};
 
 /// Seconds and nanoseconds.
 type Moment = (i64, i64);
 
 /// What is known of one work directory.
-#[derive(Default)]
 pub(crate) struct Untouched {
     /// Times of change and of reading when it was last known to be empty and plain.
     seen: Option<(Moment, Moment)>,
@@ -31,6 +30,15 @@ fn look(directory: RawFd) -> Result<(Moment, Moment)> {
 }
 
 impl Untouched {
+    /// Makes a new, empty directory plain. A sandbox is made ahead, so the clock has ticked when its first program begins.
+    pub(crate) fn of_empty(directory: RawFd) -> Result<Self> {
+        files::make_plain(directory)?;
+        Ok(Self {
+            seen: Some(look(directory)?),
+            since: None,
+        })
+    }
+
     /// A program is about to begin.
     pub(crate) fn begin(&mut self) {
         self.since.get_or_insert_with(sys::coarse_time);

@@ -123,6 +123,7 @@ impl<'a> Worker<'a> {
             }
             _ => None,
         };
+        let untouched = Untouched::of_empty(work.as_raw_fd()).step("look at the work directory")?;
         Ok(Worker {
             channel,
             jail,
@@ -145,7 +146,7 @@ impl<'a> Worker<'a> {
             runs_started: 0,
             heard: VecDeque::new(),
             work: Some(kept(work)?),
-            untouched: Untouched::default(),
+            untouched,
             place: kept(place)?,
             seen_box: None,
             shown: Vec::new(),

@@ -3,8 +3,10 @@
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixDatagram;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use sandboxes::outcome::Stop;
 
 use crate::faults::{children, kill};
 use crate::stand::{Proof, Stand, deed, one};
@@ -84,6 +86,42 @@ async fn a_dead_idle_worker_is_replaced(proof: Arc<Proof>) {
     kill(dead);
     proof.succeeds(deed(&["nothing"])).await;
     assert_ne!(idle_worker(), dead);
+}
+
+/// What the shim has of its own in memory, KiB.
+fn memory_of_the_shim() -> u64 {
+    let shim = children(std::process::id())[0];
+    let maps = std::fs::read_to_string(format!("/proc/{shim}/smaps_rollup")).unwrap();
+    let line = maps.lines().find(|line| line.starts_with("Anonymous:"));
+    let kib = line.unwrap().split_whitespace().nth(1);
+    kib.unwrap().parse().unwrap()
+}
+
+/// Inits run in the memory of their shim. Each has its own stack there, and leaves it to a later one.
+async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
+    let mut sizes = Vec::new();
+    for _ in 0..12 {
+        let mut sandboxes = Vec::new();
+        for _ in 0..4 {
+            sandboxes.push(proof.sandbox().await);
+        }
+        for mut sandbox in sandboxes {
+            // Only the init can kill it, and the worker waits for its answer.
+            let mut run = deed(&["spin"]);
+            run.limits.cpu = Duration::from_millis(2);
+            assert_eq!(one(&mut *sandbox, run).await.stop, Some(Stop::CpuLimit));
+            sandbox.destroy().await.unwrap();
+        }
+        sizes.push(memory_of_the_shim());
+    }
+    // A stack that is not used again keeps a page at least: forty of them would be 160 KiB.
+    assert!(sizes[11] < sizes[1] + 80, "{sizes:?}");
+}
+
+#[test]
+fn inits_in_one_memory() {
+    Stand::native("inits_share_nothing_and_leave_nothing")
+        .prove(inits_share_nothing_and_leave_nothing);
 }
 
 #[test]

@@ -67,9 +67,12 @@ pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<()> {
         .step(&format!("mount {place}"))?;
     }
     if is_rootless {
-        sys::detach(HOST_PROC).step("leave the host's /proc")?;
+        sys::c(HOST_PROC)
+            .and_then(|path| sys::detach(&path))
+            .step("leave the host's /proc")?;
     }
-    sys::chroot(TREE)
+    sys::c(TREE)
+        .and_then(|tree| sys::chroot(&tree))
         .and_then(|()| sys::chdir("/"))
         .step("enter the root")
 }
@@ -91,10 +94,10 @@ fn owned_network() -> Result<()> {
         );
     }
     drop(theirs);
-    let (_, made) = handover::receive(ours.as_raw_fd(), &mut [0])?;
+    let (_, [made, ..]) = handover::receive(ours.as_raw_fd(), &mut [0])?;
     let errno = sys::wait(child, 0)?.map_or(0, |(_, status, _)| libc::WEXITSTATUS(status));
     sys::setns(
-        made.first()
+        made.as_ref()
             .ok_or(Error::from_raw_os_error(errno))?
             .as_raw_fd(),
         libc::CLONE_NEWNET,

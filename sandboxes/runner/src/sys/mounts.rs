@@ -1,5 +1,5 @@
 //! Mounts, roots and namespaces: calls that the filter refuses to programs. The runner's own carry the password, whether the filter is
-//! loaded yet or not, as an argument that the kernel ignores.
+//! loaded yet or not, as an argument that the kernel ignores. Those that take C strings allocate nothing, so an init can make them.
 
 use std::ffi::CStr;
 use std::io::Result;
@@ -7,18 +7,16 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use libc::{c_int, c_long, c_ulong};
 
-use super::{c, check_long};
+use super::{bare, c};
 use crate::seccomp::password;
 
 /// Makes a system call with the password as its sixth argument.
 ///
 /// # Safety
-/// The arguments have to be those of the call, and what they point to has to live until it returns.
+/// As for [`bare::call`].
 unsafe fn call(number: c_long, arguments: [c_long; 5]) -> Result<()> {
-    let [first, second, third, fourth, fifth] = arguments;
     // SAFETY: the caller's promise; no call made here has a sixth argument.
-    check_long(unsafe { libc::syscall(number, first, second, third, fourth, fifth, password()) })
-        .map(drop)
+    unsafe { bare::call_with(number, arguments, password()) }.map(drop)
 }
 
 fn at(text: &CStr) -> c_long {
@@ -32,26 +30,35 @@ pub(crate) fn mount(
     flags: c_ulong,
     data: &str,
 ) -> Result<()> {
-    let (source, target, kind, data) = (c(source)?, c(target)?, c(kind)?, c(data)?);
+    mount_named(&c(source)?, &c(target)?, &c(kind)?, flags, &c(data)?)
+}
+
+/// [`mount`] with C strings.
+pub(crate) fn mount_named(
+    source: &CStr,
+    target: &CStr,
+    kind: &CStr,
+    flags: c_ulong,
+    data: &CStr,
+) -> Result<()> {
     let flags = flags.cast_signed();
-    let arguments = [at(&source), at(&target), at(&kind), flags, at(&data)];
+    let arguments = [at(source), at(target), at(kind), flags, at(data)];
     // SAFETY: all four strings are NUL-terminated and outlive the call.
     unsafe { call(libc::SYS_mount, arguments) }
 }
 
 /// Moves a mount that is in no tree yet to a path.
-pub(crate) fn attach(mount: &OwnedFd, target: &str) -> Result<()> {
+pub(crate) fn attach(mount: &OwnedFd, target: &CStr) -> Result<()> {
     const MOVE_MOUNT_F_EMPTY_PATH: c_long = 4;
-    let target = c(target)?;
     let (from, here) = (mount.as_raw_fd().into(), libc::AT_FDCWD.into());
-    let arguments = [from, at(c""), here, at(&target), MOVE_MOUNT_F_EMPTY_PATH];
+    let arguments = [from, at(c""), here, at(target), MOVE_MOUNT_F_EMPTY_PATH];
     // SAFETY: both paths are NUL-terminated and outlive the call.
     unsafe { call(libc::SYS_move_mount, arguments) }
 }
 
 /// Makes a mount, and with `AT_RECURSIVE` everything below it, read-only and blind to set-user-id bits, adding `more`. Flags
 /// that are set already stay, so that this works where the kernel has locked them.
-pub(crate) fn protect(target: &str, more: u64, flags: c_int) -> Result<()> {
+pub(crate) fn protect(target: &CStr, more: u64, flags: c_int) -> Result<()> {
     #[repr(C)]
     struct Attributes {
         set: u64,
@@ -65,10 +72,9 @@ pub(crate) fn protect(target: &str, more: u64, flags: c_int) -> Result<()> {
         propagation: 0,
         user_namespace: 0,
     };
-    let target = c(target)?;
     let arguments = [
         libc::AT_FDCWD.into(),
-        at(&target),
+        at(target),
         flags.into(),
         &raw const attributes as c_long,
         size_of::<Attributes>() as c_long,
@@ -77,9 +83,8 @@ pub(crate) fn protect(target: &str, more: u64, flags: c_int) -> Result<()> {
     unsafe { call(libc::SYS_mount_setattr, arguments) }
 }
 
-pub(crate) fn detach(target: &str) -> Result<()> {
-    let target = c(target)?;
-    let arguments = [at(&target), libc::MNT_DETACH.into(), 0, 0, 0];
+pub(crate) fn detach(target: &CStr) -> Result<()> {
+    let arguments = [at(target), libc::MNT_DETACH.into(), 0, 0, 0];
     // SAFETY: `target` is NUL-terminated.
     unsafe { call(libc::SYS_umount2, arguments) }
 }
@@ -90,28 +95,14 @@ pub(crate) fn pivot_here() -> Result<()> {
     unsafe { call(libc::SYS_pivot_root, [at(c"."), at(c"."), 0, 0, 0]) }
 }
 
-pub(crate) fn chroot(path: &str) -> Result<()> {
-    let path = c(path)?;
+pub(crate) fn chroot(path: &CStr) -> Result<()> {
     // SAFETY: `path` is NUL-terminated.
-    unsafe { call(libc::SYS_chroot, [at(&path), 0, 0, 0, 0]) }
+    unsafe { call(libc::SYS_chroot, [at(path), 0, 0, 0, 0]) }
 }
 
 pub(crate) fn unshare(flags: c_int) -> Result<()> {
     // SAFETY: no pointers; the process has one thread, so nobody is surprised.
     unsafe { call(libc::SYS_unshare, [flags.into(), 0, 0, 0, 0]) }
-}
-
-/// `fork`, with the child in these new namespaces; there it returns `Ok(0)`. The C library does not learn of it, so the child must start no
-/// thread.
-pub(crate) fn fork_into(namespaces: c_int) -> Result<libc::pid_t> {
-    // `struct clone_args`, of which only the flags and the signal of the child's end are set.
-    let mut arguments = [0_u64; 8];
-    arguments[0] = namespaces.cast_unsigned().into();
-    arguments[4] = libc::SIGCHLD.cast_unsigned().into();
-    let (at, size) = (arguments.as_ptr(), size_of_val(&arguments));
-    // SAFETY: pointer and size are those of the arguments. The process has one thread, and the child has a copy of its memory.
-    let pid = check_long(unsafe { libc::syscall(libc::SYS_clone3, at, size, password()) })?;
-    Ok(libc::pid_t::try_from(pid).unwrap_or(-1))
 }
 
 pub(crate) fn setns(namespace: RawFd, kind: c_int) -> Result<()> {

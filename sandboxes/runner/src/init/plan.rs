@@ -1,0 +1,44 @@
+//! The paths and options of the mounts that every init of a slot makes, written out beforehand because an init cannot allocate.
+
+use std::ffi::CString;
+use std::io::Result;
+
+use runner::protocol::Setup;
+
+use crate::root::{BOX, HOST_PROC, TREE};
+use crate::sys;
+
+/// What an init reads. It never changes.
+pub(super) struct Plan {
+    /// The root of the sandbox, which the next three are in.
+    pub(super) tree: CString,
+    pub(super) proc: CString,
+    pub(super) work: CString,
+    pub(super) seen_box: CString,
+    pub(super) work_options: CString,
+    pub(super) box_options: CString,
+    /// Where the box is mounted writable, if programs run as the runner's user and so have to see it through a read-only mount.
+    pub(super) filled_box: Option<CString>,
+    /// The host's `/proc`, where it is still mounted.
+    pub(super) host_proc: Option<CString>,
+}
+
+impl Plan {
+    pub(super) fn of(setup: &Setup) -> Result<Self> {
+        let (size, files) = (setup.work_bytes, setup.work_files);
+        let uid = setup.uid.unwrap_or(0);
+        let work_options = format!("size={size},nr_inodes={files},mode=700,uid={uid},gid={uid}");
+        let box_options = format!("size={},nr_inodes=65536,mode=755", setup.box_bytes);
+        let given = |is_so: bool, path| is_so.then(|| sys::c(path)).transpose();
+        Ok(Self {
+            tree: sys::c(TREE)?,
+            proc: sys::c(&format!("{TREE}/proc"))?,
+            work: sys::c(&format!("{TREE}/tmp"))?,
+            seen_box: sys::c(&format!("{TREE}/box"))?,
+            work_options: sys::c(&work_options)?,
+            box_options: sys::c(&box_options)?,
+            filled_box: given(setup.isolation.shares_user(), BOX)?,
+            host_proc: given(setup.isolation.in_user_namespace(), HOST_PROC)?,
+        })
+    }
+}

@@ -1,0 +1,174 @@
+//! What an init does, from its first instruction to its end.
+//!
+//! **Invariant:** it runs in the memory of its shim, which goes on meanwhile. So it writes nothing but its own stack: it does not allocate,
+//! does not panic, and makes its system calls past the C library, whose `errno` is the shim's.
+
+use std::ffi::CStr;
+use std::io::{Error, ErrorKind, Result};
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+
+use libc::{c_int, c_long, c_void};
+
+use super::plan::Plan;
+use super::{DONE, HIDE, KILL, LONGEST, SHOW};
+use crate::handover;
+use crate::sys::{self, bare};
+
+/// Where its end of the socket is.
+const SOCKET: RawFd = 3;
+
+/// What the shim gives an init.
+pub(super) struct Given {
+    pub(super) plan: &'static Plan,
+    pub(super) socket: RawFd,
+}
+
+/// The first function of an init.
+pub(super) extern "C" fn entry(argument: *mut c_void) -> c_int {
+    // SAFETY: the shim passes a `Given` that it leaves alone until this process has been reaped.
+    let given = unsafe { &*argument.cast::<Given>() };
+    let outcome = match prepare(given) {
+        Ok(entrance) => welcome(entrance).and_then(|()| serve(given.plan)),
+        Err(error) => report(&Err(error)),
+    };
+    let _ = plain(libc::SYS_exit_group, outcome.is_err().into(), 0);
+    1
+}
+
+/// A call whose arguments are numbers.
+fn plain(number: c_long, first: c_long, second: c_long) -> Result<()> {
+    // SAFETY: this module passes only calls that follow no pointers.
+    unsafe { bare::call(number, [first, second, 0, 0, 0]) }.map(drop)
+}
+
+fn open(path: &CStr, flags: c_int) -> Result<OwnedFd> {
+    let flags = libc::O_RDONLY | libc::O_CLOEXEC | flags;
+    let arguments = [libc::AT_FDCWD.into(), at(path), flags.into(), 0, 0];
+    // SAFETY: the path is NUL-terminated.
+    let opened = unsafe { bare::call(libc::SYS_openat, arguments) }?;
+    let opened = RawFd::try_from(opened).map_err(|_| Error::from_raw_os_error(libc::EBADF))?;
+    sys::owned(opened)
+}
+
+fn at(text: &CStr) -> c_long {
+    text.as_ptr() as c_long
+}
+
+fn welcome(entrance: [OwnedFd; 3]) -> Result<()> {
+    let descriptors = entrance.each_ref().map(AsRawFd::as_raw_fd);
+    let sent = handover::send(SOCKET, &[DONE], &descriptors);
+    drop(entrance);
+    sent
+}
+
+fn serve(plan: &Plan) -> Result<()> {
+    loop {
+        let mut request = [0_u8; LONGEST];
+        let (length, [mount, ..]) = match handover::receive(SOCKET, &mut request) {
+            Ok(received) => received,
+            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+            Err(_) => return Ok(()),
+        };
+        let outcome = match request.get(..length).unwrap_or_default() {
+            [] => return Ok(()),
+            [KILL] => kill_all(),
+            [SHOW, path @ ..] => named(path).and_then(|path| show(mount.as_ref(), path)),
+            [HIDE, path @ ..] => named(path).and_then(sys::detach),
+            _ => sys::detach(c"/tmp").and_then(|()| mount_work(c"/tmp", plan)),
+        };
+        report(&outcome)?;
+    }
+}
+
+fn kill_all() -> Result<()> {
+    match plain(libc::SYS_kill, -1, libc::SIGKILL.into()) {
+        Err(error) if error.raw_os_error() == Some(libc::ESRCH) => Ok(()),
+        other => other,
+    }
+}
+
+/// A path that was too long for a request has lost its end, and is refused.
+fn named(path: &[u8]) -> Result<&CStr> {
+    CStr::from_bytes_with_nul(path).map_err(|_| Error::from_raw_os_error(libc::EINVAL))
+}
+
+fn show(mount: Option<&OwnedFd>, path: &CStr) -> Result<()> {
+    let mount = mount.ok_or_else(|| Error::from_raw_os_error(libc::EBADF))?;
+    sys::attach(mount, path)
+}
+
+fn report(outcome: &Result<()>) -> Result<()> {
+    match outcome {
+        Ok(()) => handover::send(SOCKET, &[DONE], &[]),
+        Err(error) => {
+            let errno = error.raw_os_error().unwrap_or(libc::EIO);
+            handover::send(SOCKET, &errno.to_le_bytes(), &[])
+        }
+    }
+}
+
+fn mount_work(target: &CStr, plan: &Plan) -> Result<()> {
+    // Listing the directory must not change its times: `untouched.rs` tells from them whether a program changed anything.
+    let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOATIME;
+    sys::mount_named(c"tmpfs", target, c"tmpfs", flags, &plan.work_options)
+}
+
+/// Mounts the box, and opens it to put files into. Only the runner writes to it: where programs run as the runner's user, they see it
+/// through a read-only mount, and what is opened is the writable one, taken out of the tree.
+fn mount_box(plan: &Plan) -> Result<OwnedFd> {
+    let flags = libc::MS_NOSUID | libc::MS_NODEV;
+    let writable = plan.filled_box.as_ref().unwrap_or(&plan.seen_box);
+    sys::mount_named(c"tmpfs", writable, c"tmpfs", flags, &plan.box_options)?;
+    let place = open(writable, libc::O_DIRECTORY)?;
+    if plan.filled_box.is_some() {
+        sys::mount_named(writable, &plan.seen_box, c"", libc::MS_BIND, c"")?;
+        sys::protect(&plan.seen_box, libc::MOUNT_ATTR_NODEV, 0)?;
+        sys::detach(writable)?;
+    }
+    Ok(place)
+}
+
+/// Keeps the socket, and closes every other descriptor but the standard streams.
+fn keep_only(socket: RawFd) -> Result<()> {
+    plain(libc::SYS_dup2, socket.into(), SOCKET.into())?;
+    let (first, last) = (SOCKET + 1, libc::c_uint::MAX);
+    plain(libc::SYS_close_range, first.into(), last.into())
+}
+
+/// The kernel then reaps orphans as they die.
+fn ignore_children() -> Result<()> {
+    // The kernel's `struct sigaction`: handler, flags, restorer, mask.
+    let action = [libc::SIG_IGN, 0, 0, 0];
+    let mask_bytes = size_of::<u64>() as c_long;
+    let (signal, action) = (libc::SIGCHLD.into(), action.as_ptr() as c_long);
+    // SAFETY: the pointer is to a whole action, which installs no handler.
+    unsafe { bare::call(libc::SYS_rt_sigaction, [signal, action, 0, mask_bytes, 0]) }.map(drop)
+}
+
+/// Makes the sandbox. Returns its namespaces of process ids and of mounts, and its box.
+fn prepare(given: &Given) -> Result<[OwnedFd; 3]> {
+    let plan = given.plan;
+    keep_only(given.socket)?;
+    // Programs must not share its session: within one, any process may send `SIGCONT` to any other, whatever its user (kill(2)).
+    plain(libc::SYS_setsid, 0, 0)?;
+    let (prctl, kill) = (libc::SYS_prctl, libc::SIGKILL.into());
+    plain(prctl, libc::PR_SET_PDEATHSIG.into(), kill)?;
+    plain(prctl, libc::PR_SET_DUMPABLE.into(), 0)?;
+    sys::name_process(c"gavel-init");
+    ignore_children()?;
+    // Read-only, because some of what a process may write there about itself reaches further: `autogroup` sets the priority of the
+    // whole session, which is the slot's and stays.
+    let hidden = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC | libc::MS_RDONLY;
+    let options = c"hidepid=2,subset=pid";
+    sys::mount_named(c"proc", &plan.proc, c"proc", hidden, options)?;
+    if let Some(host_proc) = &plan.host_proc {
+        sys::detach(host_proc)?;
+    }
+    mount_work(&plan.work, plan)?;
+    let place = mount_box(plan)?;
+    sys::chroot(&plan.tree)?;
+    // SAFETY: the path is NUL-terminated.
+    unsafe { bare::call(libc::SYS_chdir, [at(c"/"), 0, 0, 0, 0]) }?;
+    let processes = open(c"/proc/1/ns/pid", 0)?;
+    Ok([processes, open(c"/proc/1/ns/mnt", 0)?, place])
+}

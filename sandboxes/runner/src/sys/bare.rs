@@ -1,0 +1,127 @@
+//! System calls past the C library, for a process that runs in the memory of another: the library would write its errors into a variable
+//! that both have.
+
+use std::io::{Error, Result};
+use std::os::fd::RawFd;
+
+use libc::{c_int, c_long, c_void};
+
+use crate::seccomp::password;
+
+/// Makes a system call, and touches no memory but what the call does.
+///
+/// # Safety
+/// The arguments have to be those of the call, and what they point to has to live until it returns.
+pub(crate) unsafe fn call(number: c_long, arguments: [c_long; 5]) -> Result<c_long> {
+    // SAFETY: the caller's promise.
+    unsafe { call_with(number, arguments, 0) }
+}
+
+/// The same with a sixth argument.
+///
+/// # Safety
+/// As for [`call`].
+pub(super) unsafe fn call_with(
+    number: c_long,
+    arguments: [c_long; 5],
+    sixth: u64,
+) -> Result<c_long> {
+    let [first, second, third, fourth, fifth] = arguments;
+    let result: c_long;
+    // SAFETY: the caller's promise; the kernel changes no registers but those named here.
+    unsafe {
+        std::arch::asm!(
+            "syscall",
+            inlateout("rax") number => result,
+            in("rdi") first,
+            in("rsi") second,
+            in("rdx") third,
+            in("r10") fourth,
+            in("r8") fifth,
+            in("r9") sixth,
+            lateout("rcx") _,
+            lateout("r11") _,
+            options(nostack),
+        );
+    }
+    checked(result)
+}
+
+fn checked(result: c_long) -> Result<c_long> {
+    if result < 0 {
+        let errno = i32::try_from(-result).unwrap_or(libc::EIO);
+        return Err(Error::from_raw_os_error(errno));
+    }
+    Ok(result)
+}
+
+/// A child that runs in this process's memory.
+pub(crate) struct Sharing {
+    /// Flags of `clone3` beside `CLONE_VM`.
+    pub(crate) flags: c_int,
+    /// The directory of the control group that it is born in.
+    pub(crate) group: Option<RawFd>,
+    pub(crate) stack: *mut [u128],
+    /// What it runs. This must not return.
+    pub(crate) entry: extern "C" fn(*mut c_void) -> c_int,
+    pub(crate) argument: *mut c_void,
+}
+
+#[repr(C, align(8))]
+#[derive(Default)]
+struct CloneArgs {
+    flags: u64,
+    pidfd: u64,
+    child_tid: u64,
+    parent_tid: u64,
+    exit_signal: u64,
+    stack: u64,
+    stack_size: u64,
+    tls: u64,
+    set_tid: u64,
+    set_tid_size: u64,
+    cgroup: u64,
+}
+
+impl Sharing {
+    /// Starts it.
+    ///
+    /// # Safety
+    /// Until the child has ended or executed a program, its stack must be nobody else's and its argument must stay valid.
+    pub(crate) unsafe fn start(&self) -> Result<libc::pid_t> {
+        const CLONE_INTO_CGROUP: u64 = 0x2_0000_0000;
+        let into = self.group.map_or(0, |_| CLONE_INTO_CGROUP);
+        let args = CloneArgs {
+            flags: u64::from((self.flags | libc::CLONE_VM).cast_unsigned()) | into,
+            exit_signal: libc::SIGCHLD.cast_unsigned().into(),
+            stack: self.stack.cast::<u128>() as u64,
+            stack_size: (self.stack.len() * size_of::<u128>()) as u64,
+            cgroup: self.group.map_or(0, |group| group.cast_unsigned().into()),
+            ..CloneArgs::default()
+        };
+        let result: c_long;
+        // SAFETY: the kernel reads `args`, which is alive. The child starts on its own stack, calls `entry` with `argument` (kept in
+        // registers the kernel preserves) and never returns here.
+        unsafe {
+            std::arch::asm!(
+                "syscall",
+                "test rax, rax",
+                "jnz 2f",
+                "xor ebp, ebp",
+                "mov rdi, r12",
+                "call r13",
+                "ud2",
+                "2:",
+                inlateout("rax") libc::SYS_clone3 => result,
+                in("rdi") &raw const args,
+                in("rsi") size_of::<CloneArgs>(),
+                in("rdx") password(),
+                in("r12") self.argument,
+                in("r13") self.entry,
+                lateout("rcx") _,
+                lateout("r11") _,
+            );
+        }
+        checked(result).map(|pid| libc::pid_t::try_from(pid).unwrap_or(-1))
+    }
+}
