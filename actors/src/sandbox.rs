@@ -200,9 +200,20 @@ impl Driver {
             };
             match command {
                 None => return Ok(()),
+                Some(Command::Start(run)) => self.start(run).await?,
                 Some(command) => self.obey(command).await?,
             }
         }
+    }
+
+    /// A run that is held begins at once all the same: when no more commands wait, [`Self::serve`] waits for an outcome.
+    async fn start(&mut self, run: Box<Run>) -> Result<(), WallError> {
+        let wall_limit = run.limits.wall;
+        if let Some(run) = self.sandbox.hold(run)? {
+            return self.obey(Command::Start(run)).await;
+        }
+        self.unfinished.push_back(wall_limit);
+        Ok(())
     }
 
     /// Passes an outcome on. That a program could not be executed is one of them; the sandbox goes on.

@@ -205,6 +205,15 @@ pub trait Sandbox: Send {
     /// [`WallError`] when the runner is gone.
     fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), WallError>>;
 
+    /// Queues a run like [`Sandbox::start`], but it may begin only when an outcome is waited for, so that several runs travel
+    /// together. A sandbox that cannot do this gives the run back.
+    ///
+    /// # Errors
+    /// [`WallError`] when the runner is gone.
+    fn hold(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
+        Ok(Some(run))
+    }
+
     /// Waits for the oldest unfinished run. When it resolves, every process of that run is dead. Dropping the future loses
     /// nothing: the next call waits for the same run.
     ///

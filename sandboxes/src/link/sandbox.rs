@@ -262,6 +262,10 @@ impl Sandbox for RunnerSandbox {
         self.queue(run).boxed()
     }
 
+    fn hold(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
+        self.hold_run(run)
+    }
+
     fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>> {
         self.next_outcome().boxed()
     }

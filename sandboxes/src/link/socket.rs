@@ -101,14 +101,35 @@ impl Socket {
         message: &M,
         descriptors: Vec<Arc<File>>,
     ) -> Result<()> {
-        let mut bytes = Vec::new();
-        frames::encode(message, descriptors.len(), &mut bytes).map_err(|error| broken(&error))?;
-        self.unsent.push_back(Unsent {
-            bytes,
-            sent: 0,
-            descriptors,
-        });
+        self.hold(message, descriptors)?;
         self.flush().await
+    }
+
+    /// Queues a message for the next [`Socket::send`] or [`Socket::receive`]. What is queued together takes one system call at each end.
+    pub(crate) fn hold<M: Encode>(
+        &mut self,
+        message: &M,
+        descriptors: Vec<Arc<File>>,
+    ) -> Result<()> {
+        let count = descriptors.len();
+        let encode =
+            |bytes: &mut _| frames::encode(message, count, bytes).map_err(|error| broken(&error));
+        match self.unsent.back_mut() {
+            Some(last) if last.sent == 0 && last.descriptors.len() + count <= MAX_DESCRIPTORS => {
+                encode(&mut last.bytes)?;
+                last.descriptors.extend(descriptors);
+            }
+            _ => {
+                let mut bytes = Vec::new();
+                encode(&mut bytes)?;
+                self.unsent.push_back(Unsent {
+                    bytes,
+                    sent: 0,
+                    descriptors,
+                });
+            }
+        }
+        Ok(())
     }
 
     async fn flush(&mut self) -> Result<()> {
@@ -204,6 +225,30 @@ mod tests {
 
     fn watches_room(socket: &Socket) -> bool {
         matches!(socket.state, State::Joined(_, interest) if interest.is_writable())
+    }
+
+    #[tokio::test]
+    async fn held_messages_arrive_in_order_each_with_its_descriptors() {
+        let (ours, theirs) = UnixStream::pair().unwrap();
+        let [mut ours, mut theirs] = [ours, theirs].map(|end| Socket::new(end.into()).unwrap());
+        let of_length = |length: u64| {
+            let file = tempfile::tempfile().unwrap();
+            file.set_len(length).unwrap();
+            Arc::new(file)
+        };
+        let counts = [1, 0, 100, 27, 1, 2];
+        for (number, count) in (0_u64..).zip(counts) {
+            ours.hold(&number, vec![of_length(number); count]).unwrap();
+        }
+        assert_eq!(ours.unsent.len(), 2);
+        ours.send(&6_u64, Vec::new()).await.unwrap();
+        for (number, count) in (0_u64..).zip(counts) {
+            let (message, files) = theirs.receive::<u64>().await.unwrap();
+            let length = |file| File::from(file).metadata().unwrap().len();
+            let lengths: Vec<_> = files.into_iter().map(length).collect();
+            assert_eq!((message, lengths), (number, vec![number; count]));
+        }
+        assert_eq!(theirs.receive::<u64>().await.unwrap().0, 6);
     }
 
     #[tokio::test]

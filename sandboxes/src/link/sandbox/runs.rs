@@ -189,6 +189,31 @@ impl RunnerSandbox {
         self.alive()?;
         let travelling_bytes = self.travelling(&run);
         self.make_room(travelling_bytes).await?;
+        let (request, files) = self.request_of(run, travelling_bytes)?;
+        self.send(&request, files).await
+    }
+
+    /// Over a socket nothing is copied for a run, so there is nothing to wait for.
+    pub(super) fn hold_run(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
+        if self.is_over_stream() {
+            return Ok(Some(run));
+        }
+        self.alive()?;
+        let (request, files) = self.request_of(*run, 0)?;
+        if let Wire::Socket(socket) = &mut self.wire
+            && let Err(error) = socket.hold(&request, files)
+        {
+            return Err(self.lose(format!("the worker: {error}")));
+        }
+        Ok(None)
+    }
+
+    /// Counts a run as unfinished, and returns what the worker has to get for it.
+    fn request_of(
+        &mut self,
+        run: Run,
+        travelling_bytes: u64,
+    ) -> Result<(Request, Vec<Arc<File>>), WallError> {
         let mut files = Vec::new();
         let program = match run.executable {
             Executable::File(file) => {
@@ -241,7 +266,7 @@ impl RunnerSandbox {
             travelling_bytes,
             connected,
         });
-        self.send(&Request::Run(Box::new(request)), files).await
+        Ok((Request::Run(Box::new(request)), files))
     }
 
     pub(super) async fn next_outcome(&mut self) -> Result<Outcome, WallError> {
