@@ -88,11 +88,11 @@ async fn a_dead_idle_worker_is_replaced(proof: Arc<Proof>) {
     assert_ne!(idle_worker(), dead);
 }
 
-/// What the shim has of its own in memory, KiB.
+/// What the shim has allocated, KiB. An ordinary user can read this, too.
 fn memory_of_the_shim() -> u64 {
     let shim = children(std::process::id())[0];
-    let maps = std::fs::read_to_string(format!("/proc/{shim}/smaps_rollup")).unwrap();
-    let line = maps.lines().find(|line| line.starts_with("Anonymous:"));
+    let status = std::fs::read_to_string(format!("/proc/{shim}/status")).unwrap();
+    let line = status.lines().find(|line| line.starts_with("VmData:"));
     let kib = line.unwrap().split_whitespace().nth(1);
     kib.unwrap().parse().unwrap()
 }
@@ -114,8 +114,8 @@ async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
         }
         sizes.push(memory_of_the_shim());
     }
-    // A stack that is not used again keeps a page at least: forty of them would be 160 KiB.
-    assert!(sizes[11] < sizes[1] + 80, "{sizes:?}");
+    // Forty stacks that are not used again would be 1,280 KiB. The heap grows by 128 KiB or so at a time.
+    assert!(sizes[11] < sizes[1] + 320, "{sizes:?}");
 }
 
 #[test]
