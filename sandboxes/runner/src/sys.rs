@@ -242,13 +242,7 @@ pub(crate) fn prctl(option: libc::c_int, value: libc::c_ulong) -> Result<()> {
 
 /// What people see in a list of processes.
 pub(crate) fn name_process(name: &CStr) {
-    let arguments = [
-        libc::PR_SET_NAME.into(),
-        name.as_ptr() as libc::c_long,
-        0,
-        0,
-        0,
-    ];
+    let arguments = [libc::PR_SET_NAME.into(), bare::at(name), 0, 0, 0];
     // SAFETY: the name is NUL-terminated; the kernel cuts what is too long. A name is never worth a failure.
     let _ = unsafe { bare::call(libc::SYS_prctl, arguments) };
 }

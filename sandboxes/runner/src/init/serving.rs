@@ -1,7 +1,8 @@
 //! What an init does, from its first instruction to its end.
 //!
 //! **Invariant:** it runs in the memory of its shim, which goes on meanwhile. So it writes nothing but its own stack: it does not allocate,
-//! does not panic, and makes its system calls past the C library, whose `errno` is the shim's.
+//! does not panic, and makes its system calls past the C library, whose `errno` is the shim's. Only `close` goes through the library,
+//! and it does not fail for what an init opens.
 
 use std::ffi::CStr;
 use std::io::{Error, ErrorKind, Result};
@@ -12,7 +13,8 @@ use libc::{c_int, c_long, c_void};
 use super::plan::Plan;
 use super::{DONE, HIDE, KILL, LONGEST, SHOW};
 use crate::handover;
-use crate::sys::{self, bare};
+use crate::sys;
+use crate::sys::bare::{self, at};
 
 /// Where its end of the socket is.
 const SOCKET: RawFd = 3;
@@ -48,10 +50,6 @@ fn open(path: &CStr, flags: c_int) -> Result<OwnedFd> {
     let opened = unsafe { bare::call(libc::SYS_openat, arguments) }?;
     let opened = RawFd::try_from(opened).map_err(|_| Error::from_raw_os_error(libc::EBADF))?;
     sys::owned(opened)
-}
-
-fn at(text: &CStr) -> c_long {
-    text.as_ptr() as c_long
 }
 
 fn welcome(entrance: [OwnedFd; 3]) -> Result<()> {

@@ -1,5 +1,5 @@
-//! How a shim starts inits: in its own memory, because copying that for each sandbox and freeing it again would cost a third of the
-//! sandbox.
+//! How a shim starts inits: in its own memory, because copying that for each sandbox and freeing it again would be a third of
+//! what shim and init cost.
 //!
 //! **Invariant:** nothing that an init uses is ever freed, and its stack serves another one only after it has been reaped.
 
@@ -13,7 +13,7 @@ use super::plan::Plan;
 use super::serving::{self, Given};
 use crate::sys::{self, Sharing};
 
-/// An init needs a tenth of it, and never recurses.
+/// An init never recurses, and its largest variable is one request.
 const STACK_BYTES: usize = 32 << 10;
 
 /// The memory that one init has to itself.

@@ -1,6 +1,7 @@
 //! System calls past the C library, for a process that runs in the memory of another: the library would write its errors into a variable
 //! that both have.
 
+use std::ffi::CStr;
 use std::io::{Error, Result};
 use std::os::fd::RawFd;
 
@@ -45,6 +46,11 @@ pub(super) unsafe fn call_with(
         );
     }
     checked(result)
+}
+
+/// A string as an argument.
+pub(crate) fn at(text: &CStr) -> c_long {
+    text.as_ptr() as c_long
 }
 
 fn checked(result: c_long) -> Result<c_long> {

@@ -7,7 +7,8 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use libc::{c_int, c_long, c_ulong};
 
-use super::{bare, c};
+use super::bare::{self, at};
+use super::c;
 use crate::seccomp::password;
 
 /// Makes a system call with the password as its sixth argument.
@@ -17,10 +18,6 @@ use crate::seccomp::password;
 unsafe fn call(number: c_long, arguments: [c_long; 5]) -> Result<()> {
     // SAFETY: the caller's promise; no call made here has a sixth argument.
     unsafe { bare::call_with(number, arguments, password()) }.map(drop)
-}
-
-fn at(text: &CStr) -> c_long {
-    text.as_ptr() as c_long
 }
 
 pub(crate) fn mount(
