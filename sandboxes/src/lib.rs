@@ -13,6 +13,7 @@ mod link;
 pub mod microvm;
 pub mod native;
 pub mod outcome;
+pub mod precedence;
 pub mod root;
 pub mod sandbox;
 pub mod trusted;

@@ -42,6 +42,33 @@ fn a_server_starts_answers_and_drains_on_sigterm() {
     assert!(server.terminate().success());
 }
 
+/// The names of a process's threads whose niceness is not 0, each with its own.
+fn threads_with_niceness(pid: u32) -> Vec<String> {
+    let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
+    let stats =
+        tasks.filter_map(|task| std::fs::read_to_string(task.ok()?.path().join("stat")).ok());
+    stats
+        .filter_map(|stat| {
+            let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
+            let niceness = fields.split(' ').nth(16)?;
+            (niceness != "0").then(|| format!("{name} {niceness}"))
+        })
+        .collect()
+}
+
+#[test]
+fn the_thread_of_the_store_has_precedence_and_no_other_nor_a_program() {
+    let (_dir, server) = with_sum();
+    let source =
+        "import os\nprint(sum(map(int, input().split())) + os.getpriority(os.PRIO_PROCESS, 0))\n";
+    let id = id_of(&post(server.url(), SUBMISSIONS, &body(source), &[]));
+    let mut feed = Feed::connect(server.url());
+    feed.follow_submission(&id, 0);
+    let events = feed.until("verdict");
+    assert_eq!(events.last().unwrap()["payload"]["verdict"], "AC");
+    assert_eq!(threads_with_niceness(server.pid()), ["store -15"]);
+}
+
 #[test]
 fn unknown_paths_are_refused_in_the_one_form() {
     let server = Server::start(Options::default());

@@ -74,6 +74,10 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
     if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
         return;
     }
+    // Every answer waits for this thread, and the clients that it has just answered would keep it from its processor.
+    if let Err(error) = sandboxes::precedence::take() {
+        tracing::debug!(%error, "the store's thread runs without precedence");
+    }
     let (mut news, mut rush) = (News::default(), Rush::default());
     loop {
         beat.tick();

@@ -1,4 +1,4 @@
-//! What a daemon that is root gives up once it has started: every capability except those that making sandboxes needs.
+//! What a daemon that is root gives up once it has started: every capability except those in [`NEEDED`].
 //!
 //! Shims are executed as root and get whatever the bounding set still holds, so the bounding and the permitted set shrink to the same
 //! list. Executing a shim then adds no capability, so `no_new_privs` does not affect shims and is set as well.
@@ -84,6 +84,11 @@ pub const NEEDED: &[Needed] = &[
         CapabilitySet::SYS_RESOURCE,
         "CAP_SYS_RESOURCE",
         "raise limits that the daemon itself has",
+    ),
+    needed(
+        CapabilitySet::SYS_NICE,
+        "CAP_SYS_NICE",
+        "let the thread that writes to disk run first",
     ),
 ];
 
