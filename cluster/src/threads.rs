@@ -2,13 +2,9 @@
 //! and none stands in the way of those who judge or answer clients.
 
 use std::future::Future;
-use std::time::Duration;
 
 use actors::supervision::Supervision;
 use tokio::sync::watch;
-
-/// How often a thread says that it lives; the root takes it for hung after some seconds.
-const BEAT: Duration = Duration::from_millis(400);
 
 /// Told to all parts at once: the end.
 #[derive(Clone)]
@@ -63,17 +59,11 @@ where
             .enable_all()
             .build()
             .unwrap_or_else(|error| panic!("failed to start a runtime: {error}"));
-        let beating = async {
-            loop {
-                beat.tick();
-                tokio::time::sleep(BEAT).await;
-            }
-        };
         runtime.block_on(async {
             tokio::select! {
                 () = work() => {}
                 () = closing.closed() => {}
-                () = beating => {}
+                () = beat.answer() => {}
             }
         });
         // What was spawned and blocks must not keep the process.

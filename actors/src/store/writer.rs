@@ -31,8 +31,10 @@ use crate::supervision::Beat;
 const MAX_RECORDS: usize = 100;
 /// Bytes of one group commit: sled can hang for good on a deep queue of unflushed writes.
 const MAX_BYTES: usize = 128 * 1024;
-/// How long an idle thread waits before it ticks its beat again.
+/// How long the thread waits for more before it takes itself for idle.
 const PATIENCE: Duration = Duration::from_millis(500);
+/// How long an idle thread waits before it ticks its beat again: twice for each look of the root.
+const REST: Duration = Duration::from_secs(1);
 
 /// Takes the lock of a data directory, which outlives every reopening of the database.
 pub(super) fn lock_dir(dir: &Path) -> Result<File, StoreError> {
@@ -79,6 +81,7 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
         tracing::debug!(%error, "the store's thread runs without precedence");
     }
     let (mut news, mut rush) = (News::default(), Rush::default());
+    let mut is_idle = false;
     loop {
         beat.tick();
         let has_room = room(shared) == Room::Plenty;
@@ -86,10 +89,13 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
         if let Some(wanted) = rush.wanted() {
             rush.got(shared.intake.await_many(wanted, LINGER));
         }
-        match shared
-            .intake
-            .take(MAX_RECORDS, MAX_BYTES, news.patience().unwrap_or(PATIENCE))
-        {
+        let usual = if std::mem::take(&mut is_idle) {
+            REST
+        } else {
+            PATIENCE
+        };
+        let patience = news.patience().unwrap_or(usual);
+        match shared.intake.take(MAX_RECORDS, MAX_BYTES, patience) {
             Taken::Requests(mut requests) => {
                 if let Some(Request::Snapshot { snapshot, reply }) =
                     requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
@@ -106,7 +112,11 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
             }
             Taken::Nothing if news.is_due(false, 0) => wake(shared),
             // An idle store holds no memory for it, and opens at once.
-            Taken::Nothing => or_fail(shared, "settling", settle(shared, true)),
+            Taken::Nothing => {
+                or_fail(shared, "settling", settle(shared, true));
+                // A full disk is looked at more often.
+                is_idle = has_room;
+            }
             Taken::Closed => {
                 if let Err(error) = settle(shared, true) {
                     let error = in_full(&error);

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use super::{Escalation, Ping, Registry, Supervision};
@@ -34,12 +35,21 @@ impl Default for RootConfig {
 pub struct Beat {
     ticks: Arc<AtomicU64>,
     over: Arc<AtomicBool>,
+    read: Arc<Notify>,
 }
 
 impl Beat {
     /// Says "I live".
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Says it once for each look of the root, and never returns. An idle thread needs no timer then.
+    pub async fn answer(&self) {
+        loop {
+            self.tick();
+            self.read.notified().await;
+        }
     }
 
     /// How often it was said.
@@ -69,9 +79,13 @@ impl Beats {
     fn read(&self) -> Vec<(String, u64)> {
         let mut all = self.all.lock();
         all.retain(|(_, beat)| !beat.over.load(Ordering::Relaxed));
-        all.iter()
-            .map(|(name, beat)| (name.clone(), beat.ticks()))
-            .collect()
+        let read = |(name, beat): &(String, Beat)| {
+            // In this order, or the answer could be counted for this look and be missing at the next.
+            let ticks = beat.ticks();
+            beat.read.notify_one();
+            (name.clone(), ticks)
+        };
+        all.iter().map(read).collect()
     }
 }
 

@@ -316,6 +316,33 @@ async fn the_root_escalates_a_thread_whose_beat_stops() {
     assert_eq!(escalations.lock()[0].actor, "store");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_thread_that_answers_wakes_once_for_each_look_and_is_missed_when_it_stops() {
+    let (tree, escalations) = tree();
+    let (beat, config) = (tree.inner.beats.add("apps"), RootConfig::default());
+    let mut watch = root::Watch::default();
+    let mut look = async || {
+        tokio::time::sleep(config.every).await;
+        watch.round(&tree, config).await
+    };
+    let looks = async {
+        for ticks in 1..=6 {
+            assert!(look().await);
+            assert_eq!(beat.ticks(), ticks);
+        }
+    };
+    tokio::select! {
+        biased;
+        () = beat.answer() => unreachable!(),
+        () = looks => {}
+    }
+    assert_eq!(
+        [look().await, look().await, look().await],
+        [true, true, false]
+    );
+    assert_eq!(escalations.lock()[0].actor, "apps");
+}
+
 #[test]
 fn a_supervised_thread_goes_on_after_a_panic_and_gives_up_after_four() {
     let (tree, escalations) = tree();

@@ -38,9 +38,11 @@ impl Directory {
                 tracing::warn!(%error, "the records of workspaces are behind");
                 tokio::time::sleep(Duration::from_secs(5)).await;
             }
-            tokio::select! { () = self.changed.notified() => {}, () = tokio::time::sleep(Duration::from_secs(2)) => {} }
-            // A workspace that starts goes through several states at once.
-            tokio::time::sleep(Duration::from_millis(30)).await;
+            let changed = tokio::time::timeout(Duration::from_secs(2), self.changed.notified());
+            if changed.await.is_ok() {
+                // A workspace that starts goes through several states at once.
+                tokio::time::sleep(Duration::from_millis(30)).await;
+            }
         }
     }
 
