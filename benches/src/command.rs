@@ -41,7 +41,7 @@ pub struct Options {
     pub json: bool,
     /// A tenth of the length.
     pub quick: bool,
-    /// Only this part of `cluster`.
+    /// Only this part, of a bench that has parts.
     pub part: Option<String>,
     /// The broker for `cluster`.
     pub amqp: Option<String>,

@@ -13,6 +13,9 @@ pub(super) const SUM_SOURCE: &str = "#include <stdio.h>\n\nint main(void) {\n   
 /// How many testcases it has.
 pub(super) const SUM_TESTCASES: usize = 10;
 
+/// Its memory limit.
+pub(super) const MEMORY_MIB: u64 = 256;
+
 /// Settings under which nothing is refused.
 pub(super) const OPEN_ADMISSION: &[&str] = &[
     "admission.user_bucket.burst=1000000000",
@@ -29,23 +32,28 @@ pub(super) fn write_sum(dir: &Path) -> anyhow::Result<()> {
 
 /// The same problem with another id and so many testcases.
 pub(super) fn write(dir: &Path, id: &str, testcases: usize) -> anyhow::Result<()> {
+    let sum = |case| (format!("{case} {}\n", case * 7), format!("{}\n", case * 8));
+    write_cases(dir, id, 1, (1..=testcases).map(sum))
+}
+
+/// A problem with this time limit, and these inputs and answers.
+pub(super) fn write_cases(
+    dir: &Path,
+    id: &str,
+    seconds: u32,
+    cases: impl Iterator<Item = (String, String)>,
+) -> anyhow::Result<()> {
     let root = dir.join(id);
     let secret = root.join("data/secret");
     std::fs::create_dir_all(&secret).context("failed to write the bench's problem")?;
     std::fs::write(
         root.join("problem.yaml"),
-        "name: Sum for benches\nlimits:\n  memory: 256\n",
+        format!("name: Sum for benches\nlimits:\n  memory: {MEMORY_MIB}\n"),
     )?;
-    std::fs::write(root.join(".timelimit"), "1\n")?;
-    for case in 1..=testcases {
-        std::fs::write(
-            secret.join(format!("{case:02}.in")),
-            format!("{case} {}\n", case * 7),
-        )?;
-        std::fs::write(
-            secret.join(format!("{case:02}.ans")),
-            format!("{}\n", case * 8),
-        )?;
+    std::fs::write(root.join(".timelimit"), format!("{seconds}\n"))?;
+    for (case, (input, answer)) in (1..).zip(cases) {
+        std::fs::write(secret.join(format!("{case:02}.in")), input)?;
+        std::fs::write(secret.join(format!("{case:02}.ans")), answer)?;
     }
     Ok(())
 }

@@ -15,7 +15,7 @@ pub(crate) struct Args {
     /// A tenth of the length: shows that a bench works, its numbers are rough
     #[arg(long)]
     quick: bool,
-    /// Only this part of `cluster`: latency, throughput, urgency, judgehosts or replay
+    /// Only this part: of `cluster` latency, throughput, urgency, judgehosts or replay; of `first` a language
     #[arg(long)]
     part: Option<String>,
     /// The broker for `cluster`: amqp://user:password@host:5672/

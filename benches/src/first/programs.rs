@@ -1,21 +1,50 @@
 //! A usual program in each language that `first` measures, and how it is compiled and run without anything prepared.
 
+use sandboxes::languages::Catalogue;
+use sandboxes::root::Host;
+
+use super::trial::{Trial, quoted};
+use crate::problems;
+
 /// A program that prints the sum of two numbers, and its commands.
 pub(super) struct Program {
     /// What it is, for people.
-    pub(super) name: &'static str,
+    name: &'static str,
     /// The language's id.
     pub(super) language: &'static str,
     /// What the source is called for the compiler.
-    pub(super) file: &'static str,
-    /// What a comment begins with.
-    pub(super) comment: &'static str,
+    file: &'static str,
     /// Its source.
-    pub(super) source: &'static str,
+    source: &'static str,
     /// Compiles it.
-    pub(super) compile: &'static str,
+    compile: &'static str,
     /// Runs it.
-    pub(super) run: &'static str,
+    run: &'static str,
+}
+
+impl Program {
+    /// How it is measured.
+    pub(super) fn trial(&self, catalogue: &Catalogue) -> Trial {
+        let path = rust(catalogue).map_or_else(String::new, |rust| format!("PATH={rust}:$PATH"));
+        Trial {
+            name: self.name.to_owned(),
+            language: self.language.to_owned(),
+            problem: problems::SUM.to_owned(),
+            file: self.file.to_owned(),
+            source: self.source.trim().to_owned(),
+            compile: format!("{path}\n{}", self.compile),
+            run: self.run.to_owned(),
+            compare: "cmp".to_owned(),
+        }
+    }
+}
+
+/// The directory of the Rust compiler that sandboxes use, for a shell; under `sudo` the one of rustup is in no search path.
+fn rust(catalogue: &Catalogue) -> Option<String> {
+    let language = catalogue.get("rust")?;
+    let mut places = language.programs.get("rustc")?.iter();
+    let compiler = places.find_map(|inside| Host::this().behind(language, inside))?;
+    Some(quoted(&compiler.parent()?.to_string_lossy()))
 }
 
 const CXX: &str = "g++ -x c++ -std=gnu++23 -O2 -pipe -DONLINE_JUDGE -DDOMJUDGE -fmax-errors=50 -I. -o program main.cpp -static";
@@ -26,7 +55,6 @@ pub(super) const PROGRAMS: &[Program] = &[
         name: "C++, <bits/stdc++.h>",
         language: "cpp",
         file: "main.cpp",
-        comment: "//",
         source: r"
 #include <bits/stdc++.h>
 using namespace std;
@@ -43,7 +71,6 @@ int main() {
         name: "C++, containers",
         language: "cpp",
         file: "main.cpp",
-        comment: "//",
         source: r#"
 #include <bits/stdc++.h>
 using namespace std;
@@ -91,7 +118,6 @@ int main() {
         name: "C++, <iostream>",
         language: "cpp",
         file: "main.cpp",
-        comment: "//",
         source: r"
 #include <iostream>
 
@@ -107,7 +133,6 @@ int main() {
         name: "Java",
         language: "java",
         file: "Main.java",
-        comment: "//",
         source: r"
 import java.util.*;
 
@@ -130,7 +155,6 @@ public class Main {
         name: "Kotlin",
         language: "kotlin",
         file: "main.kt",
-        comment: "//",
         source: r"
 fun main() {
     val numbers = readLine()!!.trim().split(' ').map { it.toLong() }
@@ -144,7 +168,6 @@ fun main() {
         name: "Go",
         language: "go",
         file: "main.go",
-        comment: "//",
         source: r#"
 package main
 
@@ -167,7 +190,6 @@ func main() {
         name: "Rust",
         language: "rust",
         file: "main.rs",
-        comment: "//",
         source: r#"
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -189,7 +211,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         name: "Python",
         language: "python3",
         file: "main.py",
-        comment: "#",
         source: r"
 numbers = [int(word) for word in input().split()]
 print(sum(numbers))",
