@@ -22,8 +22,6 @@ use super::problems;
 
 /// A case has at least so many rounds, each of them the floor and ours.
 const ROUNDS: usize = 10;
-/// Fewer are enough once they have taken this long: long rounds differ little.
-const LONG: Duration = Duration::from_secs(25);
 /// More follow until they have taken this long: short rounds differ much.
 const SHORT: Duration = Duration::from_secs(4);
 
@@ -98,8 +96,7 @@ fn measure(
 }
 
 fn is_enough(rounds: usize, taken: Duration, divisor: u32) -> bool {
-    let (rounds, taken) = (rounds * divisor as usize, taken * divisor);
-    (rounds >= ROUNDS && taken >= SHORT) || (rounds >= 3 && taken >= LONG)
+    rounds * divisor as usize >= ROUNDS && taken * divisor >= SHORT
 }
 
 /// How long something takes.

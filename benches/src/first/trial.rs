@@ -82,7 +82,7 @@ done"#
     }
 }
 
-/// A text as one word of a shell.
+/// A text as one word of a shell, always in single quotes, so that a caller can close them for a variable. `shlex` chooses its quotes.
 pub(super) fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
