@@ -235,3 +235,8 @@ fn clojure_is_the_same() {
 fn groovy_is_the_same() {
     is_the_same_prepared("groovy");
 }
+
+#[test]
+fn elixir_is_the_same() {
+    is_the_same_prepared("elixir");
+}
