@@ -1,9 +1,15 @@
 /** What every test has: a server, and a page on which an exception or a breach of the policy is a failure. */
-import { AxeBuilder } from "@axe-core/playwright";
 import { test as base, expect, type Page } from "@playwright/test";
+import axe from "axe-core";
 import { PASSWORD, Server } from "./server";
 
 export { expect };
+
+declare global {
+  interface Window {
+    axe: typeof axe;
+  }
+}
 
 export const test = base.extend<{ server: Server }>({
   server: async ({ page }, use) => {
@@ -35,6 +41,17 @@ export async function write(page: Page, source: string) {
   await page.keyboard.insertText(source);
 }
 
+/** What axe-core finds. A document gets it once: loading it takes longer than running it. */
+async function violations(page: Page) {
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  return page.evaluate(async () => {
+    const found = await window.axe.run({ rules: { "target-size": { enabled: true } }, resultTypes: ["violations"] });
+    return found.violations.map(
+      ({ id, nodes }) => `${id}: ${nodes[0]?.html.slice(0, 150)} ${nodes[0]?.failureSummary}`,
+    );
+  });
+}
+
 /** Light and dark, wide and narrow: no violation, nothing sticks out, and a picture in `test-results/looks`. */
 export async function look(page: Page, name: string) {
   for (const [width, colorScheme] of [
@@ -51,17 +68,7 @@ export async function look(page: Page, name: string) {
       fullPage: true,
       caret: "initial",
     });
-    const { violations } = await new AxeBuilder({ page })
-      .setLegacyMode()
-      .options({ rules: { "target-size": { enabled: true } }, resultTypes: ["violations"] })
-      .analyze();
-    expect
-      .soft(
-        violations.map(
-          ({ id, nodes }) => `${name}, ${id}: ${nodes[0]?.html.slice(0, 150)} ${nodes[0]?.failureSummary}`,
-        ),
-      )
-      .toEqual([]);
+    expect.soft(await violations(page), `${name}, ${width}, ${colorScheme}`).toEqual([]);
     expect.soft(await page.evaluate(() => document.documentElement.scrollWidth), name).toBeLessThanOrEqual(width);
   }
 }
