@@ -10,7 +10,7 @@ install_tools() {
     qemu-system-x86_64=qemu-system-x86 busybox=busybox-static cpio=cpio strip=binutils \
     mksquashfs=squashfs-tools debootstrap=debootstrap dockerd=docker.io docker=docker.io runsc=runsc \
     newuidmap=uidmap setpriv=util-linux systemd-analyze=systemd mkfs.ext4=e2fsprogs openssl=openssl \
-    pandoc=pandoc pdftocairo=poppler-utils "${CHROMIUM:-/usr/bin/chromium}=chromium" tmux=tmux
+    pandoc=pandoc pdftocairo=poppler-utils "${CHROMIUM:-/usr/bin/chromium}=chromium" tmux=tmux amqp-publish=amqp-tools jq=jq zstd=zstd xz=xz-utils
   deploy/page --tools
   require_root "the tests of the native wall"
   install_languages "$1" >"$logs/languages" 2>&1 &
@@ -40,8 +40,11 @@ SCRIPT
 
 install_languages() {
   deploy/languages
+  [ "$1" = all ] || return 0
+  # Now, for a package that comes later has the servers of tests try out and prepare every language once more.
+  deploy/rabbitmq install
   # What needs the tree makes it too, and says why it cannot.
-  [ "$1" != all ] || as_root deploy/images/tree || true
+  as_root deploy/images/tree || true
 }
 
 await_languages() {
