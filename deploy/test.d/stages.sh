@@ -77,8 +77,7 @@ tests_docker() {
   DOCKER_HOST=unix://$(deploy/docker start)
   export DOCKER_HOST
   as_root env DOCKER_HOST="$DOCKER_HOST" deploy/images/build
-  only=$(cases_of docker_runc "${VARIANTS[@]}") run_tests --test conformance
-  only=$(cases_of docker_runsc) run_tests --test conformance
+  only="$(cases_of docker_runc "${VARIANTS[@]}") $(cases_of docker_runsc)" run_tests --test conformance
   only="::docker_" run_tests --test program
 }
 
@@ -136,7 +135,8 @@ tests_cluster() {
   rm -f "$logs/rows"
   local only=''
   [ "$failures" = all ] || is_full || only=${ROWS[*]}
-  leave_out="$leave_out chaos:: released::" GAVEL_TEST_ROWS=$logs/rows run_tests --test cluster
+  # Three at once also on two CPUs: those that may run together wait for two thirds of their time.
+  NEXTEST_TEST_THREADS=3 leave_out="$leave_out chaos:: released::" GAVEL_TEST_ROWS=$logs/rows run_tests --test cluster
 }
 
 # Members, nodes and lines of a cluster fail at random moments while clients submit: nothing is lost, nothing is judged twice. By itself

@@ -1,7 +1,7 @@
 //! A cluster of one test: a broker, gateways and judgehosts of the built program, clients, and what everybody must agree on in the end.
 //!
-//! Tests share one broker and keep apart by the prefix of their topology; they run one after the other all the same, because a slot
-//! measures CPU time, and because faults of a broker hit everybody on it.
+//! Tests share one broker and keep apart by the prefix of their topology. Most run alone all the same, because a slot measures
+//! CPU time, and because faults of a broker hit everybody on it; `.config/nextest.toml` names those that need not.
 
 pub(crate) mod broker;
 pub(crate) mod client;

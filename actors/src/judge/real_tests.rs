@@ -35,7 +35,7 @@ async fn check(
 
 #[actix::test]
 async fn c_programs_get_their_verdicts() {
-    let world = World::real(&[echo()]);
+    let world = World::real_on_every_cpu(&[echo()]);
     let main = |body: &str| {
         format!(
             "#include <stdio.h>\n#include <stdlib.h>\nint main(void) {{ int n; scanf(\"%d\", &n); {body} return 0; }}"
@@ -73,7 +73,7 @@ async fn c_programs_get_their_verdicts() {
 
 #[actix::test]
 async fn python_programs_get_their_verdicts() {
-    let world = World::real(&[echo()]);
+    let world = World::real_on_every_cpu(&[echo()]);
     let cases = [
         ("print(int(input()))", Verdict::Ac),
         ("print(int(input()) + 1)", Verdict::Wa),

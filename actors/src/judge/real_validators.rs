@@ -394,7 +394,7 @@ async fn programs_of_packages_come_in_many_forms() {
 #[actix::test]
 async fn a_validator_is_compiled_while_the_first_submission_is() {
     let accepts = "int main(void) { return 42; }\n";
-    let world = World::real(&[package(
+    let world = World::real_on_every_cpu(&[package(
         "first",
         CUSTOM,
         &[("output_validators/accepts.c", accepts)],

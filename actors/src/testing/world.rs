@@ -33,6 +33,8 @@ use crate::scheduler::Scheduler;
 use crate::supervision::{Faults, Supervision};
 use crate::toolchains::Toolchains;
 
+const FIRST_UID: u32 = 70_000;
+
 const TOY: &str = r#"
 id = "toy"
 name = "Toy"
@@ -182,17 +184,35 @@ impl World {
         Self::start(dir, packages, wall, script, toolchains, slots, live)
     }
 
-    /// A judgehost with the native back end and this machine's toolchains.
+    /// A judgehost with the native back end and this machine's toolchains. Under nextest it has one slot, whose CPU and user no test
+    /// beside it has.
     pub(crate) fn real(packages: &[Package]) -> Self {
-        let slots = crate::pool::slots(&crate::pool::allowed_cpus(), u32::MAX);
+        let Ok(turn) = std::env::var("NEXTEST_TEST_GLOBAL_SLOT") else {
+            return Self::real_on_every_cpu(packages);
+        };
+        let own = Slot::in_turn(turn.parse().unwrap());
+        Self::native(packages, &[own.cpu], FIRST_UID + own.index)
+    }
+
+    /// The same with a slot on every CPU, for tests that `.config/nextest.toml` gives the whole machine.
+    pub(crate) fn real_on_every_cpu(packages: &[Package]) -> Self {
+        Self::native(packages, &crate::pool::allowed_cpus(), FIRST_UID)
+    }
+
+    fn native(packages: &[Package], cpus: &[u32], first_uid: u32) -> Self {
+        let slots = crate::pool::slots(cpus, u32::MAX);
         let accounts = slots.iter().map(|slot| Account {
             name: format!("slot{}", slot.index),
-            id: 70_000 + slot.index,
+            id: first_uid + slot.index,
         });
         let accounts: Vec<_> = accounts.collect();
         let (host, catalogue) = (Host::this(), Catalogue::load().unwrap());
         let root = RootPlan::of_host(&host, &catalogue, &accounts);
-        let wall = Arc::new(NativeWall::new(NativeConfig::new(root)).unwrap());
+        let config = NativeConfig {
+            first_uid,
+            ..NativeConfig::new(root)
+        };
+        let wall = Arc::new(NativeWall::new(config).unwrap());
         let dir = tempfile::tempdir().unwrap();
         let toolchains = vec![Toolchains::new(catalogue, host)];
         let live = slots.len();
