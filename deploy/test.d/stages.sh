@@ -82,15 +82,15 @@ tests_docker() {
 }
 
 # Hostile programs behind containers: a few whose limits Docker has a part in; with --full all of them, also behind gVisor and in machines,
-# which takes an hour (stage integration has held them all against the native wall, and with --full against the trusted one). Then hostile
-# among honest ones, on two slots of the native wall.
+# which takes an hour (stage integration has held them all against the native wall, and with --full against the trusted one). With --full
+# also hostile among honest ones, on two slots of the native wall: it compares medians of times, which a few runs cannot give.
 IN_CONTAINERS=(fork_bomb.c left_settings.c raise_limits.c debug_neighbours.c namespaces.c left_files.c left_sockets.c)
 check_hostile() {
-  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--wall docker/runc) together=15 name
+  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--wall docker/runc) name
   for name in "${IN_CONTAINERS[@]}"; do form+=(--submission "$name"); done
   build_gavel
   if is_full; then
-    form=(--wall docker/runc --wall docker/runsc --wall microvm) together=60
+    form=(--wall docker/runc --wall docker/runsc --wall microvm)
     as_root deploy/microvm/build
   fi
   trap 'deploy/docker stop' EXIT
@@ -98,7 +98,7 @@ check_hostile() {
   export DOCKER_HOST
   as_root env DOCKER_HOST="$DOCKER_HOST" deploy/images/build
   as_root env DOCKER_HOST="$DOCKER_HOST" "$gavel" verify --hostile "${form[@]}"
-  as_root "$gavel" verify --hostile --wall native --mixed "$together"
+  ! is_full || as_root "$gavel" verify --hostile --wall native --mixed 60
 }
 
 tests_whole-program() {
