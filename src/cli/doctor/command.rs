@@ -1,5 +1,6 @@
 //! Examines this machine from the kernel up to the languages.
 
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -47,6 +48,11 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         environment: std::env::vars().collect(),
         flags: Vec::new(),
     })?;
+    if !args.quick && std::io::stderr().is_terminal() {
+        anstream::eprintln!(
+            "trying out every installed language, which can take minutes; --quick only looks for them"
+        );
+    }
     let report = actix::System::new().block_on(examine(&config, args.quick))?;
     if args.json {
         anstream::println!("{}", serde_json::to_string(&report)?);
