@@ -52,12 +52,9 @@ tests_integration() {
 CASES=(exit_codes what_cannot_be_executed daemons_are_dead runs_can_be_cancelled ten_megabytes output_above no_descriptors memory_bombs
   cpu_of_orphans runs_leave sandboxes_leave placed_files links_and large_files_are_shown programs_share_no programs_see_only network_is
   new_namespaces dangerous_calls programs_have_no two_programs_talk)
-# Variants of these. They are left to runc, where a sandbox is made soonest.
-VARIANTS=(signals_are dropping_a_sandbox input_has outcomes_may output_at arguments_and reserved_memory kept_work paths_cannot
-  collections_are known_files pipes_close)
-# cases_of WALL [MORE]...
+# cases_of WALL
 cases_of() {
-  if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}" "${@:2}"; fi
+  if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}"; fi
 }
 
 # The microVM wall: its conformance suite and what is special about machines, on the images that deploy/microvm/build makes; with --full
@@ -77,7 +74,7 @@ tests_docker() {
   DOCKER_HOST=unix://$(deploy/docker start)
   export DOCKER_HOST
   as_root env DOCKER_HOST="$DOCKER_HOST" deploy/images/build
-  only="$(cases_of docker_runc "${VARIANTS[@]}") $(cases_of docker_runsc)" run_tests --test conformance
+  only="$(cases_of docker_runc) $(cases_of docker_runsc)" run_tests --test conformance
   only="::docker_" run_tests --test program
 }
 
@@ -178,12 +175,14 @@ table_of_rows() {
 
 # Every jury submission of the packages here keeps its promise, and packages too large to commit are judged within bounded memory. Most of
 # the time goes to nine packages, and to programs that run until their limit: of those, all but three packages' are left to --full.
+# So are single files in Java, which start a JVM for each testcase, but for six packages that start programs in ways of their own.
 check_packages() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel testlib megabytes=500 quick=() packages=(testdata/problems/*)
   if ! is_full; then
     megabytes=100
     mapfile -t packages < <(printf '%s\n' testdata/problems/* | grep -vE '/(aquarium|babel|bells|caves|cyclists|ferry|hello|luggage|signpost)$')
-    mapfile -t quick < <(find testdata/problems/*/submissions -mindepth 1 -maxdepth 1 -type d ! -name time_limit_exceeded -printf '--submission=%f/*\n' | sort -u)
+    mapfile -t quick < <(find testdata/problems/*/submissions -regextype posix-extended -mindepth 2 -maxdepth 2 ! -path '*/time_limit_exceeded/*' \
+      \( ! -name '*.java' -o -regex '.*/(archive|golf|librarian|orchestra|tickets|watchmen)/.*' \) -printf '--submission=%P\n' | sort -u)
   fi
   build_gavel
   testdata/generate
@@ -202,8 +201,8 @@ check_fuzz() { cargo run --quiet --locked --manifest-path fuzz/Cargo.toml --bin 
 # The conformance suite of the native sandbox on a kernel whose only cgroup hierarchy is version 2: the cases about processes, time and
 # memory, which groups count and limit; with --full all of them. The machine has no compiler, so the suite's programs go in compiled; it is
 # emulated, so the suite's own bounds of time are wider there.
-GROUP_CASES=(exit_codes daemons_are_dead slots_do_not dropping_a_sandbox cpu_ sleepers memory_bombs touched_bss reserved_memory tiny_limits
-  fork_bomb session_bomb small_programs big_output work_size)
+GROUP_CASES=(exit_codes daemons_are_dead slots_do_not dropping_a_sandbox cpu_limit cpu_of_orphans sleepers memory_bombs tiny_limits
+  fork_bomb small_programs big_output work_size)
 tests_cgroup-v2() {
   local programs=$cache/conformance source suite cases=(native::)
   is_full || cases=("${GROUP_CASES[@]/#/native::}")
