@@ -19,9 +19,10 @@ check_lints() { cargo clippy --workspace --all-targets --locked -- -D warnings; 
 check_documentation() { RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked; }
 
 check_dependencies() {
-  "$cache/tools/bin/cargo-deny" --offline --log-level error check bans licenses sources || return 1
-  if "$cache/tools/bin/cargo-deny" --log-level error fetch db; then
-    "$cache/tools/bin/cargo-deny" --offline check advisories
+  local deny=$cache/tools/deny/bin/cargo-deny
+  "$deny" --offline --log-level error check bans licenses sources || return 1
+  if "$deny" --log-level error fetch db; then
+    "$deny" --offline check advisories
   else
     echo "!! NOT CHECKED: the advisory database cannot be reached from here, so no advisory was looked up."
     echo "!! Run \`cargo deny check advisories\` where https://github.com/rustsec/advisory-db can be reached."

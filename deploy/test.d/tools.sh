@@ -2,7 +2,8 @@
 # shellcheck shell=bash disable=SC2154 # $cache and $logs are the directories of the script that sources this file
 
 TYPOS_VERSION=1.52.0
-DENY_VERSION=0.20.2
+# One that conda-forge has too.
+DENY_VERSION=0.19.0
 
 install_tools() {
   require_rust
@@ -21,10 +22,7 @@ install_tools() {
   if [ "$("$cache/python/bin/typos" --version 2>/dev/null)" != "typos-cli $TYPOS_VERSION" ]; then
     python3 -m venv "$cache/python" && "$cache/python/bin/pip" install -q "typos==$TYPOS_VERSION"
   fi
-  if [ "$("$cache/tools/bin/cargo-deny" --version 2>/dev/null)" != "cargo-deny $DENY_VERSION" ]; then
-    cargo install --debug --locked --root "$cache/tools" --target-dir "$cache/tools/target" "cargo-deny@$DENY_VERSION"
-    rm -rf "$cache/tools/target"
-  fi
+  [ "$("$cache/tools/deny/bin/cargo-deny" --version 2>/dev/null)" = "cargo-deny $DENY_VERSION" ] || install_cargo_deny
   if [ "$(id -u)" != 0 ]; then
     local triple
     triple=$(rustc -vV | sed -n 's/^host: //p' | tr 'a-z-' 'A-Z_')
@@ -36,6 +34,15 @@ SCRIPT
     chmod 755 "$cache/as-root"
     export "CARGO_TARGET_${triple}_RUNNER=$cache/as-root"
   fi
+}
+
+# Compiling it takes minutes, so a built one comes first.
+install_cargo_deny() {
+  local home=$cache/tools/deny
+  rm -rf "$home"
+  if has micromamba && micromamba create -q -y -p "$home" --override-channels -c conda-forge "cargo-deny=$DENY_VERSION"; then return; fi
+  cargo install --debug --locked --force --root "$home" --target-dir "$home/target" "cargo-deny@$DENY_VERSION"
+  rm -rf "$home/target"
 }
 
 install_languages() {
