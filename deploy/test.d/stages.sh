@@ -20,6 +20,8 @@ check_documentation() { RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-de
 
 check_dependencies() {
   local deny=$cache/tools/deny/bin/cargo-deny
+  # It reads the manifests of all platforms' crates, which no build has fetched.
+  cargo fetch --locked --quiet
   "$deny" --offline --log-level error check bans licenses sources || return 1
   if "$deny" --log-level error fetch db; then
     "$deny" --offline check advisories
