@@ -13,8 +13,8 @@ use anyhow::Context;
 use self::desk::{Desk, Place};
 use crate::service::access::Secret;
 use crate::service::access::accounts::{NewRights, NewUser};
+use crate::service::access::admin_requests::AdminRequest;
 use crate::service::access::keys::NewKey;
-use crate::service::access::orders::Order;
 use crate::service::access::tenants::TenantView;
 
 /// What to do.
@@ -151,75 +151,78 @@ enum Key {
 /// # Errors
 /// When the configuration is wrong, the server or the broker cannot be reached, or it is refused.
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    let (place, order) = match args.command {
+    let (place, request) = match args.command {
         Command::Invalid { command } => return invalid::run(&command),
         Command::Init {
             name,
             password,
             place,
-        } => (place, Order::Init(name, secret(password.password_file)?)),
+        } => (
+            place,
+            AdminRequest::Init(name, secret(password.password_file)?),
+        ),
         Command::Password {
             login,
             password,
             place,
         } => (
             place,
-            Order::SetPassword(login, secret(password.password_file)?),
+            AdminRequest::SetPassword(login, secret(password.password_file)?),
         ),
-        Command::Tenant(at) => (at.place, at.command.order()),
-        Command::Key(at) => (at.place, at.command.order()?),
+        Command::Tenant(at) => (at.place, at.command.request()),
+        Command::Key(at) => (at.place, at.command.request()?),
         Command::User(at) => return at.command.run(&at.place),
     };
-    give(&place, order)
+    give(&place, request)
 }
 
-fn give(place: &Place, order: Order) -> anyhow::Result<ExitCode> {
-    let answer = Desk::new(place)?.ask(order.clone())?;
-    show::answer(&order, &answer, place);
+fn give(place: &Place, request: AdminRequest) -> anyhow::Result<ExitCode> {
+    let answer = Desk::new(place)?.ask(request.clone())?;
+    show::answer(&request, &answer, place);
     Ok(ExitCode::SUCCESS)
 }
 
 impl Tenant {
-    fn order(self) -> Order {
+    fn request(self) -> AdminRequest {
         match self {
-            Self::List => Order::Tenants,
-            Self::Add(new) => Order::AddTenant(new),
-            Self::Set(new) => Order::SetTenant(new),
-            Self::Remove { name } => Order::RemoveTenant(name),
-            Self::Adopt { name } => Order::Adopt(name),
+            Self::List => AdminRequest::Tenants,
+            Self::Add(new) => AdminRequest::AddTenant(new),
+            Self::Set(new) => AdminRequest::SetTenant(new),
+            Self::Remove { name } => AdminRequest::RemoveTenant(name),
+            Self::Adopt { name } => AdminRequest::Adopt(name),
         }
     }
 }
 
 impl Key {
-    fn order(self) -> anyhow::Result<Order> {
+    fn request(self) -> anyhow::Result<AdminRequest> {
         Ok(match self {
-            Self::List => Order::Keys,
+            Self::List => AdminRequest::Keys,
             Self::Add {
                 mut new,
                 token_file,
             } => {
                 new.token = secret(token_file)?;
-                Order::AddKey(*new)
+                AdminRequest::AddKey(*new)
             }
-            Self::Revoke { id } => Order::RevokeKey(id),
+            Self::Revoke { id } => AdminRequest::RevokeKey(id),
         })
     }
 }
 
 impl User {
     fn run(self, place: &Place) -> anyhow::Result<ExitCode> {
-        let order = match self {
-            Self::List => Order::Users,
+        let request = match self {
+            Self::List => AdminRequest::Users,
             Self::Import { file, tenant } => return lists::import(place, &file, tenant.as_deref()),
-            Self::Set { login, rights } => Order::SetUser(login, rights),
-            Self::Remove { login } => Order::RemoveUser(login),
+            Self::Set { login, rights } => AdminRequest::SetUser(login, rights),
+            Self::Remove { login } => AdminRequest::RemoveUser(login),
             Self::Add {
                 name,
                 tenant,
                 rights,
                 password,
-            } => Order::AddUser(NewUser {
+            } => AdminRequest::AddUser(NewUser {
                 name,
                 tenant,
                 role: rights.role,
@@ -228,7 +231,7 @@ impl User {
                 password: secret(password.password_file)?,
             }),
         };
-        give(place, order)
+        give(place, request)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The Unix socket by which `gavel admin` reaches a running server, both ends: one order in JSON for each connection, and its answer.
+//! The Unix socket by which `gavel admin` reaches a running server, both ends: one request in JSON for each connection, and its answer.
 //!
 //! **Invariant**: it lies in a directory that only the server's user may enter, whatever the umask is.
 
@@ -15,11 +15,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 
 use crate::service::access::Access;
-use crate::service::access::orders::Order;
+use crate::service::access::admin_requests::AdminRequest;
 
 /// Below the data directory.
 const DIRECTORY: &str = "admin";
-/// More than any order that becomes a record.
+/// More than any request that becomes a record.
 const MAX_ORDER_BYTES: u64 = 1 << 20;
 /// After a connection could not be taken, as when descriptors have run out.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -51,7 +51,7 @@ pub(super) fn serve(data: &Path, access: Arc<Access>) -> io::Result<()> {
 }
 
 /// Asks the server that uses `data`; `None` when none runs.
-pub(crate) async fn ask(data: &Path, order: &Order) -> io::Result<Option<Answer>> {
+pub(crate) async fn ask(data: &Path, request: &AdminRequest) -> io::Result<Option<Answer>> {
     let connected = async {
         let directory = File::open(data.join(DIRECTORY))?;
         UnixStream::connect(socket_in(&directory)).await
@@ -61,7 +61,7 @@ pub(crate) async fn ask(data: &Path, order: &Order) -> io::Result<Option<Answer>
         Err(error) if absent.contains(&error.kind()) => return Ok(None),
         connected => connected?,
     };
-    stream.write_all(&serde_json::to_vec(order)?).await?;
+    stream.write_all(&serde_json::to_vec(request)?).await?;
     stream.shutdown().await?;
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).await?;
@@ -74,14 +74,14 @@ fn socket_in(directory: &File) -> String {
 }
 
 async fn answer(mut stream: UnixStream, access: Arc<Access>) -> io::Result<()> {
-    let mut order = Vec::new();
+    let mut request = Vec::new();
     (&mut stream)
         .take(MAX_ORDER_BYTES)
-        .read_to_end(&mut order)
+        .read_to_end(&mut request)
         .await?;
-    let answer: Answer = match serde_json::from_slice(&order) {
-        Ok(order) => access
-            .obey(order)
+    let answer: Answer = match serde_json::from_slice(&request) {
+        Ok(request) => access
+            .carry_out(request)
             .await
             .map_err(|refusal| refusal.in_a_line()),
         Err(_) => Err("the server does not understand this; is it of another version?".to_owned()),

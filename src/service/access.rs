@@ -4,9 +4,9 @@
 //! remembered of records is dropped when any of them changes.
 
 pub(crate) mod accounts;
+pub(crate) mod admin_requests;
 pub(crate) mod keys;
 mod logins;
-pub(crate) mod orders;
 mod proofs;
 mod secrets;
 mod sessions;

@@ -11,7 +11,7 @@ use futures_util::future::try_join_all;
 use uuid::Uuid;
 use workspaces::apps::Addresses;
 use workspaces::directory::{Directory, OrderError};
-use workspaces::link::{Door, Io, Order, Refused};
+use workspaces::link::{Door, HostOrder, Io, Refused};
 use workspaces::profiles::Offer;
 use workspaces::state::{Head, Workspace, contender};
 
@@ -121,7 +121,7 @@ impl Service {
         let found = self.own(caller, id, Scope::Submit)?;
         if !found.status.has_ended() {
             self.directory()
-                .order(&found.head, Order::Cancel(id))
+                .order(&found.head, HostOrder::Cancel(id))
                 .await?;
         }
         self.own(caller, id, Scope::Submit)
@@ -140,7 +140,9 @@ impl Service {
                 "only a workspace that runs, outside of a race, can be extended".to_owned(),
             ));
         }
-        self.directory().order(&head, Order::Extend(id, by)).await?;
+        self.directory()
+            .order(&head, HostOrder::Extend(id, by))
+            .await?;
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))
     }

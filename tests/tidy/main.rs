@@ -145,6 +145,19 @@ fn names_say_what_a_thing_is() {
 }
 
 #[test]
+fn no_word_needs_a_legend() {
+    let vague = ["keeper", "stub", "lane", "undertaker"];
+    no_line("the field's words", |_, line| {
+        let mut words = line.split(|letter: char| !letter.is_alphabetic());
+        words.any(|word| {
+            word == "Said" || vague.contains(&word.to_lowercase().trim_end_matches('s'))
+        }) || ["struct Order ", "enum Order "]
+            .iter()
+            .any(|declared| line.contains(declared))
+    });
+}
+
+#[test]
 fn lib_and_mod_files_hold_no_logic() {
     no_line(
         "lib.rs and mod.rs declare and re-export; the logic lives in files named after it",

@@ -20,7 +20,7 @@ use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
 pub use self::following::News;
-use crate::link::{Door, Greeting, Io, Link, Order, Refused, Wish};
+use crate::link::{Door, Greeting, HostOrder, Io, Link, Refused, Wish};
 use crate::profiles::Offer;
 use crate::state::{Head, Status, Workspace};
 
@@ -75,7 +75,7 @@ impl Directory {
                 let id = told.head.id;
                 if told.head.host == name && this.learn(told, true) {
                     // It was given up while its host was away.
-                    drop(link.order(Order::Cancel(id)).await);
+                    drop(link.order(HostOrder::Cancel(id)).await);
                 }
             }
             let mut hosts = this.hosts.lock();
@@ -206,20 +206,25 @@ impl Directory {
         let this = Arc::clone(self);
         tokio::spawn(async move {
             let started = this
-                .order(&heads[0], Order::Start(heads.clone(), wish))
+                .order(&heads[0], HostOrder::Start(heads.clone(), wish))
                 .await;
             if started.is_err() {
                 this.entries.lock().retain(|id, entry| {
                     entry.now.borrow().status.revision > 0 || heads.iter().all(|it| it.id != *id)
                 });
-                join_all(heads.iter().map(|it| this.order(it, Order::Cancel(it.id)))).await;
+                join_all(
+                    heads
+                        .iter()
+                        .map(|it| this.order(it, HostOrder::Cancel(it.id))),
+                )
+                .await;
             }
             started
         })
     }
 
     /// Gives an order to the host of a workspace.
-    pub async fn order(&self, head: &Head, order: Order) -> Result<(), OrderError> {
+    pub async fn order(&self, head: &Head, order: HostOrder) -> Result<(), OrderError> {
         let away = || Refused::NotNow(format!("the host {} does not answer", head.host));
         let link = self.link(head).ok_or_else(away)?;
         let concerned = tokio::time::timeout(Duration::from_secs(20), link.order(order))

@@ -30,7 +30,7 @@ use uuid::Uuid;
 use self::actor::{StartWorkspaces, Workspaces};
 use self::running::Running;
 use crate::config::HostConfig;
-use crate::link::{Attachment, Door, Greeting, Io, Link, Order, Refused};
+use crate::link::{Attachment, Door, Greeting, HostOrder, Io, Link, Refused};
 use crate::profiles::{self, CLONE, Profile, ProfileError};
 use crate::state::{Reason, Workspace};
 
@@ -163,21 +163,20 @@ impl Link for Host {
             .boxed()
     }
 
-    fn order(&self, order: Order) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
+    fn order(&self, order: HostOrder) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
         async move {
             Ok(match order {
-                Order::Start(heads, wish) => {
-                    self.actor
-                        .send(StartWorkspaces(heads, wish))
-                        .await
-                        .map_err(|_| Refused::NotNow("workspaces are restarting".to_owned()))??
-                }
-                Order::Cancel(id) => vec![
+                HostOrder::Start(heads, wish) => self
+                    .actor
+                    .send(StartWorkspaces(heads, wish))
+                    .await
+                    .map_err(|_| Refused::NotNow("workspaces are restarting".to_owned()))??,
+                HostOrder::Cancel(id) => vec![
                     self.find(id)?
                         .stop(Reason::Cancelled, "it was cancelled")
                         .await,
                 ],
-                Order::Extend(id, by) => vec![self.find(id)?.extend(by)],
+                HostOrder::Extend(id, by) => vec![self.find(id)?.extend(by)],
             })
         }
         .boxed()

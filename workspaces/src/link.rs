@@ -19,7 +19,7 @@ pub trait Link: Send + Sync {
     /// Each of its workspaces as it is, and again after changes. Ends with the link.
     fn changes(&self) -> BoxStream<'static, Workspace>;
     /// Answers with the workspaces that it concerns, as they are after it.
-    fn order(&self, order: Order) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>>;
+    fn order(&self, order: HostOrder) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>>;
     /// Joins a terminal.
     fn attach(&self, id: Uuid) -> Option<Attachment>;
     /// Connects to an app, or reads a recording.
@@ -43,7 +43,7 @@ pub struct Greeting {
 
 /// Something for a host to do.
 #[derive(Serialize, Deserialize)]
-pub enum Order {
+pub enum HostOrder {
     /// Start these together.
     Start(Vec<Head>, Wish),
     /// Answered when it has ended.

@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 pub use self::gateway::accept;
 pub use self::host::dial;
-use crate::link::{Door, Io, Order};
+use crate::link::{Door, HostOrder, Io};
 
 /// An order with the largest files fits.
 const LONGEST: u32 = 32 << 20;
@@ -39,7 +39,7 @@ type Stream = Compat<yamux::Stream>;
 enum Call {
     Greeting,
     Changes,
-    Order(Order),
+    Order(HostOrder),
     Attach(Uuid),
     Open(Uuid, Door),
 }

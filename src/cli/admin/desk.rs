@@ -1,4 +1,4 @@
-//! Where orders go: to the server that owns a data directory, or into its store while none runs.
+//! Where requests go: to the server that owns a data directory, or into its store while none runs.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::config::layers::{self, Sources};
 use crate::config::model::Config;
 use crate::http::admin_socket;
-use crate::service::access::orders::Order;
+use crate::service::access::admin_requests::AdminRequest;
 use crate::service::access::{Access, Informed, Issuers};
 use crate::system::supervision;
 
@@ -31,7 +31,7 @@ pub(super) struct Place {
     pub(super) json: bool,
 }
 
-/// Takes orders.
+/// Takes requests.
 pub(super) struct Desk {
     config: Config,
     runtime: actix::SystemRunner,
@@ -53,10 +53,10 @@ impl Desk {
         })
     }
 
-    /// Has an order carried out.
-    pub(super) fn ask(&mut self, order: Order) -> anyhow::Result<Value> {
+    /// Has a request carried out.
+    pub(super) fn ask(&mut self, request: AdminRequest) -> anyhow::Result<Value> {
         let data = &self.config.paths.data;
-        let asked = self.runtime.block_on(admin_socket::ask(data, &order));
+        let asked = self.runtime.block_on(admin_socket::ask(data, &request));
         let asked =
             asked.with_context(|| format!("failed to ask the server of {}", data.display()))?;
         if let Some(answer) = asked {
@@ -64,10 +64,10 @@ impl Desk {
         }
         let opened = match self.opened.take() {
             Some(opened) => opened,
-            None => open(&self.config, matches!(order, Order::Init(..)))?,
+            None => open(&self.config, matches!(request, AdminRequest::Init(..)))?,
         };
         let (_, access) = self.opened.insert(opened);
-        let answer = self.runtime.block_on(access.obey(order));
+        let answer = self.runtime.block_on(access.carry_out(request));
         answer.map_err(|refusal| anyhow::Error::msg(refusal.in_a_line()))
     }
 }

@@ -16,7 +16,7 @@ use super::show::text;
 use crate::service::Role;
 use crate::service::access::Secret;
 use crate::service::access::accounts::NewUser;
-use crate::service::access::orders::Order;
+use crate::service::access::admin_requests::AdminRequest;
 
 /// The cells of one account, by their headings.
 type Row = BTreeMap<String, String>;
@@ -36,14 +36,14 @@ const TEAM: &[&str] = &["teamid", "team"];
 pub(super) fn import(place: &Place, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
     let rows = read(file).with_context(|| format!("failed to read {}", file.display()))?;
     let mut desk = Desk::new(place)?;
-    desk.ask(Order::Tenants)?;
+    desk.ask(AdminRequest::Tenants)?;
     let users = checked(&mut desk, &rows, tenant)?;
     let mut out = csv::Writer::from_writer(std::io::stdout());
     if !place.json {
         out.write_record(PRINTED)?;
     }
     for user in users {
-        let made = desk.ask(Order::AddUser(user))?;
+        let made = desk.ask(AdminRequest::AddUser(user))?;
         if place.json {
             anstream::println!("{made}");
         } else {
@@ -58,7 +58,7 @@ fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Resul
     let (mut users, mut keys, mut mistakes) = (Vec::new(), HashSet::new(), String::new());
     for (number, row) in (1..).zip(rows) {
         let sound = user(row, tenant).and_then(|user| {
-            let key = desk.ask(Order::CheckUser(user.clone()))?;
+            let key = desk.ask(AdminRequest::CheckUser(user.clone()))?;
             ensure!(keys.insert(key), "{} stands twice", user.name);
             Ok(user)
         });

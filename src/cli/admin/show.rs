@@ -6,42 +6,44 @@ use serde_json::Value;
 
 use super::desk::Place;
 use crate::cli::table::plain;
-use crate::service::access::orders::Order;
+use crate::service::access::admin_requests::AdminRequest;
 
-/// Prints the answer to an order.
-pub(super) fn answer(order: &Order, answer: &Value, place: &Place) {
+/// Prints the answer to a request.
+pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &Place) {
     if place.json {
         return println!("{answer}");
     }
-    match order {
-        Order::Tenants | Order::AddTenant(_) | Order::SetTenant(_) => {
+    match request {
+        AdminRequest::Tenants | AdminRequest::AddTenant(_) | AdminRequest::SetTenant(_) => {
             table(answer, &["name", "brokerUsers"])
         }
-        Order::Users | Order::SetUser(..) => {
+        AdminRequest::Users | AdminRequest::SetUser(..) => {
             table(answer, &["login", "tenant", "role", "team", "judgeOf"])
         }
-        Order::Keys => table(
+        AdminRequest::Keys => table(
             answer,
             &["id", "tenant", "name", "role", "scopes", "expiresAt"],
         ),
-        Order::AddUser(_) | Order::SetPassword(..) => login(answer),
-        Order::Init(..) => {
+        AdminRequest::AddUser(_) | AdminRequest::SetPassword(..) => login(answer),
+        AdminRequest::Init(..) => {
             login(answer);
             next_steps(place);
         }
-        Order::AddKey(_) => {
+        AdminRequest::AddKey(_) => {
             let [id, role, tenant] = ["id", "role", "tenant"].map(|field| text(&answer[field]));
             eprintln!("key {id}: {role} of tenant {tenant}; its token cannot be shown again");
             if let Some(token) = answer["token"].as_str() {
                 println!("{token}");
             }
         }
-        Order::Adopt(name) => {
+        AdminRequest::Adopt(name) => {
             println!("what was stored before the first account belongs to {name}")
         }
-        Order::RemoveTenant(name) | Order::RemoveUser(name) => println!("{name} is removed"),
-        Order::RevokeKey(id) => println!("{id} is revoked"),
-        Order::CheckUser(_) => {}
+        AdminRequest::RemoveTenant(name) | AdminRequest::RemoveUser(name) => {
+            println!("{name} is removed")
+        }
+        AdminRequest::RevokeKey(id) => println!("{id} is revoked"),
+        AdminRequest::CheckUser(_) => {}
     }
 }
 

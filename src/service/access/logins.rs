@@ -42,7 +42,7 @@ pub(super) struct Logins {
     /// A hash takes 19 MiB and a processor for some 20 ms, which programs under judgement need too: one at a time.
     turn: Arc<Semaphore>,
     /// Of each address one waits for its turn, so that many tries from one keep no others waiting.
-    lanes: [tokio::sync::Mutex<()>; 256],
+    address_queues: [tokio::sync::Mutex<()>; 256],
     tries: Mutex<Tries>,
     /// Makes what is remembered of a password useless outside of this process.
     salt: String,
@@ -117,7 +117,7 @@ impl Default for Logins {
     fn default() -> Self {
         Self {
             turn: Arc::new(Semaphore::new(1)),
-            lanes: std::array::from_fn(|_| tokio::sync::Mutex::default()),
+            address_queues: std::array::from_fn(|_| tokio::sync::Mutex::default()),
             tries: Mutex::default(),
             salt: random(32),
             began: Instant::now(),
@@ -146,8 +146,8 @@ impl Logins {
         if self.remembers((name, from), tried)? {
             return Ok(true);
         }
-        let lane = self.tries.lock().places.hash_one(from) as u8;
-        let _first = self.lanes[usize::from(lane)].lock().await;
+        let queue = self.tries.lock().places.hash_one(from) as u8;
+        let _first = self.address_queues[usize::from(queue)].lock().await;
         let turn = self.turn().await?;
         if self.remembers((name, from), tried)? {
             return Ok(true);

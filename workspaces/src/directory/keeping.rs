@@ -9,7 +9,7 @@ use judging::records::WORKSPACE;
 use uuid::Uuid;
 
 use super::Directory;
-use crate::link::Order;
+use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
 
 /// The revision of an end that no host has told.
@@ -103,7 +103,7 @@ impl Directory {
             && stored.status.revision == GIVEN_UP
             && let Some(link) = self.link(&stored.head)
         {
-            tokio::spawn(async move { link.order(Order::Cancel(id)).await });
+            tokio::spawn(async move { link.order(HostOrder::Cancel(id)).await });
         }
         self.learn(stored, false);
     }

@@ -12,7 +12,7 @@ pub(super) enum Failure {
     #[error("failed to {0}")]
     Step(&'static str, #[source] io::Error),
     #[error("{0}")]
-    Said(String),
+    Described(String),
 }
 
 impl Failure {

@@ -101,7 +101,7 @@ impl Life {
         let cloned = future::OptionFuture::from(beginning.clone)
             .await
             .transpose()
-            .map_err(Failure::Said)?;
+            .map_err(Failure::Described)?;
         let (made, master) = self
             .shared
             .supply

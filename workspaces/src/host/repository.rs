@@ -129,7 +129,7 @@ impl Repository {
             let cloned = tokio::time::timeout(profile.ttl(false).0, clone(&room, &profile)).await;
             room.sandbox.destroy().await;
             cloned.unwrap_or_else(|_| {
-                Err(Failure::Said(format!(
+                Err(Failure::Described(format!(
                     "it took more than {}",
                     profile.ttl(false)
                 )))
@@ -137,7 +137,7 @@ impl Repository {
         };
         let (cloned, ()) = tokio::join!(work, terminal.pump(master, || {}));
         cloned.map_err(|why| {
-            Failure::Said(format!(
+            Failure::Described(format!(
                 "the repository could not be cloned: {}. {}",
                 why.sentence(),
                 terminal.lines().join(" ")
@@ -148,7 +148,7 @@ impl Repository {
 
 async fn clone(room: &Room, profile: &Profile) -> Result<Cloned, Failure> {
     if let code @ 1.. = room.run(&profile.command).await? {
-        return Err(Failure::Said(format!("exit code {code}")));
+        return Err(Failure::Described(format!("exit code {code}")));
     }
     let commit = room
         .output(&["git", "rev-parse", "--verify", "HEAD"], 100)

@@ -98,7 +98,7 @@ impl Room {
         drop(input);
         match tar.ended().await? {
             0 => Ok(()),
-            code => Err(Failure::Said(format!(
+            code => Err(Failure::Described(format!(
                 "its files could not be unpacked (exit code {code}): they count as memory"
             ))),
         }
@@ -121,12 +121,12 @@ impl Room {
             .await
             .map_err(Failure::step("read from the sandbox"))?;
         match process.ended().await? {
-            _ if bytes.len() > most => Err(Failure::Said(format!(
+            _ if bytes.len() > most => Err(Failure::Described(format!(
                 "it is larger than {} MiB",
                 most >> 20
             ))),
             0 => Ok(bytes.into_boxed_slice().into()),
-            code => Err(Failure::Said(format!(
+            code => Err(Failure::Described(format!(
                 "{} ended with exit code {code}",
                 args[0]
             ))),

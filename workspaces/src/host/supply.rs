@@ -109,7 +109,7 @@ impl Supply {
                 .chain(site.shown())
                 .any(|it| file.starts_with(&it.host))
             {
-                return Err(Failure::Said(format!(
+                return Err(Failure::Described(format!(
                     "the file of the secret {} lies where workspaces could read it",
                     secret.name
                 )));

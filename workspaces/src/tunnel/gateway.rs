@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::{Call, STREAMS, Stream, drive, receive, send};
 use crate::directory::Directory;
-use crate::link::{Attachment, Door, Greeting, Input, Io, Link, Order, Refused};
+use crate::link::{Attachment, Door, Greeting, HostOrder, Input, Io, Link, Refused};
 use crate::state::Workspace;
 
 /// Inputs on their way: as many as a session may send at once.
@@ -103,7 +103,7 @@ impl Link for Remote {
         self.calls.hear(Call::Changes, mpsc::channel(1).1)
     }
 
-    fn order(&self, order: Order) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
+    fn order(&self, order: HostOrder) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
         let asked = async { receive(&mut self.calls.make(Call::Order(order)).await?).await };
         asked
             .map(|it| {
