@@ -57,9 +57,8 @@ use crate::event_log::LogError;
 use crate::job_source::Job;
 use crate::pool::SlotLease;
 
-pub use self::ahead::MadeAhead;
 pub use self::answers::ANSWERS;
-pub use self::environment::{Environment, Measuring};
+pub use self::environment::{Environment, MadeAhead, Measuring};
 pub use self::jury::{misses_language, misses_testlib, testlib_here};
 pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
 pub(crate) use self::placing::Seat;

@@ -8,9 +8,9 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
-use super::client::Standing;
 use super::marks::Mark;
 use super::refusal::Refusal;
+use super::standing::Standing;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// The buckets.

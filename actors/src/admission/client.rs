@@ -44,18 +44,3 @@ pub struct Client {
     /// When a pool that could judge it is tried again, if the breakers of all such pools are open.
     pub pools_back_in: Option<Duration>,
 }
-
-/// How much of one limit is left.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
-    /// `rate`, `minute`, `day` or `address`.
-    pub name: &'static str,
-    /// How many it allows in a window.
-    pub limit: u32,
-    /// That window; of a bucket the time in which it fills.
-    pub window: Duration,
-    /// How many would pass now.
-    pub left: u32,
-    /// Until that is one more; zero when nothing is used.
-    pub more_in: Duration,
-}

@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 
-use super::client::{Client, Standing};
+use super::client::Client;
 use super::config::AdmissionConfig;
 use super::marks::{ByMark, Mark};
 use super::quota::{QuotaLimits, QuotaLog, QuotaWindow};
 use super::refusal::Refusal;
+use super::standing::Standing;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// How long a client keeps its place without asking.

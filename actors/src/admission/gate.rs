@@ -14,13 +14,14 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::checks::{Admitted, Asking, Checks};
-use super::client::{Client, Standing};
+use super::client::Client;
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
 use super::line::{self, Place};
 use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::Refusal;
+use super::standing::Standing;
 use crate::breaker::{Breaker, BreakerState};
 use crate::clock::Clock;
 use crate::store::{PendingJudgement, Store};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use judging::ids::{SubmissionId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::client::Standing;
+use super::standing::Standing;
 
 const MINUTE_MS: i64 = 60_000;
 pub(super) const DAY_MS: i64 = 86_400_000;

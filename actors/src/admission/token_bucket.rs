@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::client::Standing;
+use super::standing::Standing;
 
 /// Size and refill of a bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -1,19 +1,11 @@
 //! Compiles what a package brings (validators, graders) on an idle slot while its first submission is compiled: else that one would
 //! wait for both, one after the other.
 
-use std::collections::HashSet;
-
-use judging::ids::ContentHash;
 use judging::packages::ProblemPackage;
-use parking_lot::Mutex;
 
 use super::environment::Environment;
 use super::jury;
 use crate::pool::SlotLease;
-
-/// The packages whose programs have been compiled ahead since this process began.
-#[derive(Debug, Default)]
-pub struct MadeAhead(Mutex<HashSet<ContentHash>>);
 
 /// Never ends by itself: whoever needs the programs waits for them at the compile cache.
 pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &SlotLease) -> ! {

@@ -1,13 +1,12 @@
 //! What all judgements of a judgehost share.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use judging::ids::ContentHash;
 use parking_lot::Mutex;
 
-use super::ahead::MadeAhead;
 use super::options::{OptionsBySubmission, Transcripts};
 use crate::clock::Clock;
 use crate::compile_cache::CompileCache;
@@ -15,6 +14,10 @@ use crate::event_log::EventLog;
 use crate::job_source::JobSource;
 use crate::pool::Pools;
 use crate::problems::ProblemLibrary;
+
+/// The packages whose programs have been compiled ahead since this process began.
+#[derive(Debug, Default)]
+pub struct MadeAhead(pub(super) Mutex<HashSet<ContentHash>>);
 
 /// Everything a judge needs besides its job.
 pub struct Environment {
