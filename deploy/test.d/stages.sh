@@ -52,12 +52,13 @@ tests_integration() {
 
 # The cases of the conformance suite that a wall is held to here: with --full all of them, else a choice that has one of every kind,
 # without those whose bounds of time are tight.
-CASES=(exit_codes what_cannot_be_executed daemons_are_dead runs_can_be_cancelled ten_megabytes output_above no_descriptors memory_bombs
-  cpu_of_orphans runs_leave sandboxes_leave placed_files links_and large_files_are_shown programs_share_no programs_see_only network_is
-  new_namespaces dangerous_calls programs_have_no two_programs_talk)
-# cases_of WALL
+CASES=(exit_codes what_cannot_be_executed runs_can_be_cancelled ten_megabytes output_above memory_bombs cpu_of_orphans sandboxes_leave
+  placed_files large_files_are_shown programs_share_no network_is dangerous_calls two_programs_talk)
+# A container does these in a way of its own. In a virtual machine the native wall does them, which stage integration holds to them.
+CONTAINER_CASES=(daemons_are_dead no_descriptors runs_leave links_and programs_see_only new_namespaces programs_have_no)
+# cases_of WALL [CASE]...
 cases_of() {
-  if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}"; fi
+  if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}" "${@:2}"; fi
 }
 
 # The microVM wall: its conformance suite and what is special about machines, on the images that deploy/microvm/build makes; with --full
@@ -77,7 +78,7 @@ tests_docker() {
   DOCKER_HOST=unix://$(deploy/docker start)
   export DOCKER_HOST
   as_root env DOCKER_HOST="$DOCKER_HOST" deploy/images/build
-  only="$(cases_of docker_runc) $(cases_of docker_runsc)" run_tests --test conformance
+  only="$(cases_of docker_runc "${CONTAINER_CASES[@]}") $(cases_of docker_runsc "${CONTAINER_CASES[@]}")" run_tests --test conformance
   only="::docker_" run_tests --test program
 }
 
@@ -129,6 +130,7 @@ tests_cluster() {
   export GAVEL_TEST_AMQP=$broker GAVEL_RABBITMQ_NAME=$name GAVEL_TEST_RABBITMQ_NAME=$name
   if [ "$failures" = quick ]; then
     leave_out='::slow::'
+    is_full || export GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-300}
     mapfile -t targets < <(test_files cluster)
     leave_out='' run_tests "${targets[@]}"
   fi
