@@ -20,7 +20,7 @@ use crate::service::access::admin_requests::AdminRequest;
 /// Below the data directory.
 const DIRECTORY: &str = "admin";
 /// More than any request that becomes a record.
-const MAX_ORDER_BYTES: u64 = 1 << 20;
+const MAX_REQUEST_BYTES: u64 = 1 << 20;
 /// After a connection could not be taken, as when descriptors have run out.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -76,7 +76,7 @@ fn socket_in(directory: &File) -> String {
 async fn answer(mut stream: UnixStream, access: Arc<Access>) -> io::Result<()> {
     let mut request = Vec::new();
     (&mut stream)
-        .take(MAX_ORDER_BYTES)
+        .take(MAX_REQUEST_BYTES)
         .read_to_end(&mut request)
         .await?;
     let answer: Answer = match serde_json::from_slice(&request) {
