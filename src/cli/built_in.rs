@@ -122,6 +122,8 @@ pub(crate) fn why_no_package(problem: &Path) -> String {
         )
     } else if id(problem).is_some() {
         "it has no problem.yaml, and it stands before the built-in problem of this name".to_owned()
+    } else if problem.is_file() {
+        "it is a file; name the directory of a package, and unpack an archive first".to_owned()
     } else {
         "it has no problem.yaml".to_owned()
     }

@@ -33,7 +33,7 @@ pub(crate) struct Line {
     pub(crate) time_limit_ms: Option<f64>,
     /// Why the promise is not kept, why it was skipped, or what decided.
     pub(crate) reason: Option<String>,
-    /// Whether it was left out because its language is not to be had here.
+    /// Whether it was left out because it cannot be judged here; `reason` says what is missing.
     pub(crate) skipped: bool,
     /// Runs that were made.
     pub(crate) runs: usize,
@@ -55,7 +55,7 @@ pub(crate) struct Counts {
     pub(crate) as_promised: usize,
     /// Promise broken.
     pub(crate) violated: usize,
-    /// Not run, as their language is not to be had here.
+    /// Not run, as they cannot be judged here.
     pub(crate) skipped: usize,
     /// Run, and nothing was promised.
     pub(crate) unpromised: usize,

@@ -158,6 +158,7 @@ fn judge_names_the_file_that_is_wrong() {
         &["judge", "nowhere", "right.py"],
         "nowhere is not a problem package",
     );
+    judge(&["judge", "right.py", "right.py"], "it is a file");
     judge(&["judge", "sum", "program.xyz"], "program.xyz");
     judge(&["judge", "sum", "garbage.py"], "garbage.py");
     judge(

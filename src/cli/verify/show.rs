@@ -195,7 +195,7 @@ fn last_words(summary: &Summary<'_>) -> String {
     }
     if counts.skipped > 0 {
         text.push_str(&format!(
-            ", {} SKIPPED (their languages are not to be had here)",
+            ", {} SKIPPED (their lines say why)",
             counts.skipped
         ));
     }
