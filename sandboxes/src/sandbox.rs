@@ -295,24 +295,22 @@ pub enum WallError {
         source: std::io::Error,
     },
     /// The runner reported that one of its steps failed.
-    #[error("the runner failed to {step}: {source}")]
+    #[error("the runner failed to {step}: {cause}")]
     Runner {
         /// What it was doing.
         step: String,
         /// What the system said.
-        #[source]
-        source: std::io::Error,
+        cause: std::io::Error,
     },
     /// The runner broke the protocol or is gone.
     #[error("lost the runner: {0}")]
     Lost(String),
     /// The kernel would not execute what the run named: no such file, not an executable format, no permission. The sandbox goes on
     /// with the next run. If the submission built the file, this is the submission's fault.
-    #[error("failed to execute the program: {source}")]
+    #[error("failed to execute the program: {cause}")]
     NotExecutable {
         /// What the system said.
-        #[source]
-        source: std::io::Error,
+        cause: std::io::Error,
     },
     /// The content of the sandbox, shaped by the program, breaks a rule: `symbolic link "a.out"`, `more than 64 MiB`.
     #[error("{0}")]
@@ -337,6 +335,18 @@ mod tests {
     use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
     use super::*;
+
+    #[test]
+    fn a_cause_is_named_once() {
+        let cause = || std::io::Error::other("no room");
+        let named = WallError::NotExecutable { cause: cause() };
+        assert_eq!(in_full(&named), "failed to execute the program: no room");
+        let unnamed = WallError::Step {
+            step: "mount",
+            source: cause(),
+        };
+        assert_eq!(in_full(&unnamed), "failed to mount: no room");
+    }
 
     /// A service may be forbidden to use the first processor.
     #[test]

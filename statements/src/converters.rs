@@ -15,7 +15,7 @@ pub(crate) enum ConverterError {
     #[error("is not installed")]
     Missing,
     #[error("could not be run: {0}")]
-    Run(#[source] io::Error),
+    Run(io::Error),
     #[error("did not end in {PATIENCE:?}")]
     Endless,
     #[error("failed: {0}")]

@@ -12,16 +12,16 @@ use crate::toolchains::NoToolchain;
 pub(crate) enum AttemptError {
     /// Three sandboxes in a row failed.
     #[error("the wall failed: {}", in_full(.0))]
-    Wall(#[source] WallError),
+    Wall(WallError),
     /// A compiled program could not be kept.
     #[error("{}", in_full(.0))]
-    Build(#[source] BuildError),
+    Build(BuildError),
     /// A file of the package could not be read.
     #[error("failed to read the problem package: {0}")]
-    Package(#[source] io::Error),
+    Package(io::Error),
     /// The output of a run could not be read.
     #[error("failed to compare an output: {0}")]
-    Output(#[source] io::Error),
+    Output(io::Error),
     /// Sandboxes failed whenever a language was tried out.
     #[error(transparent)]
     Untried(NoToolchain),

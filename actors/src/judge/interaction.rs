@@ -225,8 +225,8 @@ impl SlotRuns<'_> {
         let submission = match talked.submission {
             Ok(outcome) => outcome,
             // `talk` returns every other error itself.
-            Err(WallError::NotExecutable { source }) => {
-                return Ok(unexecutable(&source.to_string()));
+            Err(WallError::NotExecutable { cause }) => {
+                return Ok(unexecutable(&cause.to_string()));
             }
             Err(error) => return Err(error.into()),
         };

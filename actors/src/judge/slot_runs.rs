@@ -166,7 +166,7 @@ impl<'a> SlotRuns<'a> {
         };
         match outcome {
             Ok(outcome) => Ok(Ahead::Ended(outcome)),
-            Err(WallError::NotExecutable { source }) => Ok(Ahead::NotExecutable(source)),
+            Err(WallError::NotExecutable { cause }) => Ok(Ahead::NotExecutable(cause)),
             Err(error) => Err(error.into()),
         }
     }

@@ -65,7 +65,7 @@ pub enum UploadError {
     NoVersion,
     /// The disk failed.
     #[error("failed to keep the package: {0}")]
-    Disk(#[source] io::Error),
+    Disk(io::Error),
 }
 
 impl ProblemLibrary {

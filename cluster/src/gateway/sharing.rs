@@ -51,14 +51,14 @@ pub struct Sharing {
 /// Why a package was not taken in.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ShareError {
-    #[error("{0}")]
+    #[error(transparent)]
     Records(#[from] actors::records::RecordError),
-    #[error("{0}")]
+    #[error(transparent)]
     Transfer(#[from] TransferError),
-    #[error("{0}")]
+    #[error(transparent)]
     Upload(#[from] UploadError),
     #[error("failed to put the package in its place: {0}")]
-    Place(#[source] io::Error),
+    Place(io::Error),
     #[error("the work on it was given up")]
     Ended,
 }

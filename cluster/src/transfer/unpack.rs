@@ -26,7 +26,7 @@ const FILE_COST: u64 = 4096;
 pub(super) enum UnpackError {
     /// The stream broke off, or is no archive.
     #[error("the archive broke off: {0}")]
-    Stream(#[source] io::Error),
+    Stream(io::Error),
     /// An entry that no package has.
     #[error("the archive holds {entry:?}, which {rule}")]
     Entry {
@@ -40,7 +40,7 @@ pub(super) enum UnpackError {
     TooMany,
     /// Nothing more may be written.
     #[error("{0}")]
-    NoRoom(#[source] super::TransferError),
+    NoRoom(super::TransferError),
     /// Our own disk failed.
     #[error("failed to write {path}", path = .path.display())]
     Disk {

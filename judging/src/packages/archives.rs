@@ -51,7 +51,7 @@ const MAX_TARGET: u64 = 4096;
 pub enum ArchiveError {
     /// It is no zip archive, or a broken one.
     #[error("the archive is not a valid zip file: {0}")]
-    Invalid(#[source] zip::result::ZipError),
+    Invalid(zip::result::ZipError),
     /// An entry that breaks a rule.
     #[error("{entry}: {rule}")]
     Entry {

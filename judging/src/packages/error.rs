@@ -97,13 +97,12 @@ pub enum PackageError {
         limit: u64,
     },
     /// Flags the default output validator does not know or cannot use.
-    #[error("{path}: output validator flags: {source}", path = .path.display())]
+    #[error("{path}: output validator flags: {cause}", path = .path.display())]
     ValidatorFlags {
         /// The file that names the flags.
         path: PathBuf,
         /// What is wrong with them.
-        #[source]
-        source: crate::validation::FlagError,
+        cause: crate::validation::FlagError,
     },
     /// `validation: custom`, but no program to do it.
     #[error("{path} holds no output validator although validation is custom", path = .path.display())]

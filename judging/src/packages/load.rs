@@ -187,9 +187,9 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
     let flags = parse_flags(metadata.format, &metadata.validator_flags);
     flags
         .map(Validation::Default)
-        .map_err(|source| PackageError::ValidatorFlags {
+        .map_err(|cause| PackageError::ValidatorFlags {
             path: tree.shown(Path::new("problem.yaml")),
-            source,
+            cause,
         })
 }
 

@@ -252,10 +252,10 @@ impl Data<'_> {
         if self.context.validators.is_some() {
             return Ok(Flags::default());
         }
-        parse_flags(self.context.metadata.format, words).map_err(|source| {
+        parse_flags(self.context.metadata.format, words).map_err(|cause| {
             PackageError::ValidatorFlags {
                 path: self.context.tree.shown(&dir.path),
-                source,
+                cause,
             }
         })
     }

@@ -77,7 +77,7 @@ pub async fn self_test(
 #[derive(Debug, thiserror::Error)]
 enum Failed {
     #[error("the wall failed: {}", in_full(.0))]
-    Wall(#[source] WallError),
+    Wall(WallError),
     #[error("its self-test does not compile: {0}")]
     Compile(String),
     #[error("failed to keep its self-test: {0}")]

@@ -19,11 +19,11 @@ pub(crate) fn wall_error(fault: Fault) -> WallError {
     match fault.kind {
         FaultKind::Wall => WallError::Runner {
             step: fault.step,
-            source: source(fault.errno),
+            cause: source(fault.errno),
         },
         FaultKind::Refused => WallError::Refused(fault.step),
         FaultKind::Exec => WallError::NotExecutable {
-            source: source(fault.errno),
+            cause: source(fault.errno),
         },
     }
 }

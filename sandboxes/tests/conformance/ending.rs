@@ -110,10 +110,10 @@ pub(crate) async fn what_cannot_be_executed_is_said(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     sandbox.start(by_path("/box/nothing")).await.unwrap();
     let error = sandbox.finish().await.unwrap_err();
-    let WallError::NotExecutable { source } = &error else {
+    let WallError::NotExecutable { cause } = &error else {
         panic!("{error}")
     };
-    assert_eq!(source.raw_os_error(), Some(libc::ENOENT));
+    assert_eq!(cause.raw_os_error(), Some(libc::ENOENT));
     let outcome = one(&mut *sandbox, deed(&["exit", "7"])).await;
     assert_eq!(outcome.exit, Exit::Code(7));
     sandbox.destroy().await.unwrap();

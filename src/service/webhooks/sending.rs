@@ -41,7 +41,7 @@ pub(super) enum SendError {
     Key,
     #[error("the receiver answered {0}")]
     Status(u16),
-    #[error("{0}")]
+    #[error(transparent)]
     Transport(#[from] ureq::Error),
     #[error(transparent)]
     Own(#[from] Refusal),

@@ -49,8 +49,8 @@ impl SlotRuns<'_> {
                 (None, None) => self.pass(sandbox, index, &turn).await,
             };
             let mut pass = match pass {
-                Err(RunError::Wall(WallError::NotExecutable { source })) => {
-                    return Ok(self.not_executable(index, &source));
+                Err(RunError::Wall(WallError::NotExecutable { cause })) => {
+                    return Ok(self.not_executable(index, &cause));
                 }
                 pass => pass?,
             };

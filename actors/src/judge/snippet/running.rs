@@ -134,8 +134,8 @@ impl Running<'_> {
             .run(self.run(input).map_err(AttemptError::Output)?)
             .await
         {
-            Err(WallError::NotExecutable { source }) => {
-                let (evidence, failed) = never_executed(&source.to_string());
+            Err(WallError::NotExecutable { cause }) => {
+                let (evidence, failed) = never_executed(&cause.to_string());
                 return Ok(report(failed.verdict, &failed.message, evidence));
             }
             outcome => outcome.map_err(AttemptError::Wall)?,
