@@ -216,7 +216,7 @@ tests_cgroup-v2() {
     cc -O1 -static -w -o "$programs/$(basename "$source" .c)" "$source"
   done
   deploy/vm/run --file "$programs/probe:/bin/probe" --deadline 120 -- probe
-  suite=$(cargo test --locked --workspace --test conformance --no-run 2>&1 | tee /dev/stderr | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
+  suite=$(cargo test --locked --workspace --test conformance --no-run 2>&1 | tee >(cat >&2) | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
   once_more deploy/vm/run --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 900 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- /suite/conformance --test-threads=1 lasting:: workers:: "${cases[@]}"
