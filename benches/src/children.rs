@@ -22,6 +22,8 @@ impl Server {
     pub(super) fn gavel(dir: &Path, settings: &[&str]) -> anyhow::Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["serve", "--listen", "127.0.0.1:0"]);
+        // The sockets of `ws_load` answer no pings: on a slow machine the first would be closed before the last are open.
+        command.args(["--set", "websocket.ping_interval=1h"]);
         for (flag, name) in [
             ("--data", "data"),
             ("--problems", "problems"),

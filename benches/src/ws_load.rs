@@ -48,8 +48,8 @@ impl Socket {
         // a masked text frame whose mask is zero
         let mut frame = vec![0x81, 0x80 | length, 0, 0, 0, 0];
         frame.extend_from_slice(text.as_bytes());
-        self.stream.write_all(&frame).await?;
-        Ok(())
+        let sent = self.stream.write_all(&frame).await;
+        sent.context("failed to send on a WebSocket")
     }
 
     /// Waits for the next text message.
