@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::io::IsTerminal;
 
 use anyhow::Context;
-use comfy_table::presets::UTF8_FULL_CONDENSED;
-use comfy_table::{Attribute, Cell, CellAlignment, Color, ContentArrangement, Table};
+use comfy_table::{Attribute, Cell, CellAlignment, Color, Table};
 use judging::ids::TeamId;
 use judging::scoreboards::{Cell as Tries, Row};
 use serde_json::Value;
 
-use super::table::plain;
+use super::table::{fitted, plain};
 use crate::service::views::standings::ScoreboardMessage;
 
 /// A scoreboard as this client knows it.
@@ -117,14 +116,11 @@ impl Board {
     }
 
     fn table(&self) -> Table {
-        let mut table = Table::new();
+        let mut table = fitted(Table::new());
         let header = ["", "team", "solved", "time"]
             .into_iter()
             .map(str::to_owned);
-        table
-            .load_style(UTF8_FULL_CONDENSED)
-            .set_content_arrangement(ContentArrangement::Dynamic)
-            .set_header(header.chain(self.labels.iter().cloned()));
+        table.set_header(header.chain(self.labels.iter().cloned()));
         for row in self.ordered() {
             let number = |number: u64| Cell::new(number).set_alignment(CellAlignment::Right);
             let mut cells = vec![

@@ -27,13 +27,19 @@ pub(crate) fn plain(text: &str) -> Cow<'_, str> {
     text.replace("\r\n", "\n").chars().map(shown).collect()
 }
 
+/// Frames a table and wraps it to the terminal's width. Serial consoles and terminals that nobody gave a size report a width of 0.
+pub(crate) fn fitted(mut table: Table) -> Table {
+    table.load_style(UTF8_FULL_CONDENSED);
+    if table.width() != Some(0) {
+        table.set_content_arrangement(ContentArrangement::Dynamic);
+    }
+    table
+}
+
 /// The table of a judgement: testcase, verdict, CPU, wall, memory, message.
 pub(crate) fn runs(runs: &[RunView]) -> Table {
-    let mut table = Table::new();
-    table
-        .load_style(UTF8_FULL_CONDENSED)
-        .set_content_arrangement(ContentArrangement::Dynamic)
-        .set_header(["testcase", "verdict", "CPU", "wall", "memory", ""]);
+    let mut table = fitted(Table::new());
+    table.set_header(["testcase", "verdict", "CPU", "wall", "memory", ""]);
     for run in runs {
         let right = |text: String| Cell::new(text).set_alignment(CellAlignment::Right);
         let message = run.judge_message.as_deref().unwrap_or(&run.message);
@@ -146,6 +152,16 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tables_wrap_only_to_a_known_width() {
+        let lines = |width| {
+            let mut table = Table::new();
+            table.set_width(width).add_row(["eleven letters"]);
+            fitted(table).lines().count()
+        };
+        assert_eq!([lines(80), lines(12), lines(0)], [3, 4, 3]);
+    }
 
     #[test]
     fn terminals_obey_no_stranger() {

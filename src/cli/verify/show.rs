@@ -3,12 +3,11 @@
 use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
-use comfy_table::presets::UTF8_FULL_CONDENSED;
-use comfy_table::{Cell, CellAlignment, Color, ContentArrangement, Table};
+use comfy_table::{Cell, CellAlignment, Color, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 use judging::packages::ProblemPackage;
 
-use super::super::table::{memory, plain, time};
+use super::super::table::{fitted, memory, plain, time};
 use crate::verify::limits::Measured;
 use crate::verify::outcome::{Broken, Line, Summary, Verified};
 use crate::verify::package::Wishes;
@@ -135,20 +134,17 @@ fn for_people(line: &Line) -> String {
 }
 
 fn table(all: &[Verified]) -> Table {
-    let mut table = Table::new();
-    table
-        .load_style(UTF8_FULL_CONDENSED)
-        .set_content_arrangement(ContentArrangement::Dynamic)
-        .set_header([
-            "problem",
-            "submissions",
-            "ok",
-            "violated",
-            "skipped",
-            "limit",
-            "slowest AC",
-            "fastest TLE",
-        ]);
+    let mut table = fitted(Table::new());
+    table.set_header([
+        "problem",
+        "submissions",
+        "ok",
+        "violated",
+        "skipped",
+        "limit",
+        "slowest AC",
+        "fastest TLE",
+    ]);
     let right = |text: String| Cell::new(text).set_alignment(CellAlignment::Right);
     for done in all {
         let counts = &done.counts;
