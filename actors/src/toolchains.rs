@@ -238,7 +238,12 @@ impl Toolchains {
                 }
             }
             LanguageState::Off { reason } => {
-                tracing::warn!(name: "routine", language, reason, "language is off");
+                // Most machines lack most languages. One that is there and fails is worth a look.
+                if self.has_programs_of(&tested.language) {
+                    tracing::warn!(name: "routine", language, reason, "language is off");
+                } else {
+                    tracing::info!(name: "routine", language, reason, "language is off");
+                }
                 ToolchainState::Off { reason }
             }
         };

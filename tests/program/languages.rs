@@ -129,6 +129,15 @@ fn a_server_ends_at_once_while_it_tries_languages_out() {
     assert!(!log.contains("ERROR"), "{log}");
 }
 
+/// The line of the log that says that a language is off.
+fn logged_off(server: &Server, id: &str) -> Value {
+    let log = server.log();
+    log.lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+        .find(|line| line["language"] == id && line["message"] == "language is off")
+        .unwrap_or_else(|| panic!("{id}: {log}"))
+}
+
 /// While a language is tried out it is taken and waits; afterwards everybody is told before they hand anything in.
 #[test]
 fn a_language_that_does_not_work_is_refused_where_it_is_handed_in() {
@@ -154,6 +163,8 @@ fn a_language_that_does_not_work_is_refused_where_it_is_handed_in() {
             assert!(Instant::now() < patience, "{id}: {}", server.log());
             std::thread::sleep(Duration::from_millis(20));
         }
+        let level = if id == "absent" { "INFO" } else { "WARN" };
+        assert_eq!(logged_off(&server, id)["level"], level);
         let source = "add\nsay\n";
         let one = json!({"problem": "sum", "language": id, "source": source});
         let file = json!({"name": format!("main.{id}"), "content": source});
