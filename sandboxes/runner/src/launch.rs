@@ -128,6 +128,8 @@ fn enclose(launch: &Launch, descriptors: &[OwnedFd], launcher: libc::pid_t) -> S
     sys::chdir("/").step("leave the directory")?;
     // On a host that is out of memory the machines go before the daemon does.
     let _ = std::fs::write("/proc/self/oom_score_adj", "500");
+    // Before the user changes: only root may raise a limit of zero.
+    sys::forbid_cores().step("forbid core files")?;
     if let Some(uid) = launch.uid {
         sys::unshare(libc::CLONE_NEWNET | libc::CLONE_NEWIPC).step("make namespaces")?;
         let groups: Vec<libc::gid_t> = launch.groups.clone();
@@ -140,7 +142,6 @@ fn enclose(launch: &Launch, descriptors: &[OwnedFd], launcher: libc::pid_t) -> S
         sys::check(unsafe { libc::setresuid(uid, uid, uid) }).step("change the user")?;
     }
     sys::prctl(libc::PR_SET_NO_NEW_PRIVS, 1).step("forbid new privileges")?;
-    sys::set_limit(libc::RLIMIT_CORE, 0).step("forbid core files")?;
     let above = Path::new(&launch.program).ancestors().nth(2);
     let installed = above.and_then(Path::to_str).unwrap_or("/usr");
     let readable = ["/usr", "/lib", "/lib64", "/etc/ld.so.cache", installed];

@@ -55,22 +55,16 @@ pub(crate) fn forbid_privileges() -> Step<()> {
 pub(crate) fn restrict(slot: &Slot) -> Step<()> {
     // SAFETY: no pointers; always succeeds.
     unsafe { libc::umask(0o022) };
-    for (resource, value) in [
-        // Not zero: where `core_pattern` pipes cores to a program of the host, the kernel ignores a limit of zero and starts that
-        // program. With a limit of one byte it neither starts it nor writes a file (core(5)).
-        (libc::RLIMIT_CORE, 1),
-        (libc::RLIMIT_NICE, 0),
-        (libc::RLIMIT_MEMLOCK, 0),
-        (libc::RLIMIT_MSGQUEUE, 0),
-        (libc::RLIMIT_RTPRIO, 0),
+    sys::forbid_cores().step("forbid core files")?;
+    for resource in [
+        libc::RLIMIT_NICE,
+        libc::RLIMIT_MEMLOCK,
+        libc::RLIMIT_MSGQUEUE,
+        libc::RLIMIT_RTPRIO,
     ] {
-        match sys::set_limit(resource, value) {
+        match sys::set_limit(resource, 0) {
             // gVisor's kernel has neither message queues nor real-time scheduling, so no limits of them.
             Err(error) if slot.parents.is_none() && error.raw_os_error() == Some(libc::EPERM) => {}
-            // It was zero already, and only root may raise it.
-            Err(_) if resource == libc::RLIMIT_CORE => {
-                sys::set_limit(resource, 0).step("set a resource limit")?;
-            }
             outcome => outcome.step("set a resource limit")?,
         }
     }

@@ -275,6 +275,12 @@ pub(crate) fn set_limit(resource: libc::__rlimit_resource_t, value: u64) -> Resu
     check(unsafe { libc::setrlimit(resource, &raw const limit) }).map(drop)
 }
 
+/// No core file and no core handler. The limit is one byte: where `core_pattern` pipes cores to a program of the host, the kernel
+/// ignores a limit of zero and starts that program (core(5)). A hard limit that is zero already stays so, unless we may raise it.
+pub(crate) fn forbid_cores() -> Result<()> {
+    set_limit(libc::RLIMIT_CORE, 1).or_else(|_| set_limit(libc::RLIMIT_CORE, 0))
+}
+
 /// A stack of this size, which the program may raise as far as we could: recursive programs ask for an endless one before they
 /// begin and take a refusal for an error. It is the memory limit that holds.
 pub(crate) fn set_stack(bytes: u64) -> Result<()> {

@@ -23,16 +23,9 @@ impl Programs {
     pub(super) fn new(uid: u32, shares_user: bool, groups: Vec<OwnedFd>) -> Step<(Self, OwnedFd)> {
         let (master, terminal) = open_terminal(uid).step("open a terminal")?;
         restraint::forbid_privileges()?;
-        for resource in [
-            libc::RLIMIT_CORE,
-            libc::RLIMIT_NICE,
-            libc::RLIMIT_MEMLOCK,
-            libc::RLIMIT_RTPRIO,
-        ] {
-            // One byte of core, where it can be had: see `restraint::restrict`.
-            sys::set_limit(resource, u64::from(resource == libc::RLIMIT_CORE))
-                .or_else(|_| sys::set_limit(resource, 0))
-                .step("set a resource limit")?;
+        sys::forbid_cores().step("forbid core files")?;
+        for resource in [libc::RLIMIT_NICE, libc::RLIMIT_MEMLOCK, libc::RLIMIT_RTPRIO] {
+            sys::set_limit(resource, 0).step("set a resource limit")?;
         }
         Ok((
             Self {
