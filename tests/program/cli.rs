@@ -226,6 +226,7 @@ fn doctor_examines_this_machine() {
         "kernel",
         "disk",
         "open files",
+        "core dumps",
         "wall: cgroups",
         "wall: seccomp",
         "wall native",

@@ -70,6 +70,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     if config.pools.on().any(|(_, pool)| native(pool)) {
         findings.extend(mechanisms());
         findings.push(privileges());
+        findings.push(host::core_dumps());
     }
     let behind = |wall: WallKind| config.pools.on().find(move |(_, pool)| pool.wall == wall);
     let containers = behind(WallKind::Docker);

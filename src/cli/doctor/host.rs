@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use rustix::process::{Resource, getrlimit};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Finding, Health};
 
@@ -54,6 +54,33 @@ pub(super) fn limits() -> Vec<Finding> {
         format!("up to {}", shown(processes.current)),
     );
     vec![files, processes]
+}
+
+/// Whether a program that crashes starts a program of the host.
+pub(super) fn core_dumps() -> Finding {
+    let pattern = fs::read_to_string("/proc/sys/kernel/core_pattern").unwrap_or_default();
+    // Sandboxes ask for the same. Trying it also answers for capabilities that count only in a user namespace.
+    let one_byte = Rlimit {
+        current: Some(1),
+        maximum: Some(1),
+    };
+    core_dumps_with(&pattern, setrlimit(Resource::Core, one_byte).is_ok())
+}
+
+/// Only a limit of one byte keeps the kernel from starting the handler in a pattern; it ignores a limit of zero (core(5)).
+fn core_dumps_with(pattern: &str, has_one_byte: bool) -> Finding {
+    let name = "core dumps";
+    let command = pattern.strip_prefix('|');
+    match command.and_then(|command| command.split_whitespace().next()) {
+        Some(handler) if !has_one_byte => {
+            let detail =
+                format!("the hard limit is 0, so each program that crashes starts {handler}");
+            Finding::new(name, Health::Warning, detail).mended_by(
+                "start Gavel where `ulimit -Hc` is not 0; in a systemd unit: LimitCORE=1",
+            )
+        }
+        _ => Finding::new(name, Health::Ok, "programs that crash leave none"),
+    }
 }
 
 /// Room for the data.
@@ -108,5 +135,31 @@ pub(super) fn memory() -> Finding {
             )
         }
         _ => Finding::new("memory", Health::Missing, "/proc/meminfo does not say"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_core_handler_that_no_limit_stops_is_a_warning() {
+        let piped = "|/lib/systemd/systemd-coredump %P %u\n";
+        let found = core_dumps_with(piped, false);
+        assert_eq!(found.health, Health::Warning);
+        assert!(
+            found
+                .detail
+                .ends_with("starts /lib/systemd/systemd-coredump")
+        );
+        for (pattern, has_one_byte) in [
+            (piped, true),
+            ("core\n", false),
+            ("|\n", false),
+            ("", false),
+        ] {
+            let found = core_dumps_with(pattern, has_one_byte);
+            assert_eq!(found.health, Health::Ok, "{pattern:?}");
+        }
     }
 }
