@@ -197,15 +197,18 @@ pub(crate) async fn session_bomb_is_bounded(proof: Arc<Proof>) {
 /// The measure is of the program, not of the back end.
 pub(crate) async fn small_programs_measure_small(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
-    for _ in 0..20 {
+    let is_emulated = proof.wall.time_factor() > 1.0;
+    for run in 0..20 {
+        // An emulator translates the guest kernel's code when it first meets it, on the clock of the first program.
+        let most = within_ms(if is_emulated && run == 0 { 100 } else { 20 });
         let outcome = one(&mut *sandbox, deed(&["nothing"])).await;
         assert!(
             outcome.memory_bytes < small_memory(&proof, 2 << 20),
             "{outcome:?}"
         );
         assert!(
-            outcome.cpu < within_ms(20) && outcome.cpu > Duration::ZERO,
-            "{outcome:?}"
+            outcome.cpu < most && outcome.cpu > Duration::ZERO,
+            "run {run}: {outcome:?}"
         );
     }
     sandbox.destroy().await.unwrap();
