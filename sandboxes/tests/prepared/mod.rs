@@ -50,8 +50,12 @@ async fn printed(wall: &dyn Wall, toolchain: &Toolchain, sources: &Sources) -> S
     let plan = toolchain.run_plan(&artifact, limits().memory_bytes);
     let mut sandbox = wall.prepare(*SLOT).await.unwrap();
     sandbox.place(plan.place.clone()).await.unwrap();
-    let outcome = run_in(&mut *sandbox, planned(&plan, "40 2\n", limits())).await;
+    // Time is not under test here, and Clojure alone takes a second to start.
+    let mut roomy = limits();
+    (roomy.cpu, roomy.wall) = (roomy.cpu * 10, roomy.wall * 10);
+    let outcome = run_in(&mut *sandbox, planned(&plan, "40 2\n", roomy)).await;
     sandbox.destroy().await.unwrap();
+    assert_eq!(outcome.stop, None, "{outcome:?}");
     stdout(&outcome)
 }
 
