@@ -148,7 +148,7 @@ impl Stand {
         let runtime = runtime();
         runtime.block_on(async {
             // Nothing is emulated so badly that it takes more than five times as long.
-            let patience = 60 * SLOWNESS.load(Ordering::Relaxed).min(5);
+            let patience = 60 * slowness().min(5);
             tokio::time::timeout(Duration::from_secs(patience), case)
                 .await
                 .expect("the case ends in time")
@@ -208,12 +208,17 @@ pub(crate) fn slot(index: u32) -> Slot {
     Slot::in_turn(index)
 }
 
-/// An upper bound of time that our own code or a small program must keep: as given on real processors, wider by
-/// `GAVEL_CONFORMANCE_SLOWNESS` where they are emulated. A limit that is under test is never widened.
+/// How much slower things are here: by the back end of the case, or by `GAVEL_CONFORMANCE_SLOWNESS` where the suite itself is emulated.
+fn slowness() -> u64 {
+    let told = std::env::var("GAVEL_CONFORMANCE_SLOWNESS");
+    let told: u64 = told.map_or(1, |factor| factor.parse().expect("a whole number"));
+    told.max(SLOWNESS.load(Ordering::Relaxed))
+}
+
+/// An upper bound of time that our own code or a small program must keep: as given on real processors, wider where they are
+/// emulated. A limit that is under test is never widened.
 pub(crate) fn within_ms(bound: u64) -> Duration {
-    let slowness = std::env::var("GAVEL_CONFORMANCE_SLOWNESS");
-    let slowness: u64 = slowness.map_or(1, |factor| factor.parse().expect("a whole number"));
-    Duration::from_millis(bound * slowness.max(SLOWNESS.load(Ordering::Relaxed)))
+    Duration::from_millis(bound * slowness())
 }
 
 /// A measure of a small program's memory: on gVisor's kernel it is handed out, and counted, in pieces of 2 MiB, and a program has
@@ -229,7 +234,7 @@ pub(crate) fn small_memory(proof: &Proof, bytes: u64) -> u64 {
 
 /// Generous limits; cases tighten what they are about.
 pub(crate) fn limits() -> Limits {
-    let slowness = u32::try_from(SLOWNESS.load(Ordering::Relaxed).min(4)).unwrap();
+    let slowness = u32::try_from(slowness().min(4)).unwrap();
     Limits {
         cpu: Duration::from_secs(5) * slowness,
         wall: Duration::from_secs(10) * slowness,
