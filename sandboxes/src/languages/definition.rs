@@ -37,7 +37,7 @@ pub struct Language {
     pub stand_in: Option<String>,
     /// Languages that give way when their files lie beside ours: C beside C++.
     pub prefer_over: Vec<String>,
-    /// Toolchain programs by name; of each list the first path that exists is used.
+    /// Toolchain programs by name; of each list the first path that exists is used. Each component of a path may hold one `*`.
     pub programs: BTreeMap<String, Vec<String>>,
     /// Where the toolchain comes from.
     pub packages: Packages,
@@ -126,7 +126,7 @@ pub struct Hint {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct HostNeeds {
-    /// Host paths shown at the same place; the last component may hold one `*`. Absent ones are left out.
+    /// Host paths shown at the same place; each component may hold one `*`. Absent ones are left out.
     pub paths: Vec<String>,
     /// Toolchains outside `/usr`, shown at a neutral place.
     pub mounts: Vec<Mount>,

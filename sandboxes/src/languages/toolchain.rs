@@ -55,12 +55,12 @@ impl Toolchain {
     pub fn locate(language: &Arc<Language>, host: &Host) -> Result<Self, Absent> {
         let mut programs = BTreeMap::new();
         for (name, paths) in &language.programs {
-            let found = paths.iter().find(|path| host.shows(language, path));
+            let found = paths.iter().find_map(|path| host.find(language, path));
             let path = found.ok_or_else(|| Absent {
                 program: name.clone(),
                 paths: paths.clone(),
             })?;
-            programs.insert(name.clone(), path.clone());
+            programs.insert(name.clone(), path);
         }
         Ok(Self {
             language: language.clone(),

@@ -295,6 +295,51 @@ fn what_is_not_installed_is_named() {
     );
 }
 
+/// Where a language finds one of its programs on a host that has these files.
+fn found_among(files: &[&str], id: &str, program: &str) -> Result<String, Absent> {
+    let directory = tempfile::tempdir().unwrap();
+    for file in files {
+        let path = directory.path().join(&file[1..]);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, "").unwrap();
+    }
+    let catalogue = Catalogue::load().unwrap();
+    let host = Host::below(directory.path());
+    Toolchain::locate(catalogue.get(id).unwrap(), &host)
+        .map(|toolchain| toolchain.programs()[program].clone())
+}
+
+#[test]
+fn numpy_is_installed_only_where_programs_can_import_it() {
+    let numpy = |path| found_among(&["/usr/bin/python3", path], "python3numpy", "numpy");
+    for path in [
+        "/usr/lib/python3/dist-packages/numpy/__init__.py",
+        "/usr/lib64/python3.13/site-packages/numpy/__init__.py",
+    ] {
+        assert_eq!(numpy(path).as_deref(), Ok(path));
+    }
+    for path in [
+        "/usr/lib/python3/dist-packages/yaml/__init__.py",
+        "/usr/local/lib/python3.11/dist-packages/numpy/__init__.py",
+        "/usr/library/python3/dist-packages/numpy/__init__.py",
+    ] {
+        assert_eq!(numpy(path).unwrap_err().program, "numpy", "{path}");
+    }
+}
+
+#[test]
+fn objective_c_is_found_in_any_version_of_gcc() {
+    for compiler in [
+        "/usr/lib/gcc/x86_64-linux-gnu/12/cc1obj",
+        "/usr/libexec/gcc/x86_64-linux-gnu/15/cc1obj",
+    ] {
+        let foundation = "/usr/include/GNUstep/Foundation/Foundation.h";
+        let files = ["/usr/bin/gcc", foundation, compiler];
+        let found = found_among(&files, "objectivec", "compiler");
+        assert_eq!(found.as_deref(), Ok(compiler));
+    }
+}
+
 #[test]
 fn needs_raise_bounds_and_never_lower_them() {
     let small = CompileBounds {

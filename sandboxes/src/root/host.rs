@@ -1,7 +1,6 @@
 //! The host, as far as languages and the root look at it: read only, and below a prefix so that tests can build a small one. Where
 //! programs see an image instead, a listing of its paths stands for it.
 
-use std::ffi::OsStr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
@@ -161,32 +160,45 @@ impl Host {
         self.has(&resolved).then_some(resolved)
     }
 
-    /// The host paths a pattern stands for: itself when it exists, or every match of one `*` in its last component.
+    /// The host paths a pattern stands for, in the order of their names. Each of its components may hold one `*`.
     pub(crate) fn expand(&self, pattern: &str) -> Vec<PathBuf> {
-        let path = Path::new(pattern);
-        let Some((before, after)) = path
-            .file_name()
-            .and_then(OsStr::to_str)
-            .and_then(|name| name.split_once('*'))
-        else {
-            return self
-                .resolve(path)
-                .map(|_| path.to_owned())
-                .into_iter()
+        let mut found = vec![PathBuf::from("/")];
+        for component in pattern.split('/').filter(|name| !name.is_empty()) {
+            found = found
+                .iter()
+                .flat_map(|directory| self.matches(directory, component))
                 .collect();
+        }
+        found.retain(|path| self.resolve(path).is_some());
+        found
+    }
+
+    /// What one component of a pattern stands for in a directory.
+    fn matches(&self, directory: &Path, component: &str) -> Vec<PathBuf> {
+        let Some((before, after)) = component.split_once('*') else {
+            return vec![directory.join(component)];
         };
-        let directory = path.parent().unwrap_or(Path::new("/"));
+        let fits = |name: &str| {
+            name.strip_prefix(before)
+                .is_some_and(|rest| rest.ends_with(after))
+        };
         self.names(directory)
             .into_iter()
-            .filter(|name| {
-                name.to_str().is_some_and(|name| {
-                    name.len() >= before.len() + after.len()
-                        && name.starts_with(before)
-                        && name.ends_with(after)
-                })
-            })
+            .filter(|name| name.to_str().is_some_and(fits))
             .map(|name| directory.join(name))
             .collect()
+    }
+
+    /// The path that a program of `language` has inside its root. Of several matches of a pattern it is the last, as for mounts.
+    pub(crate) fn find(&self, language: &Language, pattern: &str) -> Option<String> {
+        // Below a neutral name it need not be a path of the host.
+        if self.shows(language, pattern) {
+            return Some(pattern.to_owned());
+        }
+        self.expand(pattern)
+            .into_iter()
+            .filter_map(|path| path.into_os_string().into_string().ok())
+            .rfind(|path| self.shows(language, path))
     }
 
     /// The host directory behind a neutral mount.
@@ -244,7 +256,7 @@ impl Host {
     }
 
     /// Whether a path will exist inside the root made for `language`.
-    pub(crate) fn shows(&self, language: &Language, inside: &str) -> bool {
+    fn shows(&self, language: &Language, inside: &str) -> bool {
         if matches!(self.backing, Backing::Listing(_)) {
             return self.resolve(inside).is_some();
         }
