@@ -44,6 +44,23 @@ fn memory_file(bytes: &[u8]) -> Step<OwnedFd> {
     Ok(file)
 }
 
+/// A program that does not even fit into its memory limit before it starts has exceeded that limit.
+fn too_large_to_start() -> Measured {
+    Measured {
+        oom_kills: 1,
+        stopped: None,
+        ..never_started()
+    }
+}
+
+fn not_executed(error: &std::io::Error) -> Fault {
+    Fault {
+        kind: FaultKind::Exec,
+        step: "execute the program".to_owned(),
+        errno: error.raw_os_error().unwrap_or(0),
+    }
+}
+
 impl Worker<'_> {
     /// Runs one program. `Err` is a failure of the sandbox or the kernel's refusal to execute, never the program's misbehaviour.
     pub(crate) fn run(&mut self, mut run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<Measured> {
@@ -65,7 +82,8 @@ impl Worker<'_> {
         }
         let pid = match started {
             Started::Running(pid) => pid,
-            Started::NotExecuted(error) => return self.not_executed(&error),
+            Started::OutOfMemory => return Ok(too_large_to_start()),
+            Started::NotExecuted(error) => return Err(not_executed(&error)),
         };
         if let Some(pump) = streams.output.pump() {
             pump.started();
@@ -93,22 +111,6 @@ impl Worker<'_> {
             death.status,
             counters,
         )
-    }
-
-    /// A program that does not even fit into its memory limit before it starts has exceeded that limit.
-    fn not_executed(&mut self, error: &std::io::Error) -> Step<Measured> {
-        if error.raw_os_error() == Some(libc::ENOMEM) {
-            return Ok(Measured {
-                oom_kills: 1,
-                stopped: None,
-                ..never_started()
-            });
-        }
-        Err(Fault {
-            kind: FaultKind::Exec,
-            step: "execute the program".to_owned(),
-            errno: error.raw_os_error().unwrap_or(0),
-        })
     }
 
     fn streams(&mut self, run: &mut RunRequest, descriptors: Vec<OwnedFd>) -> Step<Streams> {

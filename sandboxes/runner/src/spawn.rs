@@ -63,7 +63,9 @@ struct Failure {
 pub(crate) enum Started {
     /// It runs (or has already ended, unreaped).
     Running(libc::pid_t),
-    /// The kernel would not execute it, or had no memory for it within its limit.
+    /// The kernel had no memory for it within its limit.
+    OutOfMemory,
+    /// The kernel would not execute it.
     NotExecuted(Error),
 }
 
@@ -121,14 +123,26 @@ pub(crate) fn start(launch: &Launch, join: &Join, stack: &mut ChildStack) -> Res
     sys::wait(pid, 0)?;
     let error = Error::from_raw_os_error(failure.errno);
     // Once the child has joined the run's group, what the kernel allocates for it counts against the run's limit.
-    let at_its_limit = failure.errno == libc::ENOMEM && failure.step != JOIN;
-    if failure.step == EXECUTE || at_its_limit {
+    if failure.step != JOIN && is_lack_of_memory(failure.errno, launch) {
+        return Ok(Started::OutOfMemory);
+    }
+    if failure.step == EXECUTE {
         return Ok(Started::NotExecuted(error));
     }
     Err(Error::new(
         error.kind(),
         format!("{}: {error}", failure.step),
     ))
+}
+
+/// Up to this size of arguments and variables, with their pointers, the kernel never finds them too long (`ARG_MAX`).
+const ALWAYS_ACCEPTED_BYTES: usize = 128 << 10;
+
+/// The kernel also says `E2BIG` when it gets no page to copy the arguments into.
+fn is_lack_of_memory(errno: c_int, launch: &Launch) -> bool {
+    let strings = launch.args.iter().chain(&launch.env);
+    let bytes = strings.map(|text| text.as_bytes_with_nul().len() + size_of::<*const c_char>());
+    errno == libc::ENOMEM || (errno == libc::E2BIG && bytes.sum::<usize>() <= ALWAYS_ACCEPTED_BYTES)
 }
 
 const FLAGS: c_int = libc::CLONE_VM | libc::CLONE_VFORK;

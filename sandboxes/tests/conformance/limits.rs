@@ -118,11 +118,15 @@ pub(crate) async fn the_stack_is_as_large_as_memory(proof: Arc<Proof>) {
 pub(crate) async fn tiny_limits_are_no_wall_errors(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for memory_bytes in [4096, 64 << 10, 256 << 10, 1 << 20] {
-        let mut run = deed(&["touch", "4"]);
-        run.limits.memory_bytes = memory_bytes;
-        let outcome = one(&mut *sandbox, run).await;
-        let at_limit = outcome.exit != Exit::Code(0) || outcome.oom_kills > 0;
-        assert!(at_limit, "{memory_bytes}: {outcome:?}");
+        // The long variable alone is more than the smallest limit.
+        for variable_bytes in [0, 16 << 10] {
+            let mut run = deed(&["touch", "4"]);
+            run.env = vec![format!("WORD={}", "w".repeat(variable_bytes))];
+            run.limits.memory_bytes = memory_bytes;
+            let outcome = one(&mut *sandbox, run).await;
+            let at_limit = outcome.exit != Exit::Code(0) || outcome.oom_kills > 0;
+            assert!(at_limit, "{memory_bytes}, {variable_bytes}: {outcome:?}");
+        }
     }
     let mut run = deed(&["spin"]);
     run.limits.cpu = Duration::ZERO;
