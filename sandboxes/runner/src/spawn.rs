@@ -138,11 +138,21 @@ pub(crate) fn start(launch: &Launch, join: &Join, stack: &mut ChildStack) -> Res
 /// Up to this size of arguments and variables, with their pointers, the kernel never finds them too long (`ARG_MAX`).
 const ALWAYS_ACCEPTED_BYTES: usize = 128 << 10;
 
-/// The kernel also says `E2BIG` when it gets no page to copy the arguments into.
+/// More than a loader puts on a new stack besides arguments and variables.
+const LOADER_BYTES: usize = 8 << 10;
+
+/// Where there is no room to copy the arguments to, Linux says `E2BIG` and gVisor `EFAULT`.
 fn is_lack_of_memory(errno: c_int, launch: &Launch) -> bool {
     let strings = launch.args.iter().chain(&launch.env);
-    let bytes = strings.map(|text| text.as_bytes_with_nul().len() + size_of::<*const c_char>());
-    errno == libc::ENOMEM || (errno == libc::E2BIG && bytes.sum::<usize>() <= ALWAYS_ACCEPTED_BYTES)
+    let bytes: usize = strings
+        .map(|text| text.as_bytes_with_nul().len() + size_of::<*const c_char>())
+        .sum();
+    match errno {
+        libc::ENOMEM => true,
+        libc::E2BIG => bytes <= ALWAYS_ACCEPTED_BYTES,
+        libc::EFAULT => (bytes + LOADER_BYTES) as u64 > launch.limits.stack_bytes,
+        _ => false,
+    }
 }
 
 const FLAGS: c_int = libc::CLONE_VM | libc::CLONE_VFORK;
