@@ -11,7 +11,8 @@ use super::Millis;
 /// How long the stream may take to show what the journal has.
 pub const SHOWS_WITHIN: Millis = 5000;
 
-/// The entries that were delivered and are not acknowledged.
+/// The entries that were delivered and are not acknowledged. Delivery tags are valid on one channel
+/// only, so each channel needs a new `Journal`.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
     /// By tag: when it was delivered or last published again.
@@ -60,11 +61,6 @@ impl Journal {
         due
     }
 
-    /// The channel is gone: its tags mean nothing any more, and the broker delivers all of them again.
-    pub fn channel_lost(&mut self) {
-        *self = Self::default();
-    }
-
     /// How many entries wait for their event.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -103,8 +99,6 @@ mod tests {
         assert_eq!(journal.due(6_001), [0u64; 0]);
         assert_eq!(journal.due(11_000), [2, 3]);
         assert_eq!(journal.len(), 2);
-        journal.channel_lost();
-        assert_eq!(journal.due(99_000), [0u64; 0]);
     }
 
     #[test]

@@ -109,13 +109,6 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
         }
     }
 
-    /// The connection is gone, and with it every answer that was awaited.
-    pub fn connection_lost(&mut self, now: Millis) {
-        for (_, state) in self.waiting.values_mut() {
-            *state = State::Due(now);
-        }
-    }
-
     /// Whether to take no more jobs: the broker does not take verdicts, so it would only pile up work.
     #[must_use]
     pub fn must_stop_pulling(&self) -> bool {
@@ -157,8 +150,6 @@ mod tests {
         assert!(outbox.publish(599).is_empty());
         assert_eq!(outbox.publish(600), [1]);
         assert_eq!(outbox.publish(CONFIRM_WITHIN), [3]);
-        outbox.connection_lost(CONFIRM_WITHIN + 1);
-        assert_eq!(outbox.publish(CONFIRM_WITHIN + 1), [1, 3]);
     }
 
     #[test]

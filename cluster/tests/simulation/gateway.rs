@@ -183,7 +183,7 @@ impl Gateway {
         self.consumer += 1;
         self.publishing.clear();
         self.resting.clear();
-        self.journal.channel_lost();
+        self.journal = Journal::default();
         self.journal_bodies.clear();
         self.leadership.resign();
         let delay = core.random.between(200, 1500);

@@ -132,9 +132,11 @@ impl Judgehost {
     pub(crate) fn disconnected(&mut self, core: &mut Core) {
         self.session = None;
         self.pulling = false;
-        self.publishing.clear();
+        // As in a real judgehost, each unconfirmed publish ends with an unknown outcome.
+        for key in std::mem::take(&mut self.publishing).into_values() {
+            self.outbox.unknown(&key, core.now);
+        }
         self.passing.clear();
-        self.outbox.connection_lost(core.now);
         let delay = core.random.between(200, 1500);
         self.wake(HostTimer::Connect, delay, core);
     }
