@@ -1,4 +1,5 @@
 //! The `gavel` program: parse, run, exit code.
+#![forbid(unsafe_code)]
 mod amqp;
 mod cli;
 mod client;

@@ -1,5 +1,7 @@
 //! The actors, one per file, in the order a submission meets them.
 
+#![forbid(unsafe_code)]
+
 pub mod admission;
 pub mod autoscaler;
 pub mod breaker;

@@ -3,6 +3,8 @@
 //!
 //! The program that calls [`run`] is `gavel` itself: servers that are measured are further processes of the same program.
 
+#![forbid(unsafe_code)]
+
 mod accept;
 mod admission;
 mod bare;

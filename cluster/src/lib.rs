@@ -3,6 +3,8 @@
 //! docs/cluster.md has the rules that it keeps, docs/decisions/cluster.md the reasons for its design. Nothing here judges, and nothing
 //! here decides what a verdict means.
 
+#![forbid(unsafe_code)]
+
 pub mod broker;
 pub mod gateway;
 pub mod intake;

@@ -3,6 +3,8 @@
 //! Pure functions over data. This crate runs nothing, knows no clock and no actor: it says what to run
 //! and what the outcome means. It reads a problem package from a directory into values, and that is its only I/O.
 
+#![forbid(unsafe_code)]
+
 pub mod answers;
 pub mod audiences;
 pub mod bytes;

@@ -3,6 +3,8 @@
 //! **Invariants**: nothing is read outside of a statement's directory and the samples; the HTML has no script, no `style` and no foreign
 //! picture; what could not be converted is named.
 
+#![forbid(unsafe_code)]
+
 mod converters;
 mod directory;
 mod figures;

@@ -113,6 +113,23 @@ fn unsafe_lives_in_sandboxes_only() {
 }
 
 #[test]
+fn crates_outside_sandboxes_forbid_unsafe_code() {
+    let sources = sources();
+    let breaches = shipped(&sources).into_iter().filter(|source| {
+        let is_crate_root = ["src/lib.rs", "src/main.rs"]
+            .iter()
+            .any(|end| source.path.ends_with(end));
+        is_crate_root
+            && !source.path.starts_with("sandboxes/")
+            && !source.text.contains("\n#![forbid(unsafe_code)]\n")
+    });
+    report(
+        "a crate root outside sandboxes has #![forbid(unsafe_code)]",
+        &breaches.map(|it| it.path.clone()).collect::<Vec<_>>(),
+    );
+}
+
+#[test]
 fn nothing_is_left_to_do_or_ignored() {
     let mut breaches = Vec::new();
     for source in sources().iter().filter(|source| source.is_ours()) {
@@ -174,8 +191,8 @@ fn lib_and_mod_files_hold_no_logic() {
     );
     let main = fs::read_to_string(root().join("src/main.rs")).expect("src/main.rs is there");
     assert!(
-        main.lines().count() <= 15,
-        "src/main.rs reads as prose: at most 15 lines"
+        main.lines().count() <= 16,
+        "src/main.rs reads as prose: at most 16 lines"
     );
 }
 

@@ -3,6 +3,8 @@
 //! A [`host::Host`] runs them. A gateway's [`directory::Directory`] knows those of all hosts and keeps their records; it reaches each host by
 //! a [`link::Link`], which is the host itself or a [`tunnel`]. Who may see what is not decided here.
 
+#![forbid(unsafe_code)]
+
 pub mod apps;
 pub mod config;
 pub mod directory;
