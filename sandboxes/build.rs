@@ -25,6 +25,9 @@ fn main() {
     let manifest = PathBuf::from(variable("CARGO_MANIFEST_DIR")).join("runner/Cargo.toml");
     let target_directory = PathBuf::from(variable("OUT_DIR")).join("runner");
     println!("cargo::rerun-if-changed=build.rs");
+    // The workspace decides the runner's dependency versions and its release profile.
+    println!("cargo::rerun-if-changed=../Cargo.lock");
+    println!("cargo::rerun-if-changed=../Cargo.toml");
     println!("cargo::rerun-if-changed=languages");
     println!("cargo::rerun-if-changed=runner/Cargo.toml");
     println!("cargo::rerun-if-changed=runner/src");

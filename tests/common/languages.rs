@@ -2,7 +2,6 @@
 //! every server of a test would begin with it.
 
 use std::fs::File;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,6 +11,21 @@ use super::server::{Options, Server};
 
 /// How long all self-tests and preparations may take.
 const PATIENCE: Duration = Duration::from_secs(500);
+
+/// The files and directories that define the languages, run their self-tests and prepare their
+/// toolchains. A change to any of them discards the cached results.
+const INPUTS: [&str; 10] = [
+    "Cargo.lock",
+    "actors/src/language_tester.rs",
+    "actors/src/toolchains.rs",
+    "sandboxes/Cargo.toml",
+    "sandboxes/build.rs",
+    "sandboxes/languages",
+    "sandboxes/runner",
+    "sandboxes/src",
+    "src/system/pools.rs",
+    "tests/common/languages.rs",
+];
 
 /// Gives a server that will have its data in `data` what others found out; who comes first finds out for all.
 pub(crate) fn recall(data: &Path) {
@@ -52,23 +66,34 @@ fn kept() -> PathBuf {
     kept
 }
 
-/// Of what the results depend on: the definitions, and what is installed.
+/// Hashes what the cached results depend on: [`INPUTS`] and the installed packages.
 fn fingerprint() -> String {
-    let mut hasher = DefaultHasher::new();
-    let definitions = Path::new(env!("CARGO_MANIFEST_DIR")).join("sandboxes/languages");
-    let mut files: Vec<PathBuf> = std::fs::read_dir(definitions)
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .filter(|path| path.is_file())
-        .collect();
-    files.sort();
-    for file in files {
-        std::fs::read(&file).unwrap().hash(&mut hasher);
+    let mut hasher = blake3::Hasher::new();
+    for input in INPUTS {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(input);
+        hash_tree(&path, &mut hasher).unwrap_or_else(|error| panic!("{input}: {error}"));
+        // The submodules of `name.rs` are in the directory `name`.
+        if input.ends_with(".rs") && path.with_extension("").is_dir() {
+            hash_tree(&path.with_extension(""), &mut hasher).unwrap();
+        }
     }
     if let Ok(installed) = std::fs::metadata("/var/lib/dpkg/status") {
-        installed.modified().unwrap().hash(&mut hasher);
+        hasher.update(format!("{:?}", installed.modified().unwrap()).as_bytes());
     }
-    format!("{:x}", hasher.finish())
+    hasher.finalize().to_hex()[..16].to_owned()
+}
+
+/// Hashes the name and content of a file, or of all files below a directory.
+fn hash_tree(path: &Path, hasher: &mut blake3::Hasher) -> io::Result<()> {
+    hasher.update(path.file_name().unwrap_or_default().as_encoded_bytes());
+    if !path.is_dir() {
+        hasher.update(blake3::hash(&std::fs::read(path)?).as_bytes());
+        return Ok(());
+    }
+    let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
+    let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
+    paths.sort();
+    paths.iter().try_for_each(|path| hash_tree(path, hasher))
 }
 
 fn wait_for_all(server: &Server) {
