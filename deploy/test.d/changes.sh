@@ -1,89 +1,108 @@
-# Leaves out what a change does not concern. A part is a stage, or the tests of one crate in a stage. Each names the files that it tests; when
-# these, the crates behind them and the toolchain are as they were when the part last passed here, it is left out, and the summary says so.
+# Change detection. A part is a stage, or the tests of one crate in a stage. Its inputs are all
+# files of the repository except a short list, plus the toolchain, the installed packages and the
+# test settings. A part that has passed with the same inputs is left out, and the summary says so.
 # Sourced by deploy/test.
-# shellcheck shell=bash disable=SC2154 # $top, $cache and $logs are the directories of the script that sources this file
+# shellcheck shell=bash disable=SC2154 # deploy/test sets $cache, $logs and the settings of the run
 
-# What each part tests, as paths from the top. A directory stands for all below it, and one with a colon for the crate in it and the crates
-# that this one is built of. A stage that is not here always runs.
-declare -A TESTED=(
-  [crate:judging]="judging: testdata/problems testdata/bad-packages testdata/generate"
-  [crate:statements]="statements: testdata/problems"
-  [crate:runner]="sandboxes/runner:"
-  [crate:sandboxes]="sandboxes: testdata/hostile testdata/languages testdata/problems/babel"
-  [crate:actors]="actors: testdata/problems testdata/contests"
-  [crate:workspaces]="workspaces:"
-  [crate:cluster]="cluster: deploy/schemas"
-  [crate:gavel]=".: testdata deploy docs"
-  [microvm]="sandboxes: actors/src/pool.rs actors/src/pool actors/src/sandbox.rs src/config/pools.rs src/system/pools.rs tests/common tests/program/walls.rs tests/program/every_wall.rs deploy/images deploy/microvm"
-  [docker]="sandboxes: workspaces tests/program/workspaces actors/src/pool.rs actors/src/pool actors/src/sandbox.rs src/config/pools.rs src/system/pools.rs tests/common tests/program/walls.rs tests/program/every_wall.rs deploy/images deploy/docker"
-  [hostile]="sandboxes: testdata/hostile src/cli/verify deploy/images deploy/docker"
-  [whole-program]=".: tests/common tests/program testdata deploy/schemas deploy/greet"
-  [page-lints]=".: web deploy/page"
-  [page]=".: web deploy/page"
-  [api]=".: deploy/api-check deploy/api-check.d"
-  [broker]="cluster/src/topology.rs cluster/src/topology deploy/rabbitmq deploy/rabbitmq.d"
-  [cluster]=".: tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d deploy/schemas deploy/asyncapi.yaml deploy/examples"
-  [chaos]="cluster: src/amqp src/amqp.rs src/system src/system.rs tests/common tests/cluster deploy/rabbitmq deploy/rabbitmq.d"
-  [packages]=".: testdata deploy/large-packages deploy/testlib"
-  [fuzz]="judging: fuzz"
-  [cgroup-v2]="sandboxes: deploy/vm"
-  [benches]=".:"
+MANUAL="docs README.md CHANGELOG.md"
+# No library crate depends on these.
+PROGRAM="src tests web"
+
+# The files and directories that cannot affect a part. A part that is not listed always runs.
+# tests/tidy checks that no crate excludes a crate that it depends on.
+declare -A EXCLUDED=(
+  [crate:judging]="$MANUAL $PROGRAM benches cluster workspaces actors sandboxes"
+  [crate:statements]="$MANUAL $PROGRAM benches cluster workspaces actors sandboxes"
+  [crate:runner]="$MANUAL $PROGRAM benches cluster workspaces actors judging"
+  [crate:sandboxes]="$MANUAL $PROGRAM benches cluster workspaces actors judging"
+  [crate:actors]="$MANUAL $PROGRAM benches cluster workspaces"
+  [crate:workspaces]="$MANUAL $PROGRAM benches cluster"
+  [crate:cluster]="$MANUAL $PROGRAM benches workspaces"
+  [crate:benches]="$MANUAL $PROGRAM"
+  # Its unit tests compare the manual with the code.
+  [crate:gavel]="CHANGELOG.md"
+  [microvm]="$MANUAL web"
+  [docker]="$MANUAL web"
+  [hostile]="$MANUAL web tests"
+  [whole-program]="$MANUAL"
+  [page-lints]="$MANUAL tests"
+  [page]="$MANUAL tests"
+  [api]="$MANUAL tests"
+  [broker]="$MANUAL web tests"
+  [cluster]="$MANUAL web"
+  [chaos]="$MANUAL web"
+  [packages]="$MANUAL web tests"
+  [fuzz]="$MANUAL $PROGRAM benches cluster workspaces actors sandboxes"
+  [cgroup-v2]="$MANUAL $PROGRAM benches cluster workspaces actors judging"
+  [benches]="$MANUAL web tests"
 )
 
-# Notes how the tree is at the start, with what is neither committed nor ignored: "MODE HASH STAGE<tab>PATH" for each file.
+# Records the tree at the start of the run, including files that are neither committed nor ignored:
+# "MODE HASH STAGE<tab>PATH" for each file.
 note_tree() {
   local index=$logs/index objects=$logs/objects
   mkdir -p "$objects"
-  cp "$(git rev-parse --git-path index)" "$index"
+  cp -p "$(git rev-parse --git-path index)" "$index"
   # What git has to write for it does not go into the repository.
   GIT_INDEX_FILE=$index GIT_OBJECT_DIRECTORY=$objects GIT_ALTERNATE_OBJECT_DIRECTORIES=$(realpath "$(git rev-parse --git-path objects)") \
     git add --all -- .
   GIT_INDEX_FILE=$index git ls-files --stage >"$logs/tree"
   rm -rf "$index" "$objects" "$logs/fingerprints"
   mkdir -p "$logs/fingerprints" "$cache/passed"
+  require_excluded_paths
 }
 
-# The noted files at or below the paths on standard input.
-files_below() {
-  awk -F'\t' 'NR == FNR { wanted[$0]; next }
-    { path = $2; do { if (path in wanted) { print; next } } while (sub("/[^/]*$", "", path)) }' - "$logs/tree"
+# Fails if an excluded path matches no file, because the list then describes another layout.
+require_excluded_paths() {
+  local path
+  for path in $(xargs -n1 <<<"${EXCLUDED[*]}" | sort -u); do
+    awk -F'\t' -v path="$path" 'index($2 "/", path "/") == 1 { found = 1 } END { exit !found }' \
+      "$logs/tree" || die "deploy/test.d/changes.sh excludes $path, which matches no file"
+  done
 }
 
-# What the tests of the crate in a directory are built of: a directory for each of our own crates, name, version and features of the others.
-crates_behind() {
-  local name
-  name=$(sed -n 's/^name = "\(.*\)"/\1/p' "$1/Cargo.toml" | head -n 1)
-  cargo tree --locked --quiet --edges normal,build,dev --prefix none --format '{p} {f}' --package "$name" |
-    sed -E "s/ \(\*\)$//; s|^.* \($top/([^)]*)\).*|\1|; s|^.* \($top\).*|src|" | sort -u
+# Prints the exclusions of a part. `STAGE:CRATE` is the tests of a crate, whatever the stage.
+excluded() {
+  if [[ $1 == *:* ]]; then echo "${EXCLUDED[crate:${1#*:}]:-}"; else echo "${EXCLUDED[$1]:-}"; fi
 }
 
-# What a part tests: `STAGE:CRATE` is the tests of a crate, whatever the stage.
-tested() { if [[ $1 == *:* ]]; then echo "${TESTED[crate:${1#*:}]:-}"; else echo "${TESTED[$1]:-}"; fi; }
+# Prints the recorded files that are inputs of a part.
+input_files() {
+  awk -F'\t' -v excluded="$(excluded "$1")" '
+    BEGIN { count = split(excluded, paths, " ") }
+    { for (i = 1; i <= count; i++) if (index($2 "/", paths[i] "/") == 1) next; print }' "$logs/tree"
+}
 
-# Everything that the result of a part depends on, as one hash.
+# Prints the inputs that are not files: versions of tools and packages, and the settings of the run.
+input_environment() {
+  uname -r
+  rustc -vV
+  cargo nextest --version
+  ! has node || node --version
+  ! has dpkg-query || dpkg-query -W -f '${db:Status-Status} ${binary:Package} ${Version}\n'
+  echo "$failures $faults ${seeds[*]}"
+  env | sed -nE '/^((GAVEL|CRASH|PROPTEST)_\w*|\w*_SEED|CHROMIUM|RUSTFLAGS)=/p' | sort
+}
+
+# Prints one hash of all inputs of a part. It is computed once per run.
 fingerprint() {
-  local kept=$logs/fingerprints/$1 behind=$logs/fingerprints/$1.behind word words=()
-  if [ ! -e "$kept" ]; then
-    read -ra words <<<"$(tested "$1")"
-    {
-      for word in "${words[@]}"; do
-        if [[ $word == *: ]]; then crates_behind "${word%:}"; else echo "$word"; fi
-      done
-      printf '%s\n' .config/nextest.toml deploy/test.d/stages.sh deploy/languages
-    } >"$behind"
-    { cat "$behind" - < <(files_below <"$behind") && sed -n '/^\[profile/,/^$/p' Cargo.toml && rustc -vV && uname -r; } |
-      sha256sum | cut -d' ' -f1 >"$kept"
-  fi
+  local kept=$logs/fingerprints/$1
+  [ -e "$kept" ] || { input_files "$1" && input_environment; } | sha256sum | cut -d' ' -f1 >"$kept"
   cat "$kept"
 }
 
-# When a part last passed on what it would test now, as "COMMIT, DATE"; fails when it has to run. Only a run of everything leaves anything out.
+# Prints when a part last passed with its present inputs, as "COMMIT, DATE". Fails if it has to run.
 passed_at() {
   local hash when
-  [ "$leave_out_unchanged" = yes ] && [ -n "$(tested "$1")" ] && read -r hash when 2>/dev/null <"$cache/passed/$1" &&
+  [ "$leave_out_unchanged" = yes ] && [ -n "$(excluded "$1")" ] &&
+    read -r hash when 2>/dev/null <"$cache/passed/$1" &&
     [ "$hash" = "$(fingerprint "$1")" ] && echo "$when"
 }
 
 note_passed() {
-  [ -z "$(tested "$1")" ] || echo "$(fingerprint "$1") $(git rev-parse --short HEAD), $(date +%F)" >"$cache/passed/$1"
+  [ -z "$(excluded "$1")" ] ||
+    echo "$(fingerprint "$1") $(git rev-parse --short HEAD), $(date +%F)" >"$cache/passed/$1"
 }
+
+# A part that fails has to run again, even if it passed with the same inputs before.
+forget_passed() { rm -f "$cache/passed/$1"; }

@@ -37,7 +37,10 @@ check_generated() {
 
 tests_tidy() { run_tests --test tidy; }
 
-tests_unit() { run_tests_of unit judging runner sandboxes actors workspaces cluster gavel -- --lib --bins; }
+tests_unit() {
+  run_tests_of unit judging statements runner sandboxes actors workspaces cluster benches gavel \
+    -- --lib --bins
+}
 
 # Of each kind of toolchain one or two languages do all their deeds here; all others are compiled and run (tests `languages`), and do them
 # with --full.
