@@ -91,7 +91,10 @@ tests_docker() {
 IN_CONTAINERS=(fork_bomb.c left_settings.c raise_limits.c debug_neighbours.c namespaces.c left_files.c left_sockets.c)
 check_hostile() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--wall docker/runc) name
-  for name in "${IN_CONTAINERS[@]}"; do form+=(--submission "$name"); done
+  for name in "${IN_CONTAINERS[@]}"; do
+    [ -e "testdata/hostile/$name" ] || die "testdata/hostile/$name does not exist"
+    form+=(--submission "$name")
+  done
   build_gavel
   if is_full; then
     form=(--wall docker/runc --wall docker/runsc --wall microvm)
@@ -184,13 +187,18 @@ table_of_rows() {
 # Every jury submission of the packages here keeps its promise, and packages too large to commit are judged within bounded memory. Most of
 # the time goes to nine packages, and to programs that run until their limit: of those, all but three packages' are left to --full.
 # So are single files in Java, which start a JVM for each testcase, but for six packages that start programs in ways of their own.
+JAVA_PACKAGES='archive|golf|librarian|orchestra|tickets|watchmen'
 check_packages() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel testlib megabytes=500 quick=() packages=(testdata/problems/*)
+  local name
+  for name in ${JAVA_PACKAGES//|/ }; do
+    [ -d "testdata/problems/$name" ] || die "testdata/problems/$name does not exist"
+  done
   if ! is_full; then
     megabytes=100
     mapfile -t packages < <(printf '%s\n' testdata/problems/* | grep -vE '/(aquarium|babel|bells|caves|cyclists|ferry|hello|luggage|signpost)$')
     mapfile -t quick < <(find testdata/problems/*/submissions -regextype posix-extended -mindepth 2 -maxdepth 2 ! -path '*/time_limit_exceeded/*' \
-      \( ! -name '*.java' -o -regex '.*/(archive|golf|librarian|orchestra|tickets|watchmen)/.*' \) -printf '--submission=%P\n' | sort -u)
+      \( ! -name '*.java' -o -regex ".*/($JAVA_PACKAGES)/.*" \) -printf '--submission=%P\n' | sort -u)
   fi
   build_gavel
   testdata/generate
@@ -211,6 +219,8 @@ check_fuzz() { cargo run --quiet --locked --manifest-path fuzz/Cargo.toml --bin 
 # emulated, so the suite's own bounds of time are wider there.
 GROUP_CASES=(exit_codes daemons_are_dead slots_do_not dropping_a_sandbox cpu_limit cpu_of_orphans sleepers memory_bombs tiny_limits
   fork_bomb small_programs big_output work_size)
+USER_CASES=(native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_
+  native::memory_)
 tests_cgroup-v2() {
   local programs=$cache/conformance source suite cases=(native::)
   is_full || cases=("${GROUP_CASES[@]/#/native::}")
@@ -220,6 +230,8 @@ tests_cgroup-v2() {
   done
   deploy/vm/run --file "$programs/probe:/bin/probe" --deadline 120 -- probe
   suite=$(cargo test --locked --workspace --test conformance --no-run 2>&1 | tee >(cat >&2) | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
+  "$suite" --list | sed -n 's/: test$//p' |
+    require_matches lasting:: workers:: faults:: "${cases[@]}" "${USER_CASES[@]}"
   once_more deploy/vm/run --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 900 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- /suite/conformance --test-threads=1 lasting:: workers:: "${cases[@]}"
@@ -231,8 +243,7 @@ tests_cgroup-v2() {
   once_more deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- sh -e -c '
-      /suite/conformance --test-threads=1 native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_ native::memory_ faults:: workers:: \
-        --skip left_sockets
+      /suite/conformance --test-threads=1 '"${USER_CASES[*]}"' faults:: workers:: --skip left_sockets
       /usr/bin/setpriv --no-new-privs /suite/conformance --test-threads=1 native:: faults:: workers:: --skip bomb --skip five_hundred --skip limit --skip sleep \
         --skip large_files --skip slow_ --skip floods --skip megabytes --skip left_sockets'
 }

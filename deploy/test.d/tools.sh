@@ -4,6 +4,8 @@
 TYPOS_VERSION=1.52.0
 # One that conda-forge has too.
 DENY_VERSION=0.19.0
+# Installed if the machine has no nextest, or an older one than .config/nextest.toml requires.
+NEXTEST_VERSION=0.9.132
 
 install_tools() {
   require_rust
@@ -22,7 +24,9 @@ install_tools() {
   if [ "$("$cache/python/bin/typos" --version 2>/dev/null)" != "typos-cli $TYPOS_VERSION" ]; then
     python3 -m venv "$cache/python" && "$cache/python/bin/pip" install -q "typos==$TYPOS_VERSION"
   fi
-  [ "$("$cache/tools/deny/bin/cargo-deny" --version 2>/dev/null)" = "cargo-deny $DENY_VERSION" ] || install_cargo_deny
+  [ "$("$cache/tools/deny/bin/cargo-deny" --version 2>/dev/null)" = "cargo-deny $DENY_VERSION" ] ||
+    install_cargo_tool cargo-deny "$DENY_VERSION" "$cache/tools/deny"
+  require_nextest
   if [ "$(id -u)" != 0 ]; then
     local triple
     triple=$(rustc -vV | sed -n 's/^host: //p' | tr 'a-z-' 'A-Z_')
@@ -36,12 +40,23 @@ SCRIPT
   fi
 }
 
-# Compiling it takes minutes, so a built one comes first.
-install_cargo_deny() {
-  local home=$cache/tools/deny
+require_nextest() {
+  ! cargo nextest show-config version >/dev/null 2>&1 || return 0
+  export PATH=$cache/tools/nextest/bin:$PATH
+  ! cargo nextest show-config version >/dev/null 2>&1 || return 0
+  install_cargo_tool cargo-nextest "$NEXTEST_VERSION" "$cache/tools/nextest"
+  quietly cargo nextest show-config version
+}
+
+# install_cargo_tool NAME VERSION DIRECTORY: prefers conda-forge's build; compiling takes minutes.
+install_cargo_tool() {
+  local name=$1 version=$2 home=$3
   rm -rf "$home"
-  if has micromamba && micromamba create -q -y -p "$home" --override-channels -c conda-forge "cargo-deny=$DENY_VERSION"; then return; fi
-  cargo install --debug --locked --force --root "$home" --target-dir "$home/target" "cargo-deny@$DENY_VERSION"
+  if has micromamba &&
+    micromamba create -q -y -p "$home" --override-channels -c conda-forge "$name=$version"; then
+    return
+  fi
+  cargo install --debug --locked --force --root "$home" --target-dir "$home/target" "$name@$version"
   rm -rf "$home/target"
 }
 
