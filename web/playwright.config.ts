@@ -7,6 +7,7 @@ export default defineConfig({
   timeout: 180_000,
   expect: { timeout: 20_000 },
   forbidOnly: true,
+  retries: 0,
   reporter: "list",
   projects: [
     { name: "tests", testMatch: "*.test.ts" },

@@ -69,3 +69,34 @@ run_tests() {
   cargo nextest run --workspace --locked --no-fail-fast --run-ignored all \
     --status-level slow --final-status-level slow -E "($files) & ($chosen)"
 }
+
+# Prints "BINARY TEST" for each test that .config/nextest.toml allows to be retried.
+timing_tests() {
+  sed -nE 's/^\| binary\(=(.*)\) & test\([=#](.*)\)$/\1 \2/p' .config/nextest.toml
+}
+
+# Succeeds if a log of the conformance suite reports failures, and all of them are timing tests.
+only_timing_tests_failed() {
+  local names reported timing name
+  mapfile -t names < <(sed -nE '/^failures:$/,/^test result:/s/^    (\w+(::\w+)*)$/\1/p' "$1")
+  reported=$(sed -nE 's/^test result: FAILED\. [0-9]+ passed; ([0-9]+) failed;.*/\1/p' "$1")
+  [ "$reported" = "${#names[@]}" ] || return 1
+  timing=$(timing_tests)
+  for name in "${names[@]}"; do
+    grep -qxF -e "conformance $name" -e "conformance *::${name#*::}" <<<"$timing" || return 1
+  done
+}
+
+# Runs a command that runs the conformance suite where there is no nextest, in an emulated machine.
+# The command is repeated once if only timing tests failed.
+retry_timing_failures() {
+  local first=$logs/first-try status=0
+  "$@" >"$first" 2>&1 || status=$?
+  if [ "$status" = 0 ] || ! only_timing_tests_failed "$first"; then
+    cat "$first"
+    return "$status"
+  fi
+  # The prefix keeps count_tests from adding the first try to the second.
+  sed -nE 's/^test (\S+) .*FAILED$/!! FLAKY unless it fails again: \1/p; /panicked at/s/^/!! /p' "$first"
+  "$@"
+}

@@ -35,7 +35,12 @@ check_generated() {
   testdata/generate && testdata/generate --check
 }
 
-tests_tidy() { run_tests --test tidy; }
+tests_tidy() {
+  local tests
+  run_tests --test tidy
+  tests=$(list_tests)
+  timing_tests | require_tests "$tests"
+}
 
 tests_unit() {
   run_tests_of unit judging statements runner sandboxes actors workspaces cluster benches gavel \
@@ -167,7 +172,7 @@ take_newest_rabbitmq() {
   deploy/rabbitmq wipe --name newest
 }
 
-# Row by row what the tests of the failure matrix noted; of a row that was tried again, the last. Fails when one did not hold or is missing.
+# Row by row what the tests of the failure matrix noted. Fails when one did not hold or is missing.
 table_of_rows() {
   sort -s -n -k1,1 "$logs/rows" | awk -F'\t' '
     { key = $1 FS $2; if (!(key in held)) order[++count] = key; number[key] = $1; what[key] = $2; seconds[key] = $3; held[key] = $4 }
@@ -232,7 +237,7 @@ tests_cgroup-v2() {
   suite=$(cargo test --locked --workspace --test conformance --no-run 2>&1 | tee >(cat >&2) | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
   "$suite" --list | sed -n 's/: test$//p' |
     require_matches lasting:: workers:: faults:: "${cases[@]}" "${USER_CASES[@]}"
-  once_more deploy/vm/run --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 900 \
+  retry_timing_failures deploy/vm/run --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 900 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- /suite/conformance --test-threads=1 lasting:: workers:: "${cases[@]}"
   deploy/vm/run --user --file "$suite:/suite/conformance" --memory 3072 --deadline 200 \
@@ -240,7 +245,7 @@ tests_cgroup-v2() {
   is_full || return 0
   # Once more as an ordinary user: with subordinate users what concerns users and files, and all that is not about resources with a
   # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way. The test left_sockets needs root.
-  once_more deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
+  retry_timing_failures deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- sh -e -c '
       /suite/conformance --test-threads=1 '"${USER_CASES[*]}"' faults:: workers:: --skip left_sockets

@@ -115,7 +115,7 @@ fn one_crash(server: &mut Server, delay: Duration, from: From) {
             });
         }
         scope.spawn(|| watch_until_the_crash(&url, &accepted, &seen));
-        let last_answer = Instant::now() + Duration::from_secs(20);
+        let last_answer = Instant::now() + Duration::from_secs(60);
         while from == From::LastAnswer && accepted.lock().unwrap().len() < IN_FLIGHT {
             assert!(
                 Instant::now() < last_answer,

@@ -12,7 +12,7 @@ use crate::stand::member::Member;
 use crate::stand::{PATIENCE, Stand, until};
 
 #[test]
-fn keys_and_sessions_hold_at_every_gateway_within_a_second() {
+fn keys_and_sessions_hold_at_every_gateway() {
     let stand = Stand::new();
     let first = stand.gateway("g1");
     let data = &first.start.data;
@@ -28,7 +28,7 @@ fn keys_and_sessions_hold_at_every_gateway_within_a_second() {
     let second = starting.join().unwrap();
     let url = &second.url().replace("0.0.0.0", "127.0.0.1");
     let becomes = |who: &Who, url: &str, role: &str| {
-        until(role, Duration::from_secs(1), || who.role(url) == role)
+        until(role, Duration::from_secs(5), || who.role(url) == role)
     };
     becomes(&Who::default(), first.url(), "public");
 

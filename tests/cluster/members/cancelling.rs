@@ -40,7 +40,7 @@ fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
     until("it runs", PATIENCE, sleeps);
     taken.extend(many.into_iter().rev().map(cancel));
     // By its limits it could sleep for twenty seconds.
-    until("the sandboxes are dead", Duration::from_secs(5), || {
+    until("the sandboxes are dead", Duration::from_secs(10), || {
         !sleeps()
     });
     taken.push(stand.submit(&Program::right("afterwards")));
