@@ -1,7 +1,7 @@
 //! kill -9 at any moment loses nothing that was acknowledged: a child appends and says what was acknowledged, the parent kills it
 //! and holds the store against what was said. The same data directory lives through all the kills.
 //!
-//! A seed to start from may be given in `GAVEL_SEED`; it is printed.
+//! A seed to start from may be given in `KILL_SEED`; it is printed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -214,7 +214,7 @@ impl Acknowledged {
 }
 
 fn kill_nine_loses_nothing_acknowledged() {
-    let seed = std::env::var("GAVEL_SEED")
+    let seed = std::env::var("KILL_SEED")
         .ok()
         .and_then(|text| text.parse().ok())
         .unwrap_or(0x9E37_79B9_7F4A_7C15);

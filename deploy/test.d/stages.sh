@@ -217,7 +217,7 @@ check_packages() {
 tests_doctests() { cargo test --workspace --doc --locked --no-fail-fast; }
 
 # Every fuzz target for a few seconds, from its seeds (fuzz/Cargo.toml says how to run one for longer).
-check_fuzz() { cargo run --quiet --locked --manifest-path fuzz/Cargo.toml --bin brief -- 4; }
+check_fuzz() { cargo run --quiet --locked --manifest-path fuzz/Cargo.toml --bin brief -- 4 "$FUZZ_SEED"; }
 
 # The conformance suite of the native sandbox on a kernel whose only cgroup hierarchy is version 2: the cases about processes, time and
 # memory, which groups count and limit; with --full all of them. The machine has no compiler, so the suite's programs go in compiled; it is

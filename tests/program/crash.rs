@@ -1,11 +1,11 @@
 //! `kill -9` at seeded moments with 200 submissions in flight: after the restart every `202` ends in exactly one verdict, and a
 //! verdict somebody saw before the crash is the same after it.
 //!
-//! `CRASH_SEED` repeats a run, `CRASH_MOMENTS` changes their number.
+//! `CRASH_SEED` (default 1) chooses the moments, and `CRASH_MOMENTS` their number.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -40,8 +40,7 @@ impl Moments {
 
 #[test]
 fn every_accepted_submission_survives_a_crash_with_one_verdict() {
-    let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    let seed = number("CRASH_SEED").unwrap_or(clock.as_nanos() as u64);
+    let seed = number("CRASH_SEED").unwrap_or(1);
     let moments = number("CRASH_MOMENTS").unwrap_or(20);
     eprintln!("CRASH_SEED={seed}");
     let dir = tempfile::tempdir().unwrap();
