@@ -22,13 +22,17 @@ check_dependencies() {
   local deny=$cache/tools/deny/bin/cargo-deny
   # It reads the manifests of all platforms' crates, which no build has fetched.
   cargo fetch --locked --quiet
-  "$deny" --offline --log-level error check bans licenses sources || return 1
-  if "$deny" --log-level error fetch db; then
-    "$deny" --offline check advisories
-  else
-    echo "!! NOT CHECKED: the advisory database cannot be reached from here, so no advisory was looked up."
-    echo "!! Run \`cargo deny check advisories\` where https://github.com/rustsec/advisory-db can be reached."
+  "$deny" --offline --log-level error check bans licenses sources
+}
+
+check_advisories() {
+  local deny=$cache/tools/deny/bin/cargo-deny
+  if ! "$deny" --log-level error fetch db; then
+    not_checked "the advisory database (https://github.com/rustsec/advisory-db) cannot be reached"
+    return
   fi
+  cargo fetch --locked --quiet
+  "$deny" --offline check advisories
 }
 
 check_generated() {
