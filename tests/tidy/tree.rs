@@ -25,11 +25,26 @@ impl Source {
             .map(|(index, line)| (index + 1, line))
     }
 
-    /// The lines of code before the tests at the end of the file.
+    /// The lines of code, without comments and without the items under `#[cfg(test)]`.
     pub(crate) fn code(&self) -> impl Iterator<Item = (usize, &str)> {
-        self.lines()
-            .take_while(|(_, line)| !line.trim_start().starts_with("#[cfg(test)]"))
-            .filter(|(_, line)| !line.trim_start().starts_with("//"))
+        let mut lines = self.lines().filter(|(_, line)| {
+            let line = line.trim_start();
+            !line.is_empty() && !line.starts_with("//")
+        });
+        std::iter::from_fn(move || {
+            loop {
+                let (number, line) = lines.next()?;
+                if line.trim() != "#[cfg(test)]" {
+                    return Some((number, line));
+                }
+                let rest = lines.by_ref().map(|(_, line)| line);
+                assert!(
+                    skip_item(indentation(line), rest),
+                    "{}:{number}: the end of this test item was not found",
+                    self.path
+                );
+            }
+        })
     }
 
     /// The stems of the files that this one declares under `#[cfg(test)]`, by name or by `#[path]`.
@@ -63,6 +78,29 @@ impl Source {
         }
         stems
     }
+}
+
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+/// Consumes the lines of one item that starts at `depth`, and returns whether its end was found.
+///
+/// This relies on rustfmt: a bracket that ends a line at `depth` is closed by a line at `depth`.
+fn skip_item<'a>(depth: usize, lines: impl Iterator<Item = &'a str>) -> bool {
+    let mut is_in_brackets = false;
+    for line in lines {
+        let is_outer = indentation(line) == depth;
+        let code = line.split(" //").next().unwrap_or(line).trim();
+        if is_in_brackets && !(is_outer && code.starts_with(['}', ')', ']'])) {
+            continue;
+        }
+        is_in_brackets = is_outer && code.ends_with(['{', '(', '[']);
+        if code.ends_with(';') || (is_outer && code.ends_with(['}', ','])) {
+            return true;
+        }
+    }
+    false
 }
 
 /// The code that is compiled into a program: our files without those that hold only tests.
@@ -163,4 +201,25 @@ pub(crate) fn dependencies(path: &str, sections: &[&str]) -> BTreeSet<String> {
         .filter_map(|section| manifest.get(*section)?.as_table())
         .flat_map(|table| table.keys().cloned())
         .collect()
+}
+
+#[test]
+fn code_continues_after_a_test_item() {
+    let check = |item: &str| {
+        let source = Source {
+            path: "example.rs".to_owned(),
+            text: format!("before\n#[cfg(test)]\n{item}\nafter\n"),
+        };
+        let code: Vec<&str> = source.code().map(|(_, line)| line).collect();
+        assert_eq!(code, ["before", "after"], "{item}");
+    };
+    check("mod tests;");
+    check("mod tests; // a comment");
+    check("#[path = \"a_tests.rs\"]\nmod tests;");
+    check("mod tests {\n    fn a() {\n        b();\n    }\n}");
+    check("/// A comment.\nfn a(\n    b: u8,\n) -> u8 {\n    b\n}");
+    check("fn a<T>()\nwhere\n    T: Copy,\n{\n    b();\n}");
+    check("use a::{\n    b,\n};");
+    check("const A: u8 =\n    1;");
+    check("field: u8,");
 }
