@@ -4,6 +4,8 @@
 
 mod documents;
 mod languages;
+mod retries;
+mod test_script;
 mod tree;
 
 use std::collections::BTreeSet;
