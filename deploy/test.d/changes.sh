@@ -52,6 +52,13 @@ note_tree() {
   require_excluded_paths
 }
 
+# Records the settings of the run, so that a narrowed run does not count as a complete one.
+note_settings() {
+  local names='(GAVEL|CRASH|NEXTEST|PROPTEST)_\w*|\w*_SEED|CHROMIUM|RUSTFLAGS'
+  names+='|only|leave_out|chosen_of|unchanged'
+  { echo "$failures $faults ${seeds[*]}" && env | sed -nE "/^($names)=/p" | sort; } >"$logs/settings"
+}
+
 # Fails if an excluded path matches no file, because the list then describes another layout.
 require_excluded_paths() {
   local path
@@ -80,8 +87,7 @@ input_environment() {
   cargo nextest --version
   ! has node || node --version
   ! has dpkg-query || dpkg-query -W -f '${db:Status-Status} ${binary:Package} ${Version}\n'
-  echo "$failures $faults ${seeds[*]}"
-  env | sed -nE '/^((GAVEL|CRASH|PROPTEST)_\w*|\w*_SEED|CHROMIUM|RUSTFLAGS)=/p' | sort
+  cat "$logs/settings"
 }
 
 # Prints one hash of all inputs of a part. It is computed once per run.

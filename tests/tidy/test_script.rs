@@ -103,8 +103,10 @@ fn a_stage_runs_again_after_any_change_that_is_not_excluded() {
         repository.write(path, "");
         repository.check("deploy/test", true, RAN);
     }
-    repository.check("MOCK_GCC=13 deploy/test", true, RAN);
-    repository.check("MOCK_GCC=13 TEST_SEED=2 deploy/test", true, RAN);
+    for setting in ["MOCK_GCC=13", "TEST_SEED=2", "only=first"] {
+        repository.check(&format!("{setting} deploy/test"), true, RAN);
+        repository.check("deploy/test", true, RAN);
+    }
 }
 
 #[test]
