@@ -92,12 +92,21 @@ fn read(file: &Path) -> anyhow::Result<Vec<Row>> {
     } else {
         of_csv(&content)?
     };
+    let has_name_column = |row: &Row| NAME.iter().any(|it| row.contains_key(*it));
+    let has_name_column = rows.iter().any(has_name_column);
+    for row in &mut rows {
+        row.retain(|_, cell| !cell.is_empty());
+    }
     rows.retain(|row| !row.is_empty());
     ensure!(!rows.is_empty(), "it has no account");
     let has = |rows: &[Row], heading| rows.iter().any(|row| row.contains_key(heading));
     ensure!(
-        NAME.iter().any(|it| has(&rows, *it)),
+        has_name_column,
         "it has no column name or username; a table begins with its heading"
+    );
+    ensure!(
+        NAME.iter().any(|it| has(&rows, *it)),
+        "its column name or username is empty: every account needs a name"
     );
     for headings in [NAME, ROLE, TEAM] {
         let lesser = Vec::from_iter(headings.iter().filter(|it| has(&rows, **it)).skip(1));
@@ -111,7 +120,6 @@ fn read(file: &Path) -> anyhow::Result<Vec<Row>> {
 fn row<'a>(cells: impl Iterator<Item = (&'a str, String)>) -> Row {
     let plain = |heading: &str| heading.replace([' ', '_', '-'], "").to_lowercase();
     cells
-        .filter(|(_, cell)| !cell.is_empty())
         .map(|(heading, cell)| (plain(heading), cell))
         .collect()
 }
@@ -178,4 +186,28 @@ fn user(row: &Row, tenant: Option<&str>) -> anyhow::Result<NewUser> {
         judge_of: cell(&["judgeof"]).map(contests),
         password: cell(&["password"]).map(Secret),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(name: &str, content: &str, expected: &str) {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join(name);
+        std::fs::write(&file, content).unwrap();
+        let error = read(&file).unwrap_err().to_string();
+        assert!(error.contains(expected), "{content:?}: {error}");
+    }
+
+    #[test]
+    fn an_empty_name_column_is_not_called_missing() {
+        check("a.csv", "name,team\n,otters\n", "name or username is empty");
+        check(
+            "a.yaml",
+            "- {username: '', team: otters}\n",
+            "name or username is empty",
+        );
+        check("a.csv", "who,team\nada,otters\n", "has no column name");
+    }
 }
