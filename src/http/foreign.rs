@@ -2,6 +2,7 @@
 //!
 //! **Invariant**: no cookie and no password counts here, so pages of any origin may call with a key.
 
+mod assertions;
 mod dify;
 pub(crate) mod judge0;
 mod piston;

@@ -67,7 +67,8 @@ async fn execute(
     payload: web::Payload,
 ) -> Answer {
     let (caller, json) = foreign.handed_in(Api::Piston, &request, payload).await?;
-    let (runtime, body) = request::read(&foreign, &json)?;
+    let (runtime, mut body) = request::read(&foreign, &json)?;
+    super::assertions::enable(Api::Piston, &mut body);
     let draft = SnippetDraft {
         awaited: true,
         ..SnippetDraft::new(body)

@@ -16,7 +16,7 @@ use judging::verdicts::Verdict;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::{Answer, Api, ApiError, Failure, Foreign, Routes, results};
+use super::{Answer, Api, ApiError, Failure, Foreign, Routes, assertions, results};
 use crate::service::{Ran, SnippetDraft};
 
 const API: Api = Api::SandboxFusion;
@@ -54,6 +54,7 @@ async fn run_code(
     let (caller, mut json) = foreign.handed_in(API, &request, payload).await?;
     let fetch: Vec<String> = field(&mut json, "fetch_files")?.unwrap_or_default();
     let mut body = body(json)?;
+    assertions::enable(API, &mut body);
     body.snippet.fetch = fetch
         .iter()
         .map(|it| plain_path(it))
@@ -131,13 +132,6 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
             .files
             .extend(content.map(|it| File::beside(&path, it)));
     }
-    // Tests are assertions, which would else all pass.
-    snippet
-        .runtime_options
-        .extend((name == "java").then(|| "-ea".to_owned()));
-    snippet
-        .compiler_options
-        .extend((name == "D_ut").then(|| "-funittest".to_owned()));
     let language = match name.as_str() {
         "nodejs" => "javascript",
         "sql" => "sqlite",

@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 
 use super::languages::{Language, MULTI_FILE, PLAIN_TEXT};
 use super::{Failure, Foreign, Params};
+use crate::http::foreign::{Api, assertions};
 use crate::service::SnippetDraft;
 use crate::service::access::random_bytes;
 use crate::service::webhooks::Asked;
@@ -52,6 +53,7 @@ pub(super) fn draft(
     if !reading.errors.is_empty() {
         return Err(Failure::new(422, json!(reading.errors)));
     }
+    assertions::enable(Api::Judge0, &mut body);
     body.snippet.notes = reading.notes;
     body.snippet.lower_to(foreign.service().ceilings());
     // Clients check that a token is of version 4.
