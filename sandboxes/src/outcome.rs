@@ -142,4 +142,6 @@ pub struct Outcome {
     pub stderr: Vec<u8>,
     /// How many there were.
     pub stderr_len: u64,
+    /// Bit `i` is set if standard error contained marker `i` of [`crate::sandbox::Manner::markers`].
+    pub markers_found: u64,
 }

@@ -95,17 +95,19 @@ pub struct Run {
     pub keep_work: bool,
     /// Start in [`BOX_DIR`], where it can write nothing, and not in [`WORK_DIR`]. A directory of [`Sandbox::furnish`] comes first.
     pub starts_in_box: bool,
-    /// How it differs from a run that is judged.
+    /// Options.
     pub manner: Manner,
 }
 
-/// How a run differs from one that is judged.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// Options of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Manner {
     /// It is not stopped for being idle, only at its wall time.
     pub may_sleep: bool,
     /// Its standard error is its standard output.
     pub joins_errors: bool,
+    /// Texts to search for in all of its standard error, including the part that is not kept.
+    pub markers: Vec<String>,
 }
 
 /// A file put into [`BOX_DIR`] before a run.

@@ -365,6 +365,7 @@ fn blank() -> Outcome {
         piped_bytes: 0,
         stderr: Vec::new(),
         stderr_len: 0,
+        markers_found: 0,
     }
 }
 

@@ -9,6 +9,7 @@
 pub mod filter;
 pub mod frames;
 pub mod machine;
+pub mod markers;
 pub mod policy;
 pub mod protocol;
 pub mod stream;

@@ -4,6 +4,8 @@
 use std::io::{ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
+use runner::markers::MarkerSearch;
+
 use crate::descriptors::{self, ERRORS, aside};
 use crate::dialogue::Dialogue;
 use crate::faults::{Named, Step};
@@ -120,6 +122,7 @@ pub(crate) struct StandardError {
     cap: usize,
     /// Bytes read in this run, kept or not.
     written: u64,
+    search: MarkerSearch,
     pipe_bytes: i32,
     /// Kept between reads: clearing it each time would cost more than an empty read.
     buffer: Vec<u8>,
@@ -133,6 +136,7 @@ impl StandardError {
             kept: Vec::new(),
             cap: 0,
             written: 0,
+            search: MarkerSearch::default(),
             pipe_bytes,
             buffer: vec![0; 16 << 10],
         })
@@ -153,7 +157,8 @@ impl StandardError {
     }
 
     /// Makes it ready for a run. A program shares the writing end with later ones: if it changed anything, there is a new pipe.
-    pub(crate) fn begin(&mut self, cap: u64) -> Result<()> {
+    pub(crate) fn begin(&mut self, cap: u64, markers: Vec<String>) -> Result<()> {
+        self.search = MarkerSearch::new(markers);
         self.kept = Vec::new();
         self.written = 0;
         self.cap = usize::try_from(cap).unwrap_or(usize::MAX);
@@ -179,6 +184,7 @@ impl StandardError {
                 Ok(0) => return Ok(true),
                 Ok(count) => {
                     self.written += count as u64;
+                    self.search.feed(&self.buffer[..count]);
                     let room = self.cap - self.kept.len();
                     self.kept.extend_from_slice(&self.buffer[..count.min(room)]);
                 }
@@ -191,6 +197,11 @@ impl StandardError {
             }
         }
         Ok(false)
+    }
+
+    /// The markers that were found so far, one bit each.
+    pub(crate) fn markers_found(&self) -> u64 {
+        self.search.found()
     }
 
     /// What was kept, and how much was written, when every writer is dead: the pipe gets no fuller.

@@ -388,6 +388,8 @@ pub struct RunRequest {
     pub may_sleep: bool,
     /// Its standard error is its standard output.
     pub joins_errors: bool,
+    /// Texts to search for in all of standard error, including the part that is not kept.
+    pub markers: Vec<String>,
 }
 
 /// Worker to host.

@@ -101,6 +101,7 @@ impl Worker<'_> {
             piped_bytes: death.piped_bytes,
             stderr,
             stderr_bytes,
+            markers_found: self.stderr.markers_found(),
             ..never_started()
         };
         finished(
@@ -139,7 +140,7 @@ impl Worker<'_> {
         };
         let (stdin, output) = self.output(run, stdin, &mut next)?;
         self.stderr
-            .begin(run.stderr_bytes)
+            .begin(run.stderr_bytes, std::mem::take(&mut run.markers))
             .step("prepare standard error")?;
         let directory = match &self.here {
             Some(here) => Some(here.as_raw_fd()),
@@ -283,6 +284,7 @@ fn never_started() -> Measured {
         stdout: Vec::new(),
         stderr: Vec::new(),
         stderr_bytes: 0,
+        markers_found: 0,
     }
 }
 

@@ -55,4 +55,6 @@ pub struct Measured {
     pub stderr: Vec<u8>,
     /// How many there were.
     pub stderr_bytes: u64,
+    /// Bit `i` is set if standard error contained marker `i` of the request.
+    pub markers_found: u64,
 }

@@ -68,6 +68,7 @@ impl Arrived {
             stdout: Vec::new(),
             stderr: Vec::new(),
             stderr_bytes: 0,
+            markers_found: 0,
         };
         Self {
             result: Ok(Box::new(measured)),
@@ -258,6 +259,7 @@ impl RunnerSandbox {
             starts_in_box: run.starts_in_box,
             may_sleep: run.manner.may_sleep,
             joins_errors: run.manner.joins_errors,
+            markers: run.manner.markers,
         };
         self.unfinished.push_back(Unfinished {
             number: self.runs,
@@ -349,5 +351,6 @@ fn outcome(measured: Measured, stdout: Captured, clock_offset_ns: i64) -> Outcom
         piped_bytes: measured.piped_bytes,
         stderr: measured.stderr,
         stderr_len: measured.stderr_bytes,
+        markers_found: measured.markers_found,
     }
 }
