@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use languages_support::*;
-use sandboxes::languages::{Artifact, Catalogue, Toolchain};
+use sandboxes::languages::{Artifact, Catalogue, Sources, Toolchain};
 use sandboxes::outcome::{Exit, Outcome, Stop};
 use sandboxes::sandbox::{Limits, Wall};
 
@@ -128,7 +128,8 @@ async fn judge(
         outcome.memory_bytes / 1024
     );
     eprintln!("  {}: {ended}", deed_name(input));
-    let out_of_memory = outcome.oom_kills > 0 || toolchain.ran_out_of_memory(&outcome);
+    let out_of_memory =
+        outcome.oom_kills > 0 || toolchain.language().run.ran_out_of_memory(&outcome);
     let clean = outcome.stop.is_none() && !out_of_memory;
     let good = match end {
         End::Prints(text) => clean && outcome.exit == Exit::Code(0) && stdout(&outcome) == *text,
@@ -175,6 +176,16 @@ async fn refused(wall: &dyn Wall, toolchain: &Toolchain, path: &Path) -> Vec<Str
     wrong
 }
 
+/// The sources with Windows line ends, under the name that a browser gives a second download.
+fn as_downloaded_on_windows(mut sources: Sources) -> Sources {
+    for file in &mut sources.files {
+        file.name = file.name.replacen('.', " (1).", 1);
+        let lines = file.content.split(|byte| *byte == b'\n');
+        file.content = Vec::from_iter(lines).join(&b"\r\n"[..]);
+    }
+    sources
+}
+
 fn check(id: &'static str, terms: Terms) {
     behind_native(|wall| async move {
         let toolchain = toolchain(&*wall, id).await;
@@ -182,7 +193,7 @@ fn check(id: &'static str, terms: Terms) {
         let artifact = artifact(
             &*wall,
             &toolchain,
-            &sources(&program(id, "deeds")),
+            &as_downloaded_on_windows(sources(&program(id, "deeds"))),
             home.path(),
         )
         .await;

@@ -8,6 +8,7 @@
 
 mod languages_support;
 mod prepared;
+mod standards;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -138,7 +139,7 @@ async fn check_memory_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
             ..limits()
         };
         let outcome = run(wall, toolchain, &path, limits).await;
-        let own = toolchain.ran_out_of_memory(&outcome);
+        let own = toolchain.language().run.ran_out_of_memory(&outcome);
         assert!(outcome.oom_kills > 0 || own, "{path:?}: {}", said(&outcome));
         // The kernel lets a page or two pass that it cannot refuse.
         assert!(

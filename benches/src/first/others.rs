@@ -54,6 +54,13 @@ pub(super) async fn trial(
     let mut start = toolchain.run_plan(&artifact, problems::MEMORY_MIB << 20);
 
     let mut script = vec![r#"box=$PWD work=${PWD%/*}/work; cd "$work""#.to_owned()];
+    for (name, text) in &language.compile_needs.files {
+        script.push(format!(
+            r#"printf %s {} >"$box"/{}"#,
+            quoted(text),
+            quoted(name)
+        ));
+    }
     let steps = plan.steps.iter();
     script.extend(steps.map(|step| command(language, &step.env, &step.args)));
     match language.artifact {

@@ -103,7 +103,7 @@ pub fn verdict(outcome: &Outcome, toolchain: &Toolchain) -> &'static str {
         (1.., _, _) => "MLE",
         (_, Some(Stop::OutputLimit), _) => "OLE",
         (_, Some(_), _) => "TLE",
-        _ if toolchain.ran_out_of_memory(outcome) => "MLE",
+        _ if toolchain.language().run.ran_out_of_memory(outcome) => "MLE",
         (_, _, Exit::Code(0)) => "AC",
         _ => "RTE",
     }

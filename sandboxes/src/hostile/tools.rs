@@ -94,7 +94,7 @@ pub(super) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Result<Run
         },
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        manner: plan.manner.clone(),
     })
 }
 

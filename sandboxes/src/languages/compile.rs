@@ -7,9 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::artifact::{Compiled, Produced};
+use super::content_rule::Pattern;
 use super::definition::{ArtifactRule, EntryKind};
 use super::entry;
 use super::plans::CompilePlan;
+use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
 use crate::outcome::{Exit, Outcome, Stop};
 use crate::sandbox::{
@@ -94,9 +96,14 @@ impl CompileFailure {
         .find(|it| it.to_string() == sentence)
     }
 
-    /// Whether the sources may not be the reason: then it is tried without what is prepared, which may be damaged, and takes memory.
-    fn is_odd(&self, report: &CompileReport) -> bool {
-        !matches!(self, Self::Rejected(_)) || report.message.contains(CRASHED)
+    /// Whether what is prepared may be the reason. It may be damaged, it takes memory, and a
+    /// precompiled header has instantiated templates that the source wants to specialise.
+    fn may_be_due_to_preparation(&self, plan: &CompilePlan, message: &str) -> bool {
+        let mut prepared = plan.language.prepare.iter();
+        !matches!(self, Self::Rejected(_))
+            || message.contains(CRASHED)
+            || message.contains(prepared::INSIDE)
+            || prepared.any(|made| Pattern::any(&made.may_cause, message))
     }
 }
 
@@ -121,12 +128,15 @@ pub async fn compile(
         sandbox.reset_work(&[out]).await?;
     }
     let mut failure = carry_out(sandbox, plan, &plan.steps, &mut report).await?;
-    if !plan.unprepared.is_empty() && failure.as_ref().is_some_and(|why| why.is_odd(&report)) {
+    if let Some(why) = &failure
+        && !plan.unprepared.is_empty()
+        && why.may_be_due_to_preparation(plan, &report.message)
+    {
         report.message.clear();
         failure = carry_out(sandbox, plan, &plan.unprepared, &mut report).await?;
     }
     if let Some(failure) = failure
-        && !is_older(sandbox, plan, &mut report).await?
+        && !compiles_in_another_dialect(sandbox, plan, &mut report).await?
     {
         report.explain(plan);
         report.result = Err(failure);
@@ -168,25 +178,23 @@ async fn carry_out(
     Ok(None)
 }
 
-/// Whether sources that were refused compile as older ones. If not, what was said about them first stays.
-async fn is_older(
+/// Tries the dialects that the error messages point to. If none works, the first message stays.
+async fn compiles_in_another_dialect(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
     report: &mut CompileReport,
 ) -> Result<bool, WallError> {
-    let mut signs = plan.language.older.says.iter();
-    if !signs.any(|sign| report.message.contains(sign)) {
-        return Ok(false);
-    }
-    let first = std::mem::take(&mut report.message);
-    for steps in &plan.older {
-        if report.cpu > TRIED_FOR {
-            break;
-        }
+    let first = report.message.clone();
+    let mut tried = Vec::new();
+    while report.cpu <= TRIED_FOR
+        && let Some(next) = plan.language.next_dialect(&tried, &first, &report.message)
+        && let Some(steps) = plan.dialects.get(next)
+    {
+        tried.push(next);
+        report.message.clear();
         if carry_out(sandbox, plan, steps, report).await?.is_none() {
             return Ok(true);
         }
-        report.message.clear();
     }
     report.message = first;
     Ok(false)
@@ -215,8 +223,12 @@ impl CompileReport {
                 source,
             })?;
         said.extend(&outcome.stderr);
-        let text = String::from_utf8_lossy(&said).replace(&format!("{BOX_DIR}/"), "");
-        self.message.push_str(&text);
+        let mut text = String::from_utf8_lossy(&said).into_owned();
+        for file in &plan.renamed {
+            text = text.replace(&format!("{BOX_DIR}/{}", file.to), &file.from);
+        }
+        self.message
+            .push_str(&text.replace(&format!("{BOX_DIR}/"), ""));
         truncate(&mut self.message, most);
         Ok(())
     }

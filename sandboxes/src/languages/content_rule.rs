@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use regex_lite::Regex;
+use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
 /// How much of a file is looked at: what tells languages apart is near its beginning.
@@ -18,6 +18,10 @@ pub struct ContentRule {
     pub says: Vec<Pattern>,
     /// and none of these.
     pub unless: Vec<Pattern>,
+    /// Matches a comment. Comments are removed before other patterns are matched.
+    pub comment: Option<Pattern>,
+    /// Matches a string literal. Other patterns see `""` in its place.
+    pub string: Option<Pattern>,
 }
 
 /// A regular expression; `^` and `$` are ends of lines.
@@ -34,9 +38,19 @@ impl<'de> Deserialize<'de> for Pattern {
 }
 
 impl Pattern {
-    /// Whether it is found near the top of a file.
-    pub(crate) fn is_in(&self, content: &[u8]) -> bool {
-        self.0.is_match(&top(content))
+    /// The pattern that matches exactly `text`; `None` if that is too long for one.
+    pub(super) fn literal(text: &str) -> Option<Self> {
+        Regex::new(&regex_lite::escape(text)).ok().map(Self)
+    }
+
+    /// Whether it is found in `text`.
+    pub(super) fn is_in(&self, text: &str) -> bool {
+        self.0.is_match(text)
+    }
+
+    /// Whether one of `patterns` is found in `text`.
+    pub(super) fn any(patterns: &[Self], text: &str) -> bool {
+        patterns.iter().any(|pattern| pattern.is_in(text))
     }
 }
 
@@ -56,7 +70,25 @@ impl ContentRule {
     }
 
     pub(super) fn claims(&self, text: &str) -> bool {
-        let any = |patterns: &[Pattern]| patterns.iter().any(|pattern| pattern.0.is_match(text));
-        any(&self.says) && !any(&self.unless)
+        if self.says.is_empty() {
+            return false;
+        }
+        let code = self.code(text);
+        Pattern::any(&self.says, &code) && !Pattern::any(&self.unless, &code)
+    }
+
+    /// Returns `text` with Unix line ends, without comments, and with empty string literals.
+    pub(super) fn code(&self, text: &str) -> String {
+        let text = text.replace("\r\n", "\n");
+        let [comment, string] = [&self.comment, &self.string].map(|pattern| {
+            let never = r"\b\B";
+            pattern.as_ref().map_or(never, |pattern| pattern.0.as_str())
+        });
+        // One pass for both, because each may contain what begins the other.
+        let Ok(either) = Regex::new(&format!("(?<comment>{comment})|{string}")) else {
+            return text;
+        };
+        let replacement = |found: &Captures<'_>| found.name("comment").map_or("\"\"", |_| "");
+        either.replace_all(&text, replacement).into_owned()
     }
 }

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::content_rule::{ContentRule, Pattern};
+use super::dialects::Dialect;
+use super::shortage::{OutOfMemory, one_or_many};
 
 /// One language: how its programs are named, compiled, started and tried out.
 #[derive(Clone, Debug)]
@@ -51,8 +53,8 @@ pub struct Language {
     pub compile: Vec<CompileStep>,
     /// What compiling needs beyond common bounds.
     pub compile_needs: CompileNeeds,
-    /// How sources are compiled that the compiler takes for mistakes because they are old.
-    pub older: Older,
+    /// Other standards of the language, for sources that ask for one or need one.
+    pub dialects: Vec<Dialect>,
     /// What a compiler's message means, where it would baffle.
     pub hints: Vec<Hint>,
     /// What compiling leaves.
@@ -102,16 +104,6 @@ pub struct Packages {
     pub faster: Option<String>,
 }
 
-/// Other arguments for sources that were written for compilers of their time.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(deny_unknown_fields)]
-pub struct Older {
-    /// Parts of what the compiler says about such sources; others are refused at once.
-    pub says: Vec<String>,
-    /// Lists as in a variant, tried one after the other.
-    pub lists: Vec<BTreeMap<String, Vec<String>>>,
-}
-
 /// A remark added to what a compiler said.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
@@ -157,6 +149,9 @@ pub struct SourceRules {
     /// A lone source is renamed after its public class, because the compiler insists.
     #[serde(default)]
     pub named_after_class: bool,
+    /// The compiler derives a module name from the file name, so that has to be an identifier.
+    #[serde(default)]
+    pub identifier: bool,
 }
 
 /// How the thing to start is found.
@@ -214,6 +209,8 @@ pub struct CompileNeeds {
     pub cpu_seconds: u64,
     /// `NAME=value` templates added to the common environment.
     pub env: Vec<String>,
+    /// Files that the compile commands find in `{box}` beside the sources, by name.
+    pub files: BTreeMap<String, String>,
 }
 
 impl Default for CompileNeeds {
@@ -223,6 +220,7 @@ impl Default for CompileNeeds {
             memory_mib: 0,
             cpu_seconds: 0,
             env: Vec::new(),
+            files: BTreeMap::new(),
         }
     }
 }
@@ -258,23 +256,12 @@ pub struct RunRule {
     /// program is bounded apart from it.
     #[serde(default)]
     pub file_floor_mib: u64,
-    /// How the language's own run-time system gives up at its memory limit, below the kernel's.
+    /// How the runtime reports a failed allocation: one rule, or a list of which one must match.
+    #[serde(default, deserialize_with = "one_or_many")]
+    pub out_of_memory: Vec<OutOfMemory>,
+    /// Texts on standard error by which the runtime reports that it cannot start a thread.
     #[serde(default)]
-    pub out_of_memory: Option<OutOfMemory>,
-}
-
-/// How a run-time system gives up when its heap is full: it ends this way *and* says so.
-#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
-#[serde(deny_unknown_fields)]
-pub struct OutOfMemory {
-    /// The exit code.
-    #[serde(default)]
-    pub exit_code: Option<i32>,
-    /// Or the signal.
-    #[serde(default)]
-    pub signal: Option<i32>,
-    /// Part of the first bytes of standard error.
-    pub says: String,
+    pub out_of_threads: Vec<String>,
 }
 
 impl RunRule {
@@ -355,6 +342,10 @@ pub struct Preparation {
     pub files: BTreeMap<String, String>,
     /// Commands, in order. What they leave in `{out}` is kept.
     pub commands: Vec<Vec<String>>,
+    /// Compile errors that it may have caused. After one of these, or one that mentions its
+    /// directory, the source is compiled again without it.
+    #[serde(default)]
+    pub may_cause: Vec<Pattern>,
     /// The most that may be kept, MiB.
     #[serde(default = "Preparation::usual_size")]
     pub most_mib: u64,

@@ -186,6 +186,32 @@ fn python_3_stays_python_3() {
 }
 
 #[test]
+fn comments_and_strings_speak_for_nobody() {
+    for source in [
+        "'''Accepts the sum. If it is wrong,\nprint nothing, and exit.\n'''\n",
+        "\"\"\"\nimport numpy\nprint \\\"\"\"\nprint x\n\"\"\"\n",
+        "# faster than xrange(n) or raw_input()\nprint(1)\n",
+        "hint = 'use raw_input() # or xrange(3)'\n",
+        "try:\n    import numpy\nexcept ImportError:\n    numpy = None\n",
+        "try:\n    n = raw_input()\nexcept NameError:\n    n = input()\n",
+    ] {
+        check_content(&[("a.py", source)], Some("python3"));
+    }
+    for source in [
+        "# not print(*x) or x := 1, it's old\nprint 'a # b'\n",
+        "\"\"\"It's a \"sum\".\"\"\"\r\nprint total\r\n",
+    ] {
+        check_content(&[("a.py", source)], Some("python2"));
+    }
+    let prolog = "% reads <STDIN>\n/* like\nmy $x\n*/\nedge(a, '<>').\n";
+    check_content(&[("a.pl", prolog)], Some("prolog"));
+    let perl = "=pod\nmain :- x.\n=cut\n%seen = ();\n";
+    check_content(&[("a.pl", perl)], Some("perl"));
+    let objective_c = "/*\nfunction to add\nend\n*/\n// disp(x)\nint add();\n";
+    check_content(&[("a.m", objective_c)], Some("objectivec"));
+}
+
+#[test]
 fn helpers_speak_for_nobody() {
     check(
         &["solution.cpp", "a.h", "b.hpp", "data.txt", "Makefile"],

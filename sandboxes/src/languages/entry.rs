@@ -1,6 +1,7 @@
 //! Finds what to start: the entry file before compiling, the main class after it, and the name a lone Java source must have.
 
 use super::class_file;
+use super::content_rule::top;
 use super::definition::{EntryKind, Language};
 use super::sources::{SourceError, SourceFile, Sources};
 
@@ -30,7 +31,8 @@ pub(crate) fn entry_file(
     let is_theirs = |name: &&String| !file(name).is_some_and(|file| file.included);
     let is_whole = |name: &&String| {
         let part = language.entry.is_part.as_ref();
-        !part.is_some_and(|part| file(name).is_some_and(|file| part.is_in(&file.content)))
+        let code = |file: &SourceFile| language.content.code(&top(&file.content));
+        !part.is_some_and(|part| file(name).is_some_and(|file| part.is_in(&code(file))))
     };
     let candidates = those_or_all(own.iter().collect(), is_theirs);
     if let Some(first) = candidates.iter().copied().find(called_main) {

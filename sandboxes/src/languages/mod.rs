@@ -11,12 +11,16 @@ mod compile;
 mod content_rule;
 mod definition;
 mod detection;
+mod dialects;
 mod entry;
+mod malloc_wrappers;
+mod normalize;
 mod plans;
 mod prepared;
 mod reading;
 mod remembered;
 mod self_test;
+mod shortage;
 mod sources;
 mod template;
 mod toolchain;
@@ -29,13 +33,15 @@ pub use compile::{CompileFailure, CompileReport, compile};
 pub use content_rule::{ContentRule, Pattern};
 pub use definition::{
     Amount, ArtifactRule, CompileNeeds, CompileStep, EntryKind, EntryRule, Hint, HostNeeds,
-    Language, Mount, Older, OutOfMemory, Packages, Preparation, RunRule, SelfTest, SourceRules,
-    Variant, VersionRule,
+    Language, Mount, Packages, Preparation, RunRule, SelfTest, SourceRules, Variant, VersionRule,
 };
+pub use dialects::Dialect;
+pub use normalize::Renamed;
 pub use plans::{CompileBounds, CompilePlan, RunPlan};
 pub use prepared::{NotPrepared, Prepared};
 pub use reading::Mistake;
 pub use remembered::Remembered;
 pub use self_test::{LanguageState, self_test};
-pub use sources::{SourceBounds, SourceError, SourceFile, Sources};
+pub use shortage::{OutOfMemory, Shortage};
+pub use sources::{SourceError, SourceFile, Sources};
 pub use toolchain::{Absent, Toolchain};

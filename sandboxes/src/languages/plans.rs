@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::definition::{ArtifactRule, Language};
+use super::normalize::Renamed;
 use super::sources::SourceFile;
-use crate::sandbox::{Executable, PlacedFile, Run};
+use crate::sandbox::{Executable, Manner, PlacedFile, Run};
 
 const MIB: u64 = 1024 * 1024;
 
@@ -45,11 +46,13 @@ pub struct CompilePlan {
     pub place: Vec<PlacedFile>,
     /// Then these commands in order, until one fails.
     pub steps: Vec<Run>,
-    /// The same without anything prepared, for when a compiler fails in another way than by refusing the sources. Empty when `steps` use
-    /// nothing of the kind.
+    /// The same without anything prepared, for when that may have caused a failure. Empty when
+    /// `steps` use nothing of the kind.
     pub unprepared: Vec<Run>,
-    /// The same for sources that turn out to be older, one set after the other.
-    pub older: Vec<Vec<Run>>,
+    /// The same for each of the language's dialects. Empty when the author has chosen one.
+    pub dialects: Vec<Vec<Run>>,
+    /// Sources that the compiler knows under another name.
+    pub renamed: Vec<Renamed>,
     /// The language.
     pub language: Arc<Language>,
     /// The toolchain's version line.
@@ -81,6 +84,8 @@ pub struct RunPlan {
     pub processes: u32,
     /// So would a smaller limit on the size of files.
     pub file_bytes: u64,
+    /// The options that its runs need, so that [`super::RunRule::shortage`] can read their outcomes.
+    pub manner: Manner,
 }
 
 impl CompilePlan {

@@ -13,13 +13,13 @@ use super::definition::Preparation;
 use super::remembered;
 use super::toolchain::{OUT_DIR, Toolchain};
 use crate::outcome::{Exit, Outcome};
-use crate::root::{Bind, Host};
+use crate::root::Bind;
 use crate::sandbox::{
     CollectLimits, CollectedFile, Content, PlacedFile, Sandbox, Slot, Wall, WallError,
 };
 
 /// Where programs see what is prepared.
-const INSIDE: &str = "/opt/prepared";
+pub(super) const INSIDE: &str = "/opt/prepared";
 /// More files than anything prepared has.
 const MOST_FILES: u32 = 256;
 
@@ -84,10 +84,10 @@ impl Prepared {
 
     /// The toolchain with everything that is prepared for it by now.
     #[must_use]
-    pub fn equip(&self, toolchain: &Toolchain, host: &Host) -> Toolchain {
+    pub fn equip(&self, toolchain: &Toolchain) -> Toolchain {
         let all = toolchain.language().prepare.iter();
         let found = |thing: &Preparation| {
-            let home = self.found(toolchain, host, thing)?;
+            let home = self.found(toolchain, thing)?;
             let directory = format!("{INSIDE}/{}", home.file_name()?.to_str()?);
             Some((thing.name.clone(), directory))
         };
@@ -96,9 +96,9 @@ impl Prepared {
 
     /// Whether something is still to be made for the toolchain.
     #[must_use]
-    pub fn lacks(&self, toolchain: &Toolchain, host: &Host) -> bool {
+    pub fn lacks(&self, toolchain: &Toolchain) -> bool {
         let mut all = toolchain.language().prepare.iter();
-        all.any(|thing| self.found(toolchain, host, thing).is_none())
+        all.any(|thing| self.found(toolchain, thing).is_none())
     }
 
     /// Makes what is not there. Dropping the future leaves nothing half made.
@@ -108,16 +108,15 @@ impl Prepared {
     pub async fn make(
         &self,
         toolchain: &Toolchain,
-        host: &Host,
         wall: &dyn Wall,
         slot: Slot,
     ) -> Result<(), NotPrepared> {
         let mut result = Ok(());
         for thing in &toolchain.language().prepare {
-            let home = self.home(toolchain, host, thing);
-            let Some(home) = home.filter(|home| !home.is_dir()) else {
+            let home = self.home(toolchain, thing);
+            if home.is_dir() {
                 continue;
-            };
+            }
             let made = make(toolchain, thing, wall, slot, &home).await;
             if made.is_ok() {
                 self.remove_older(toolchain, thing, &home);
@@ -127,16 +126,15 @@ impl Prepared {
         result
     }
 
-    fn found(&self, toolchain: &Toolchain, host: &Host, thing: &Preparation) -> Option<PathBuf> {
-        let home = self.home(toolchain, host, thing)?;
+    fn found(&self, toolchain: &Toolchain, thing: &Preparation) -> Option<PathBuf> {
+        let home = self.home(toolchain, thing);
         home.is_dir().then_some(home)
     }
 
-    /// `None` when the toolchain cannot be looked at.
-    fn home(&self, toolchain: &Toolchain, host: &Host, thing: &Preparation) -> Option<PathBuf> {
-        let key = remembered::key(toolchain, host, &[toolchain.variant()])?;
+    fn home(&self, toolchain: &Toolchain, thing: &Preparation) -> PathBuf {
+        let key = remembered::hash([toolchain.fingerprint(), toolchain.variant()]);
         let prefix = prefix(toolchain, thing);
-        Some(self.directory.join(format!("{prefix}{}", &key[..16])))
+        self.directory.join(format!("{prefix}{}", &key[..16]))
     }
 
     /// Removes what was made for the same purpose before the toolchain changed, and what an interrupted server left.

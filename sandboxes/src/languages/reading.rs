@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use runner::markers::MAX_MARKERS;
 use serde::de::DeserializeOwned;
 
 use super::content_rule::ContentRule;
 use super::definition::{Amount, ArtifactRule, EntryKind, Language, Variant};
+use super::dialects::{Dialect, Older};
+use super::shortage::OutOfMemory;
 use super::template;
 
 /// One mistake in a definition.
@@ -47,11 +50,12 @@ pub(crate) fn read(file: &str, text: &str) -> Result<Language, Vec<Mistake>> {
             return Err(reader.mistakes);
         }
     }
-    let language = reader.language(text);
+    let mut language = reader.language(text);
     for key in reader.table.keys().cloned().collect::<Vec<_>>() {
         reader.mistake(&key, "no such key");
     }
-    if let Some(language) = &language {
+    if let Some(language) = &mut language {
+        super::malloc_wrappers::expand(language);
         reader.check(language);
     }
     match language {
@@ -125,7 +129,7 @@ impl Reader<'_> {
         let compile = self.optional("compile", Vec::new());
         let compile_needs =
             self.optional("compile_needs", super::definition::CompileNeeds::default());
-        let older = self.optional("older", super::definition::Older::default());
+        let dialects = self.dialects();
         let hints = self.optional("hints", Vec::new());
         let artifact = self.required("artifact");
         let run = self.required("run");
@@ -158,7 +162,7 @@ impl Reader<'_> {
             entry: entry?,
             compile: compile?,
             compile_needs: compile_needs?,
-            older: older?,
+            dialects: dialects?,
             hints: hints?,
             artifact: artifact?,
             run: run?,
@@ -171,7 +175,16 @@ impl Reader<'_> {
         })
     }
 
+    fn dialects(&mut self) -> Option<Vec<Dialect>> {
+        let older = self.optional("older", Older::default());
+        let mut dialects: Vec<Dialect> = self.optional("dialect", Vec::new())?;
+        dialects.extend(older?.into_dialects());
+        Some(dialects)
+    }
+
     fn check(&mut self, language: &Language) {
+        self.check_dialects(language);
+        self.check_shortages(language);
         self.check_names(language);
         self.check_numbers(language);
         self.check_templates(language);
@@ -226,14 +239,46 @@ impl Reader<'_> {
         if language.variants.is_empty() {
             self.mistake("variant", "empty");
         }
-        let lists = |name: &String| {
-            let mut variants = language.variants.iter();
-            variants.any(|variant| variant.lists.contains_key(name))
-        };
-        for name in language.older.lists.iter().flat_map(BTreeMap::keys) {
-            if !lists(name) {
-                self.mistake("older.lists", &format!("no variant has a list {name:?}"));
+        if language
+            .compile_needs
+            .files
+            .keys()
+            .any(|it| it.contains('/'))
+        {
+            self.mistake("compile_needs.files", "not bare file names");
+        }
+    }
+
+    fn check_dialects(&mut self, language: &Language) {
+        for dialect in &language.dialects {
+            for name in dialect.lists.keys() {
+                if !language
+                    .variants
+                    .iter()
+                    .any(|it| it.lists.contains_key(name))
+                {
+                    self.mistake("dialect.lists", &format!("no variant has a list {name:?}"));
+                }
             }
+            for name in &dialect.names {
+                if !language.aliases.contains(name) {
+                    self.mistake(
+                        "dialect.names",
+                        &format!("{name:?} is not among the aliases"),
+                    );
+                }
+            }
+        }
+    }
+
+    fn check_shortages(&mut self, language: &Language) {
+        let run = &language.run;
+        if run.out_of_memory.iter().any(OutOfMemory::is_unconditional) {
+            self.mistake("run.out_of_memory", "needs says, exit_code or signal");
+        }
+        if run.markers().len() > MAX_MARKERS {
+            let problem = format!("more than {MAX_MARKERS} texts, with those of out_of_threads");
+            self.mistake("run.out_of_memory", &problem);
         }
     }
 
@@ -407,85 +452,5 @@ fn is_id(id: &str) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::languages::toy::toy;
-
-    fn check(change: impl Fn(&str) -> String, expected: &[&str]) {
-        let mistakes: Vec<String> = match read("toy.toml", &change(&toy("toy", "toy"))) {
-            Ok(_) => Vec::new(),
-            Err(mistakes) => mistakes.iter().map(ToString::to_string).collect(),
-        };
-        assert_eq!(mistakes, expected);
-    }
-
-    #[test]
-    fn takes_a_small_definition() {
-        check(str::to_owned, &[]);
-    }
-
-    #[test]
-    fn reports_all_mistakes_at_once() {
-        check(
-            |good| {
-                good.replace("id = \"toy\"", "id = 5")
-                    .replace("name = \"Toy\"\n", "speed = 3\n")
-                    .replace("\"file\"", "\"dir\"")
-            },
-            &[
-                "toy.toml: id: invalid type: integer `5`, expected a string",
-                "toy.toml: name: missing",
-                "toy.toml: entry: unknown variant `dir`, expected one of `none`, `file`, `class`",
-                "toy.toml: speed: no such key",
-            ],
-        );
-    }
-
-    #[test]
-    fn reports_unknown_placeholders_and_bad_values() {
-        check(
-            |good| {
-                good.replace("{entry}", "{class}")
-                    .replace("\"/usr/bin/toy\"", "\"toy\"")
-                    .replace("[\"toy\"]", "[\".toy\"]")
-                    + "\n[amounts]\nheap = { at_least_mib = 5, at_most_mib = 2 }\n"
-            },
-            &[
-                "toy.toml: extensions: \".toy\": write it without dots",
-                "toy.toml: programs.toy: \".toy\" is not absolute",
-                "toy.toml: amounts.heap: the name must end in _mib, _kib or _bytes",
-                "toy.toml: amounts.heap: needs 0 <= at_least_mib <= at_most_mib and of_memory >= 0",
-                "toy.toml: run.args: nothing is called {class}",
-            ],
-        );
-    }
-
-    #[test]
-    fn reports_mistakes_in_what_is_to_be_prepared() {
-        let prepare = |name: &str, used: &str| {
-            format!(
-                "\n[[prepare]]\nname = \"{name}\"\nlists.{name} = [\"{{{used}}}\"]\ncommands = [[\"{{toy}}\", \"{{out}}\"]]\n"
-            )
-        };
-        let uses = |good: &str| good.replace("\"{entry}\"", "\"{entry}\", \"{words}\"");
-        check(|good| uses(good) + &prepare("words", "prepared"), &[]);
-        check(
-            |good| good.to_owned() + &prepare("toy", "word"),
-            &[
-                "toy.toml: prepare.lists: \"toy\" is taken",
-                "toy.toml: prepare.lists: nothing is called {word}",
-            ],
-        );
-        check(uses, &["toy.toml: run.args: nothing is called {words}"]);
-    }
-
-    #[test]
-    fn names_the_line_of_a_syntax_error() {
-        let mistakes = read("toy.toml", "id = \"x\"\nname = \n").unwrap_err();
-        assert!(
-            mistakes[0].to_string().starts_with("toy.toml: line 2: "),
-            "{}",
-            mistakes[0]
-        );
-    }
-}
+#[path = "reading_tests.rs"]
+mod tests;

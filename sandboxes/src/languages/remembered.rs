@@ -3,6 +3,7 @@
 //! **Invariant:** only success is kept, under a key of everything it depended on: definition, back end, the toolchain's own files, and
 //! the state of the system's libraries. Whatever does not match, cannot be read or cannot be written is tested again.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +14,15 @@ use super::definition::Language;
 use super::toolchain::Toolchain;
 use crate::root::Host;
 
-/// What changes whenever libraries do: the loader's cache, the package manager's books.
-const SYSTEM: [&str; 2] = ["/etc/ld.so.cache", "/var/lib/dpkg/status"];
+/// What changes whenever libraries do: the loader's cache, the package manager's database, and the
+/// directories into which headers, libraries and jars are copied by hand.
+const SYSTEM: [&str; 5] = [
+    "/etc/ld.so.cache",
+    "/var/lib/dpkg/status",
+    "/usr/include",
+    "/usr/lib",
+    "/usr/share/java",
+];
 
 /// A directory of results, one file per language.
 #[derive(Clone, Debug)]
@@ -52,7 +60,7 @@ impl Remembered {
         let text = std::fs::read_to_string(self.path(language)).ok()?;
         let record: Record = toml::from_str(&text).ok()?;
         let located = Toolchain::locate(language, host).ok()?;
-        if record.key != self.key(&located, host)? {
+        if record.key != self.key(&located) {
             return None;
         }
         let variants = &language.variants;
@@ -70,17 +78,9 @@ impl Remembered {
     ///
     /// # Errors
     /// When the file cannot be written; the language works all the same.
-    pub fn remember(
-        &self,
-        toolchain: &Toolchain,
-        start_up: Duration,
-        host: &Host,
-    ) -> std::io::Result<()> {
-        let Some(key) = self.key(toolchain, host) else {
-            return Ok(());
-        };
+    pub fn remember(&self, toolchain: &Toolchain, start_up: Duration) -> std::io::Result<()> {
         let record = Record {
-            key,
+            key: self.key(toolchain),
             variant: toolchain.variant().to_owned(),
             version: toolchain.version().to_owned(),
             start_up_us: u64::try_from(start_up.as_micros()).unwrap_or(u64::MAX),
@@ -97,38 +97,40 @@ impl Remembered {
         self.directory.join(format!("{}.toml", language.id))
     }
 
-    /// `None` when one of the toolchain's files cannot be looked at.
-    fn key(&self, toolchain: &Toolchain, host: &Host) -> Option<String> {
-        key(toolchain, host, &[env!("CARGO_PKG_VERSION"), &self.wall])
+    fn key(&self, toolchain: &Toolchain) -> String {
+        let version = env!("CARGO_PKG_VERSION");
+        hash([version, &self.wall, toolchain.fingerprint()])
     }
 }
 
-/// A name for a toolchain as it is now, and for `what` belongs to it; `None` when one of its files cannot be looked at.
-pub(super) fn key(toolchain: &Toolchain, host: &Host, what: &[&str]) -> Option<String> {
-    let language = toolchain.language();
+/// Names the present state of a language's definition, of its `programs` and other files on `host`,
+/// and of the system's libraries.
+pub(super) fn fingerprint(
+    language: &Language,
+    programs: &BTreeMap<String, String>,
+    host: &Host,
+) -> String {
+    let needs = &language.host;
+    let own = programs.values().map(|path| host.behind(language, path));
+    let paths = needs.paths.iter().flat_map(|path| host.expand(path));
+    let paths = paths.map(|path| host.resolve(path));
+    let mounts = needs.mounts.iter().map(|mount| host.mount_source(mount));
+    let system = SYSTEM.map(|path| Some(PathBuf::from(path)));
+    let files = own.chain(paths).chain(mounts).chain(system);
+    let stamps = files.map(|path| path.and_then(|it| host.stamp(it)).unwrap_or_default());
+    let names = programs.values().chain([&language.digest]).cloned();
+    hash(names.chain(stamps))
+}
+
+/// Hashes a list of texts, as hexadecimal digits.
+pub(super) fn hash(fields: impl IntoIterator<Item: AsRef<str>>) -> String {
     let mut hasher = blake3::Hasher::new();
-    let mut field = |text: &str| {
-        hasher.update(&(text.len() as u64).to_le_bytes());
-        hasher.update(text.as_bytes());
-    };
-    what.iter().for_each(|text| field(text));
-    field(&language.digest);
-    for (name, inside) in toolchain.programs() {
-        field(name);
-        field(&host.stamp(host.behind(language, inside)?)?);
+    for field in fields {
+        let bytes = field.as_ref().as_bytes();
+        hasher.update(&(bytes.len() as u64).to_le_bytes());
+        hasher.update(bytes);
     }
-    for path in language
-        .host
-        .paths
-        .iter()
-        .flat_map(|path| host.expand(path))
-    {
-        field(&host.stamp(host.resolve(&path)?).unwrap_or_default());
-    }
-    for path in SYSTEM {
-        field(&host.stamp(path).unwrap_or_default());
-    }
-    Some(hasher.finalize().to_hex().to_string())
+    hasher.finalize().to_hex().to_string()
 }
 
 #[cfg(test)]
@@ -182,7 +184,7 @@ mod tests {
         let toolchain = located.with_version("toy 1".to_owned());
         stand
             .memory("native")
-            .remember(&toolchain, Duration::from_millis(7), &stand.host)
+            .remember(&toolchain, Duration::from_millis(7))
             .unwrap();
         assert!(stand.recalls("native", &definition));
         assert!(!stand.recalls("trusted", &definition), "another wall");
@@ -196,9 +198,10 @@ mod tests {
                 !stand.recalls("native", &definition),
                 "{path:?} has changed"
             );
+            let changed = toolchain.relocate(&stand.host).unwrap();
             stand
                 .memory("native")
-                .remember(&toolchain, Duration::from_millis(7), &stand.host)
+                .remember(&changed, Duration::from_millis(7))
                 .unwrap();
             assert!(stand.recalls("native", &definition));
         }

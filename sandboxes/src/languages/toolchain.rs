@@ -7,14 +7,16 @@ use std::time::Duration;
 
 use super::artifact::Artifact;
 use super::definition::{Language, Preparation};
+use super::dialects::Dialect;
 use super::entry;
+use super::normalize::normalize;
 use super::plans::{CompileBounds, CompilePlan, RunPlan};
 use super::reading::{applying, unit_bytes};
+use super::remembered::fingerprint;
 use super::sources::{SourceError, SourceFile, Sources};
 use super::template::Values;
-use crate::outcome::{Exit, Outcome};
 use crate::root::Host;
-use crate::sandbox::{BOX_DIR, Content, Executable, Limits, PlacedFile, Run, WORK_DIR};
+use crate::sandbox::{BOX_DIR, Content, Executable, Limits, Manner, PlacedFile, Run, WORK_DIR};
 
 /// Where compilers put the files of a [`super::definition::ArtifactRule::Files`] artifact.
 pub(crate) const OUT_DIR: &str = "/tmp/out";
@@ -33,6 +35,8 @@ pub struct Toolchain {
     programs: BTreeMap<String, String>,
     variant: usize,
     version: String,
+    /// Names the state of its files and of the system's libraries when it was located.
+    fingerprint: String,
     /// What is prepared, by name, and the directory inside the root where it lies.
     prepared: BTreeMap<String, String>,
 }
@@ -64,6 +68,7 @@ impl Toolchain {
         }
         Ok(Self {
             language: language.clone(),
+            fingerprint: fingerprint(language, &programs, host),
             programs,
             variant: 0,
             version: String::new(),
@@ -89,6 +94,25 @@ impl Toolchain {
             prepared,
             ..self.clone()
         }
+    }
+
+    /// Returns the toolchain as it is on `host` now, without what was prepared for it. It keeps
+    /// the variant and the version, which only another self-test can correct.
+    ///
+    /// # Errors
+    /// [`Absent`] if a program has been removed.
+    pub fn relocate(&self, host: &Host) -> Result<Self, Absent> {
+        Ok(Self {
+            variant: self.variant,
+            version: self.version.clone(),
+            ..Self::locate(&self.language, host)?
+        })
+    }
+
+    /// Changes whenever its definition, its files or the system's libraries do.
+    #[must_use]
+    pub fn fingerprint(&self) -> &str {
+        &self.fingerprint
     }
 
     /// The definition.
@@ -130,7 +154,8 @@ impl Toolchain {
         sources: &Sources,
         bounds: &CompileBounds,
     ) -> Result<CompilePlan, SourceError> {
-        let mut sources = self.renamed(sources);
+        let cache_key = self.cache_key(sources);
+        let (mut sources, renamed) = normalize(&self.language, sources);
         let own = self.own_files(&sources)?;
         let entry = entry::entry_file(&self.language, &sources, &own)?;
         let limits = self.compile_limits(bounds);
@@ -142,31 +167,31 @@ impl Toolchain {
             sources.files.iter().map(|file| boxed(&file.name)).collect(),
         );
         values.set_list("options", sources.options.clone());
-        let cache_key = self.cache_key(&sources);
-
         sources.files.append(&mut sources.beside);
         let mut env = common_env();
         env.extend(values.fill_all(&self.language.compile_needs.env));
-        let run = |args| compiler_run(args, &env, &limits);
-        let mut with = |lists| {
-            let commands = self.commands(&mut values, lists, &own);
-            commands.into_iter().map(run).collect()
+        let steps_of = |values: &mut Values, dialect: Option<&Dialect>| -> Vec<Run> {
+            let commands = self.commands(values, dialect, &own).into_iter();
+            commands
+                .map(|args| compiler_run(args, &env, &limits))
+                .collect()
         };
-        let usual = &self.language.variants[self.variant].lists;
-        let steps = with(usual);
-        let older = self.language.older.lists.iter().map(&mut with).collect();
-        let unprepared = if self.prepared.is_empty() {
-            Vec::new()
-        } else {
-            self.set_prepared(&mut values, &BTreeMap::new());
-            let commands = self.commands(&mut values, usual, &own);
-            commands.into_iter().map(run).collect()
+        let chosen = sources.dialect.as_ref();
+        let chosen = chosen.and_then(|name| self.language.dialect(name));
+        let steps = steps_of(&mut values, chosen);
+        self.set_prepared(&mut values, &BTreeMap::new());
+        let unprepared = match self.prepared.is_empty() {
+            true => Vec::new(),
+            false => steps_of(&mut values, chosen),
         };
+        let may_guess = chosen.is_none() && !self.language.has_dialect_among(&sources.options);
+        let dialects = self.language.dialects.iter().filter(|_| may_guess);
         Ok(CompilePlan {
-            place: sources.files.iter().map(placed).collect(),
+            place: self.placed_for_compiling(&sources.files),
             steps,
             unprepared,
-            older,
+            dialects: dialects.map(|it| steps_of(&mut values, Some(it))).collect(),
+            renamed,
             language: self.language.clone(),
             version: self.version.clone(),
             entry,
@@ -214,24 +239,11 @@ impl Toolchain {
             env,
             processes: self.language.run.processes,
             file_bytes: self.language.run.file_floor_mib << 20,
+            manner: Manner {
+                markers: self.language.run.markers(),
+                ..Manner::default()
+            },
         }
-    }
-
-    /// Whether the run ended because its run-time system had no memory left ([`OutOfMemory`](super::definition::OutOfMemory)): the memory
-    /// limit, although the kernel's counter is silent. A program that fakes it only fails in another way.
-    #[must_use]
-    pub fn ran_out_of_memory(&self, outcome: &Outcome) -> bool {
-        self.language
-            .run
-            .out_of_memory
-            .as_ref()
-            .is_some_and(|sign| {
-                let ended_so = match outcome.exit {
-                    Exit::Code(code) => sign.exit_code == Some(code),
-                    Exit::Signal(signal) => sign.signal == Some(signal),
-                };
-                outcome.stop.is_none() && ended_so && says(&outcome.stderr, &sign.says)
-            })
     }
 
     /// The commands that make something to be prepared.
@@ -276,19 +288,16 @@ impl Toolchain {
         }
     }
 
-    /// Everything a compilation's result depends on: definition, programs, variant, version, sources, entry point.
+    /// Everything a compilation's result depends on: toolchain, variant, version, sources, entry point.
     fn cache_key(&self, sources: &Sources) -> String {
         let mut hasher = blake3::Hasher::new();
         let mut field = |bytes: &[u8]| {
             hasher.update(&(bytes.len() as u64).to_le_bytes());
             hasher.update(bytes);
         };
-        field(self.language.digest.as_bytes());
+        field(self.fingerprint.as_bytes());
         field(self.version.as_bytes());
         field(self.variant().as_bytes());
-        for path in self.programs.values() {
-            field(path.as_bytes());
-        }
         for directory in self.prepared.values() {
             field(directory.as_bytes());
         }
@@ -303,27 +312,13 @@ impl Toolchain {
         hasher.finalize().to_hex().to_string()
     }
 
-    /// A lone source gets the name its compiler insists on.
-    fn renamed(&self, sources: &Sources) -> Sources {
-        let mut sources = sources.clone();
-        if let ([file], true) = (
-            &mut sources.files[..],
-            self.language.source.named_after_class,
-        ) && let (Some(class), Some((_, extension))) = (
-            entry::public_class(&file.content),
-            file.name.rsplit_once('.'),
-        ) {
-            let name = format!("{class}.{extension}");
-            let is_taken = sources
-                .beside
-                .iter()
-                .any(|it| it.name.split('/').next() == Some(&name));
-            // Else the compiler says what is wrong.
-            if name.len() <= 255 && !is_taken {
-                file.name = name;
-            }
-        }
-        sources
+    /// The sources, and the definition's own files, which replace sources of the same name.
+    fn placed_for_compiling(&self, files: &[SourceFile]) -> Vec<PlacedFile> {
+        let needed = &self.language.compile_needs.files;
+        let sources = files.iter().filter(|it| !needed.contains_key(&it.name));
+        let needed = needed.iter();
+        let needed = needed.map(|(name, text)| placed(&SourceFile::new(name, text.as_str())));
+        sources.map(placed).chain(needed).collect()
     }
 
     /// The names this language compiles, in the order they came; all of them for a language without extensions.
@@ -331,28 +326,16 @@ impl Toolchain {
         if sources.files.is_empty() {
             return Err(SourceError::None);
         }
-        let extensions: Vec<&String> = self
-            .language
-            .extensions
-            .iter()
-            .chain(&self.language.shared_extensions)
-            .collect();
-        let own = |extension: &str| extensions.iter().any(|known| *known == extension);
-        let is_own = |name: &str| {
-            extensions.is_empty()
-                || name
-                    .rsplit_once('.')
-                    .is_some_and(|(_, extension)| own(extension) || own(&extension.to_lowercase()))
-        };
         let names: Vec<String> = sources
             .files
             .iter()
             .map(|file| file.name.clone())
-            .filter(|name| is_own(name))
+            .filter(|name| self.language.owns(name))
             .collect();
         if names.is_empty() {
-            let dotted: Vec<String> = extensions
-                .iter()
+            let dotted: Vec<String> = self
+                .language
+                .all_extensions()
                 .map(|extension| format!(".{extension}"))
                 .collect();
             return Err(SourceError::NoneOfLanguage {
@@ -366,10 +349,11 @@ impl Toolchain {
     fn commands(
         &self,
         values: &mut Values,
-        lists: &BTreeMap<String, Vec<String>>,
+        dialect: Option<&Dialect>,
         own: &[String],
     ) -> Vec<Vec<String>> {
-        for (name, list) in lists {
+        let usual = self.language.variants[self.variant].lists.iter();
+        for (name, list) in usual.chain(dialect.iter().flat_map(|dialect| &dialect.lists)) {
             let list = values.fill_all(list);
             values.set_list(name, list);
         }
@@ -444,11 +428,6 @@ impl Toolchain {
         self.set_prepared(&mut values, &self.prepared);
         values
     }
-}
-
-fn says(text: &[u8], part: &str) -> bool {
-    text.windows(part.len().max(1))
-        .any(|window| window == part.as_bytes())
 }
 
 fn compiler_run(args: Vec<String>, env: &[String], limits: &Limits) -> Run {

@@ -235,8 +235,8 @@ fn a_part_is_not_where_a_program_starts() {
 
 #[test]
 fn files_of_another_language_are_refused() {
-    let refused =
-        toolchain("cpp").compile_plan(&sources(&["main.py"], None), &CompileBounds::default());
+    let python = sources(&["main.py", "util.py"], None);
+    let refused = toolchain("cpp").compile_plan(&python, &CompileBounds::default());
     let text = refused.unwrap_err().to_string();
     assert_eq!(
         text,

@@ -174,7 +174,7 @@ pub(crate) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Run {
         },
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        manner: plan.manner.clone(),
     }
 }
 

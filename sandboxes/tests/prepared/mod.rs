@@ -69,7 +69,7 @@ fn programs_use_what_is_prepared_and_cannot_change_it() {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
     behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let (wall, host) = (&*wall, Host::this());
+        let wall = &*wall;
         let plain = told(wall, TOLD).await;
         let program = plain.single_source(
             r#"cat "$1"; echo; cd "$(dirname "$1")"
@@ -78,12 +78,12 @@ for attempt in "echo spoilt >word" "rm word" "mv word other" "touch more" "ln wo
 done
 ls .. | wc -l; ls"#,
         );
-        assert!(prepared.lacks(&plain, &host));
-        let before = printed(wall, &prepared.equip(&plain, &host), &program).await;
+        assert!(prepared.lacks(&plain));
+        let before = printed(wall, &prepared.equip(&plain), &program).await;
         assert!(before.starts_with('\n'), "nothing is there yet: {before}");
-        prepared.make(&plain, &host, wall, *SLOT).await.unwrap();
-        assert!(!prepared.lacks(&plain, &host));
-        let equipped = prepared.equip(&plain, &host);
+        prepared.make(&plain, wall, *SLOT).await.unwrap();
+        assert!(!prepared.lacks(&plain));
+        let equipped = prepared.equip(&plain);
         for _ in 0..2 {
             let said = printed(wall, &equipped, &program).await;
             assert_eq!(said, "from the definition\n1\nword\n");
@@ -97,18 +97,18 @@ fn a_changed_definition_has_everything_made_anew() {
     let directory = home.path().join("prepared");
     let prepared = Prepared::new(&directory).unwrap();
     behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let (wall, host) = (&*wall, Host::this());
+        let wall = &*wall;
         let first = told(wall, TOLD).await;
-        prepared.make(&first, &host, wall, *SLOT).await.unwrap();
+        prepared.make(&first, wall, *SLOT).await.unwrap();
         let before = names(&directory);
         let second = told(wall, &TOLD.replace("from the definition", "anew")).await;
-        assert!(prepared.lacks(&second, &host));
-        prepared.make(&second, &host, wall, *SLOT).await.unwrap();
+        assert!(prepared.lacks(&second));
+        prepared.make(&second, wall, *SLOT).await.unwrap();
         let after = names(&directory);
         assert_eq!((before.len(), after.len()), (1, 1), "{before:?} {after:?}");
         assert_ne!(before, after);
         let program = second.single_source("cat \"$1\"");
-        let said = printed(wall, &prepared.equip(&second, &host), &program).await;
+        let said = printed(wall, &prepared.equip(&second), &program).await;
         assert_eq!(said, "anew");
     });
 }
@@ -123,10 +123,10 @@ fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
         "lists.check = [\"kill -KILL $$\"]\notherwise.check = [\"true\"]\nlists.word",
     ) + "\n[[compile]]\nargs = [\"{sh}\", \"-c\", \"{check}\"]\n";
     behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let (wall, host) = (&*wall, Host::this());
+        let wall = &*wall;
         let toolchain = told(wall, &deadly).await;
-        prepared.make(&toolchain, &host, wall, *SLOT).await.unwrap();
-        let equipped = prepared.equip(&toolchain, &host);
+        prepared.make(&toolchain, wall, *SLOT).await.unwrap();
+        let equipped = prepared.equip(&toolchain);
         let program = toolchain.single_source("cat \"$1\"");
         let plan = equipped.compile_plan(&program, &CompileBounds::default());
         assert!(plan.unwrap().steps[0].args[2].starts_with("kill"));
@@ -169,16 +169,16 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
         r#"head -c 1000000 /dev/zero >"{out}/word""#,
     );
     behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let (wall, host) = (&*wall, Host::this());
+        let wall = &*wall;
         let toolchain = told(wall, &large).await;
-        let failed = prepared.make(&toolchain, &host, wall, *SLOT).await;
+        let failed = prepared.make(&toolchain, wall, *SLOT).await;
         assert!(
             matches!(failed, Err(NotPrepared::Keep { .. })),
             "{failed:?}"
         );
         assert!(names(&directory).is_empty(), "its room is free again");
         let program = toolchain.single_source("echo works");
-        let said = printed(wall, &prepared.equip(&toolchain, &host), &program).await;
+        let said = printed(wall, &prepared.equip(&toolchain), &program).await;
         assert_eq!(said, "works\n");
     });
 }
@@ -188,10 +188,10 @@ fn is_the_same_prepared(id: &str) {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
     behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let (wall, host) = (&*wall, Host::this());
+        let wall = &*wall;
         let plain = toolchain(wall, id).await;
-        prepared.make(&plain, &host, wall, *SLOT).await.unwrap();
-        let equipped = prepared.equip(&plain, &host);
+        prepared.make(&plain, wall, *SLOT).await.unwrap();
+        let equipped = prepared.equip(&plain);
         let good = plain.single_source(plain.language().self_test.source.as_str());
         assert_eq!(
             printed(wall, &equipped, &good).await.trim_end(),
@@ -207,6 +207,23 @@ fn is_the_same_prepared(id: &str) {
             "{id}"
         );
         assert_eq!(with.message, without.message, "{id}");
+    });
+}
+
+#[test]
+fn precompiled_headers_do_not_forbid_a_specialisation() {
+    let home = tempfile::tempdir().unwrap();
+    let prepared = Prepared::new(home.path().join("prepared")).unwrap();
+    behind_native_showing(vec![prepared.bind()], |wall| async move {
+        let plain = toolchain(&*wall, "cpp").await;
+        prepared.make(&plain, &*wall, *SLOT).await.unwrap();
+        let source = plain.single_source(
+            "#include <bits/stdc++.h>
+template <> constexpr const int &std::max<int>(const int &a, const int &) { return a; }
+int main() { std::cout << std::max(1, 2); }",
+        );
+        let equipped = prepared.equip(&plain);
+        assert_eq!(printed(&*wall, &equipped, &source).await, "1");
     });
 }
 

@@ -1,0 +1,82 @@
+//! Mistakes in definitions, and how they are reported.
+
+use super::*;
+use crate::languages::toy::toy;
+
+fn check(change: impl Fn(&str) -> String, expected: &[&str]) {
+    let mistakes: Vec<String> = match read("toy.toml", &change(&toy("toy", "toy"))) {
+        Ok(_) => Vec::new(),
+        Err(mistakes) => mistakes.iter().map(ToString::to_string).collect(),
+    };
+    assert_eq!(mistakes, expected);
+}
+
+#[test]
+fn takes_a_small_definition() {
+    check(str::to_owned, &[]);
+}
+
+#[test]
+fn reports_all_mistakes_at_once() {
+    check(
+        |good| {
+            good.replace("id = \"toy\"", "id = 5")
+                .replace("name = \"Toy\"\n", "speed = 3\n")
+                .replace("\"file\"", "\"dir\"")
+        },
+        &[
+            "toy.toml: id: invalid type: integer `5`, expected a string",
+            "toy.toml: name: missing",
+            "toy.toml: entry: unknown variant `dir`, expected one of `none`, `file`, `class`",
+            "toy.toml: speed: no such key",
+        ],
+    );
+}
+
+#[test]
+fn reports_unknown_placeholders_and_bad_values() {
+    check(
+        |good| {
+            good.replace("{entry}", "{class}")
+                .replace("\"/usr/bin/toy\"", "\"toy\"")
+                .replace("[\"toy\"]", "[\".toy\"]")
+                + "\n[amounts]\nheap = { at_least_mib = 5, at_most_mib = 2 }\n"
+        },
+        &[
+            "toy.toml: extensions: \".toy\": write it without dots",
+            "toy.toml: programs.toy: \".toy\" is not absolute",
+            "toy.toml: amounts.heap: the name must end in _mib, _kib or _bytes",
+            "toy.toml: amounts.heap: needs 0 <= at_least_mib <= at_most_mib and of_memory >= 0",
+            "toy.toml: run.args: nothing is called {class}",
+        ],
+    );
+}
+
+#[test]
+fn reports_mistakes_in_what_is_to_be_prepared() {
+    let prepare = |name: &str, used: &str| {
+        format!(
+            "\n[[prepare]]\nname = \"{name}\"\nlists.{name} = [\"{{{used}}}\"]\ncommands = [[\"{{toy}}\", \"{{out}}\"]]\n"
+        )
+    };
+    let uses = |good: &str| good.replace("\"{entry}\"", "\"{entry}\", \"{words}\"");
+    check(|good| uses(good) + &prepare("words", "prepared"), &[]);
+    check(
+        |good| good.to_owned() + &prepare("toy", "word"),
+        &[
+            "toy.toml: prepare.lists: \"toy\" is taken",
+            "toy.toml: prepare.lists: nothing is called {word}",
+        ],
+    );
+    check(uses, &["toy.toml: run.args: nothing is called {words}"]);
+}
+
+#[test]
+fn names_the_line_of_a_syntax_error() {
+    let mistakes = read("toy.toml", "id = \"x\"\nname = \n").unwrap_err();
+    assert!(
+        mistakes[0].to_string().starts_with("toy.toml: line 2: "),
+        "{}",
+        mistakes[0]
+    );
+}
