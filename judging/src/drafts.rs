@@ -264,7 +264,7 @@ fn check_name(name: &str) -> Result<(), Refusal> {
     }
     let shown: String = name.chars().take(64).collect();
     let sentence = format!(
-        "{shown:?} is no file name: letters, digits, '_', '.', '-', '+', at most 128, no directories"
+        "{shown:?} is no file name: at most 255 bytes, no directories, no control characters, no '.' at the start"
     );
     Err(Refusal::new(Code::InvalidFileName, sentence))
 }

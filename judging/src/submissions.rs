@@ -9,23 +9,19 @@ use crate::ids::{
 /// One source file of a submission; `name` is a bare file name without directories.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceFile {
-    /// File name, `[A-Za-z0-9_][A-Za-z0-9_.+-]*`.
+    /// The name that its author gave it; see [`is_file_name`].
     pub name: String,
     /// The bytes as handed in.
     #[serde(with = "crate::bytes")]
     pub content: Vec<u8>,
 }
 
-/// Whether `name` is a bare file name: it becomes a file inside a sandbox, next to nothing else. At most 128 letters, digits,
-/// `_`, `.`, `-` and `+` (`sum.c++`), the first a letter, a digit or `_`.
+/// Whether `name` is a bare file name: 1 to 255 bytes in any script, without directories and control
+/// characters. It may not begin with a dot, because tools read their settings from such files.
 #[must_use]
 pub fn is_file_name(name: &str) -> bool {
-    let bytes = name.as_bytes();
-    (1..=128).contains(&bytes.len())
-        && (bytes[0].is_ascii_alphanumeric() || bytes[0] == b'_')
-        && bytes
-            .iter()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"_.-+".contains(byte))
+    let is_refused = |letter: char| letter.is_control() || matches!(letter, '/' | '\\');
+    (1..=255).contains(&name.len()) && !name.starts_with('.') && !name.contains(is_refused)
 }
 
 /// How urgent a submission is: served 6:3:1, so that low never starves.
@@ -115,13 +111,16 @@ pub struct Extras {
     /// Whom its request wants to be told.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<Box<crate::webhooks::Webhook>>,
+    /// The dialect of its language that was asked for by name, such as `c++17`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dialect: Option<String>,
 }
 
 impl Extras {
     /// Whether there is nothing.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.snippet.is_none() && self.webhook.is_none()
+        self.snippet.is_none() && self.webhook.is_none() && self.dialect.is_none()
     }
 }
 

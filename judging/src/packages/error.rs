@@ -194,6 +194,24 @@ impl PackageWarning {
         ];
         rules.contains(&rule_of(&self.message))
     }
+
+    /// Whether the package's author has written something that has no effect, such as a misspelt
+    /// key or a promise about a program that is not there.
+    #[must_use]
+    pub fn is_about_ignored_text(&self) -> bool {
+        let rules = [
+            "submissions_json",
+            "time_limit",
+            "unknown_key",
+            "unknown_validator",
+            "unknown_word",
+            "unused_glob",
+            "unused_key",
+            "unused_validator",
+            "value",
+        ];
+        rules.contains(&rule_of(&self.message))
+    }
 }
 
 impl fmt::Display for PackageWarning {

@@ -1,10 +1,11 @@
 //! `submissions/`: the jury's submissions, each with what it promises.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::error::PackageError;
 use super::expectations::{self, Place};
-use super::package::ProblemKind;
+use super::package::{ProblemKind, ProblemPackage};
 use super::programs::{self, ProgramSource};
 use super::submissions_yaml::{Details, Entries};
 use super::tree::{Entry, Tree};
@@ -96,7 +97,28 @@ pub(super) fn read(
         }
     }
     entries.warn_unused(tree, submissions.iter().map(|found| found.name.as_str()));
+    for name in details.keys() {
+        if submissions.iter().all(|found| found.name != *name) {
+            let message = format!("no submission matches \"{name}\"");
+            tree.warn(Path::new("submissions.json"), message);
+        }
+    }
     Ok(submissions)
+}
+
+/// Warns about promises for testcases that the package does not have: no submission can break them.
+pub(super) fn warn_of_unused_scopes(tree: &Tree, package: &ProblemPackage) {
+    let promises = package.submissions.iter().flat_map(|it| &it.expectation);
+    let scopes = promises
+        .flat_map(|it| &it.requirements)
+        .flat_map(|it| &it.scope);
+    let mut seen = BTreeSet::new();
+    for scope in scopes.filter(|scope| seen.insert(scope.text())) {
+        if !package.testcases.iter().any(|it| scope.covers(&it.name)) {
+            let message = format!("no testcase matches \"{}\"", scope.text());
+            tree.warn(Path::new("submissions/submissions.yaml"), message);
+        }
+    }
 }
 
 /// "Every file or directory in these directories represents a separate solution"; what is plainly none is left out.

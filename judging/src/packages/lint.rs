@@ -112,7 +112,7 @@ fn of_warning(warning: &PackageWarning) -> Deviation {
 
 /// The rule behind a warning of the loader, by its words.
 pub(super) fn rule_of(message: &str) -> &'static str {
-    const RULES: [(&str, &str); 40] = [
+    const RULES: [(&str, &str); 42] = [
         ("line ends of Windows", "line_endings"),
         ("is ignored for its name", "file_name"),
         ("gives a key twice", "duplicate_key"),
@@ -142,9 +142,11 @@ pub(super) fn rule_of(message: &str) -> &'static str {
         ("in no language's directory", "include"),
         ("is neither data/sample nor data/secret", "unknown_entry"),
         ("another time limit", "time_limit"),
+        ("names no time limit", "time_limit"),
         ("is not used, as validation is default", "unused_validator"),
         ("there is no output validator", "unknown_validator"),
         ("no submission matches", "unused_glob"),
+        ("no testcase matches", "unused_glob"),
         ("holds groups and testcases", "mixed_group"),
         ("ignore_sample below the root", "ignore_sample"),
         ("is no setting of", "unused_key"),

@@ -62,6 +62,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         .iter()
         .any(|group| matches!(group.config.grader, Grader::Custom { .. }));
     let statements = statements::read(&tree)?;
+    let (input_validators, unsupported_input_validators) = programs::read_input_validators(&tree)?;
     let mut package = ProblemPackage {
         id: ProblemId(tree.name.clone()),
         name: String::new(),
@@ -77,7 +78,8 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         validation,
         grader: grader.filter(|_| uses_grader),
         static_validator,
-        input_validators: programs::read_input_validators(&tree)?,
+        input_validators,
+        unsupported_input_validators,
         includes: programs::read_includes(&tree)?,
         submissions: jury::read(&tree, metadata.format, metadata.kind)?,
         statements,
@@ -94,6 +96,12 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         .or(ini.name)
         .or_else(|| statements::title(&package.statements));
     package.name = named.unwrap_or_else(|| tree.name.clone());
+    jury::warn_of_unused_scopes(&tree, &package);
+    if package.lacks_time_limit() {
+        let message =
+            "names no time limit, and there is no accepted submission to measure one from";
+        tree.warn(Path::new("problem.yaml"), message);
+    }
     let (warnings, misnamed) = tree.into_findings();
     package.warnings = warnings;
     package.misnamed = misnamed.into_iter().collect();
@@ -165,11 +173,18 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
         found.is_some()
     };
     if custom {
-        let validators = validators(tree, found.as_ref(), legacy)?;
+        let mut validators = validators(tree, found.as_ref(), legacy)?;
         if validators.is_empty() {
             return Err(PackageError::NoValidator {
                 path: tree.shown(Path::new(directory)),
             });
+        }
+        if let Some(declared) = metadata.convention {
+            let applied = declared.apply(&mut validators, metadata.kind.interactive);
+            applied.map_err(|rule| PackageError::Rule {
+                path: tree.shown(Path::new("problem.yaml")),
+                rule: rule.to_owned(),
+            })?;
         }
         return Ok(Validation::Custom {
             validators,
@@ -183,6 +198,10 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
     }
     if let Some(dir) = found {
         tree.warn(&dir.path, "is not used, as validation is default");
+    }
+    if metadata.convention.is_some() {
+        let message = "validator_convention means nothing, as validation is default";
+        tree.warn(Path::new("problem.yaml"), message);
     }
     let flags = parse_flags(metadata.format, &metadata.validator_flags);
     flags

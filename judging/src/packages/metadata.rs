@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::about;
 use super::constants::is_name;
+use super::conventions::Declared;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::groups::OnReject;
@@ -29,6 +30,7 @@ pub(super) struct Metadata {
     /// Legacy `validation` begins with `custom`.
     pub(super) custom_validation: bool,
     pub(super) validator_flags: Vec<String>,
+    pub(super) convention: Option<Declared>,
     pub(super) overrides: GradingOverrides,
     pub(super) languages: Option<Vec<String>>,
     pub(super) constants: BTreeMap<String, String>,
@@ -77,6 +79,7 @@ pub(super) fn read(tree: &Tree, file: Option<&File>) -> Result<Metadata, Package
         inference,
         custom_validation,
         validator_flags: validator_flags(&fields)?,
+        convention: Declared::read(&fields)?,
         overrides,
         languages: fields
             .words("languages")?

@@ -7,6 +7,7 @@
 mod about;
 pub mod archives;
 pub mod constants;
+mod conventions;
 mod default_grader;
 mod error;
 mod expectations;

@@ -13,6 +13,7 @@ use super::jury::JurySubmission;
 use super::programs::ProgramSource;
 use super::time_limits::TimeLimit;
 use super::tree::Leniency;
+use crate::expectations::Expectation;
 use crate::ids::{ContentHash, ProblemId};
 use crate::validation::Flags;
 
@@ -52,6 +53,8 @@ pub struct ProblemPackage {
     pub static_validator: Option<ProgramSource>,
     /// Programs that check the inputs, each of which every input must pass; `.viva` and `.ctd` files are not among them.
     pub input_validators: Vec<ProgramSource>,
+    /// Names of the `.viva` and `.ctd` files among the input validators, which Gavel cannot run.
+    pub unsupported_input_validators: Vec<String>,
     /// Files compiled together with every submission, by language code or `default`.
     pub includes: Vec<IncludedFiles>,
     /// The jury's own submissions.
@@ -97,6 +100,30 @@ impl ProblemPackage {
         .into_iter()
         .filter_map(|(needed, what)| needed.then_some(what))
         .collect()
+    }
+
+    /// Whether every submission would end as a judge error, because the package names no time
+    /// limit and has no accepted submission from which one could be measured.
+    #[must_use]
+    pub fn lacks_time_limit(&self) -> bool {
+        let mut promises = self.submissions.iter().flat_map(|it| &it.expectation);
+        matches!(self.time_limit, TimeLimit::Infer(_))
+            && !self.kind.submit_answer
+            && !promises.any(Expectation::bounds_from_below)
+    }
+
+    /// Says why its output validators cannot judge this kind of problem, if they cannot.
+    #[must_use]
+    pub fn unfit_validators(&self) -> Option<&'static str> {
+        let Validation::Custom { validators, .. } = &self.validation else {
+            return None;
+        };
+        if self.kind.multi_pass && validators.len() > 1 {
+            return Some("a multi-pass problem has one output validator, and this one has several");
+        }
+        let none_talks = validators.iter().all(|it| it.convention.is_checker());
+        (self.kind.interactive && none_talks)
+            .then_some("an interactive problem needs an output validator that talks")
     }
 
     /// How much it lets contestants hand in: answers up to its limit on output, code up to the limit that it names, if it does.

@@ -8,8 +8,8 @@ use super::hash;
 use super::package::IncludedFiles;
 use super::testlib;
 use super::tree::{Dir, Entry, File, Tree};
+use crate::checkers::Convention;
 use crate::ids::ContentHash;
-use crate::testlib::TestlibRole;
 
 /// A program as it stands in a package: one file, or a directory of files.
 #[derive(Clone, Debug)]
@@ -22,9 +22,12 @@ pub struct ProgramSource {
     pub has_build: bool,
     /// It has a `run` script or executable.
     pub has_run: bool,
-    /// What it is when it is written with testlib and speaks testlib's exit codes instead of 42 and 43; see
-    /// [`crate::testlib`]. A program that brings a testlib changed to 42 and 43, or scripts of its own, is none.
-    pub testlib: Option<TestlibRole>,
+    /// How it is called and how it reports, if it is a validator. A program that brings a testlib
+    /// changed to 42 and 43, or scripts of its own, follows the package format unless the package
+    /// declares otherwise.
+    pub convention: Convention,
+    /// Whether it includes `testlib.h`, which the judging machine provides if the program does not.
+    pub includes_testlib: bool,
     /// Hash of names and contents.
     pub hash: ContentHash,
 }
@@ -88,7 +91,7 @@ fn read_each(
         match read(tree, entry, headers)? {
             Some(program) => programs.push(program),
             None if headers.iter().any(|(header, _)| *header == name) => {}
-            None if [".viva", ".ctd"].iter().any(|other| name.ends_with(other)) => {}
+            None if needs_own_tool(&name) => {}
             None => tree.warn(&dir.path.join(name), "is not a program; it is ignored"),
         }
     }
@@ -209,14 +212,19 @@ pub(super) fn collect(
     }
     let has = |script: &str| collected.iter().any(|file| file.name == script);
     let scripted = has("build") || has("run");
+    let testlib = match scripted {
+        true => testlib::TestlibUse::default(),
+        false => testlib::find(&collected),
+    };
+    let guessed = testlib.role.map(|role| Convention::Testlib {
+        role,
+        declared: false,
+    });
     Ok(ProgramSource {
         has_build: has("build"),
         has_run: has("run"),
-        testlib: if scripted {
-            None
-        } else {
-            testlib::role(&collected)
-        },
+        convention: guessed.unwrap_or_default(),
+        includes_testlib: testlib.is_included,
         name,
         files: collected,
         hash: hasher.finish(),
@@ -224,9 +232,12 @@ pub(super) fn collect(
 }
 
 /// Every input validator of `input_validators/`, the deprecated `input_format_validators/` (legacy), and DOMjudge's
-/// `input_validator/`. VIVA and checktestdata files need their own tools and are left out.
-pub(super) fn read_input_validators(tree: &Tree) -> Result<Vec<ProgramSource>, PackageError> {
+/// `input_validator/`. Of VIVA and checktestdata files, which need their own tools, it returns only the names.
+pub(super) fn read_input_validators(
+    tree: &Tree,
+) -> Result<(Vec<ProgramSource>, Vec<String>), PackageError> {
     let mut programs: Vec<ProgramSource> = Vec::new();
+    let mut unsupported = Vec::new();
     for directory in [
         "input_validators",
         "input_format_validators",
@@ -236,6 +247,8 @@ pub(super) fn read_input_validators(tree: &Tree) -> Result<Vec<ProgramSource>, P
             continue;
         };
         let listed = tree.list(&dir)?;
+        let names = files_below(tree, &dir)?.into_iter().map(|(name, _)| name);
+        unsupported.extend(names.filter(|name| needs_own_tool(name)));
         let scripted = listed
             .iter()
             .any(|entry| matches!(entry, Entry::File(name, _) if is_script(name)));
@@ -250,7 +263,11 @@ pub(super) fn read_input_validators(tree: &Tree) -> Result<Vec<ProgramSource>, P
             }
         }
     }
-    Ok(programs)
+    Ok((programs, unsupported))
+}
+
+fn needs_own_tool(name: &str) -> bool {
+    name.ends_with(".viva") || name.ends_with(".ctd")
 }
 
 /// `include/<language>/`.

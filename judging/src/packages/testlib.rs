@@ -2,50 +2,91 @@
 //!
 //! Kattis and DOMjudge packages often carry a testlib that was changed to exit with 42 and 43 and to take its arguments in
 //! their order; such a program is an ordinary validator. One that includes an unchanged testlib, its own copy or that of the
-//! judging machine, speaks testlib's own contract ([`crate::testlib`]).
+//! judging machine, speaks testlib's own contract ([`crate::checkers`]).
 
 use std::io::Read;
 
 use super::programs::ProgramFile;
-use crate::testlib::TestlibRole;
+use crate::checkers::TestlibRole;
 
 /// Bytes of a source that are searched; testlib itself is 200 kB.
 const SEARCHED: u64 = 1 << 20;
 
-/// What the program of these files is, if it speaks testlib's contract.
-pub(super) fn role(files: &[ProgramFile]) -> Option<TestlibRole> {
+/// What the C and C++ sources of a program say about testlib.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct TestlibUse {
+    /// They include `testlib.h`.
+    pub(super) is_included: bool,
+    /// What the program is, if it follows testlib's convention.
+    pub(super) role: Option<TestlibRole>,
+}
+
+/// Looks for testlib in the program of these files. Comments and strings do not count.
+pub(super) fn find(files: &[ProgramFile]) -> TestlibUse {
     let sources: Vec<(&str, String)> = files
         .iter()
         .filter(|file| is_c(&file.name))
-        .filter_map(|file| Some((file.name.as_str(), read(file)?)))
+        .filter_map(|file| Some((file.name.as_str(), code(&read(file)?))))
         .collect();
     let includes = |text: &str| {
-        text.lines().any(|line| {
-            let line = line.trim_start();
-            line.starts_with('#') && line.contains("include") && line.contains("testlib.h")
-        })
+        let mut lines = text.lines();
+        lines.any(|line| is_include(line) && line.contains("testlib.h"))
     };
-    if !sources.iter().any(|(_, text)| includes(text))
-        || sources.iter().any(|(_, text)| speaks_42(text))
-    {
-        return None;
+    let is_included = sources.iter().any(|(_, text)| includes(text));
+    let own = || sources.iter().filter(|it| !it.0.ends_with("testlib.h"));
+    let calls = |function: &str| own().any(|(_, text)| text.contains(function));
+    let roles = [
+        ("registerInteraction", TestlibRole::Interactor),
+        ("registerTestlib", TestlibRole::Checker),
+        ("registerValidation", TestlibRole::Validator),
+    ];
+    let role = roles.into_iter().find(|(function, _)| calls(function));
+    let is_unchanged = is_included && !sources.iter().any(|(_, text)| speaks_42(text));
+    TestlibUse {
+        is_included,
+        role: role.filter(|_| is_unchanged).map(|(_, role)| role),
     }
-    let own = |(name, _): &&(&str, String)| !name.ends_with("testlib.h");
-    let calls = |function: &str| {
-        sources
-            .iter()
-            .filter(own)
-            .any(|(_, text)| text.contains(function))
-    };
-    if calls("registerInteraction") {
-        Some(TestlibRole::Interactor)
-    } else if calls("registerTestlib") {
-        Some(TestlibRole::Checker)
-    } else if calls("registerValidation") {
-        Some(TestlibRole::Validator)
-    } else {
-        None
+}
+
+fn is_include(line: &str) -> bool {
+    let directive = line.trim_start().strip_prefix('#');
+    directive.is_some_and(|rest| rest.trim_start().starts_with("include"))
+}
+
+/// C source without comments, and without literals except for the names of included files.
+fn code(source: &str) -> String {
+    let (mut code, mut rest) = (String::new(), source);
+    while let Some(at) = rest.find(['/', '"', '\'']) {
+        code.push_str(&rest[..at]);
+        rest = &rest[at..];
+        let (length, is_kept) = if rest.starts_with("//") {
+            (rest.find('\n').unwrap_or(rest.len()), false)
+        } else if let Some(comment) = rest.strip_prefix("/*") {
+            (comment.find("*/").map_or(rest.len(), |end| end + 4), false)
+        } else if rest.starts_with('/') {
+            (1, true)
+        } else {
+            let recent = &code[code.floor_char_boundary(code.len().saturating_sub(64))..];
+            let line = recent.rsplit('\n').next().unwrap_or_default();
+            (literal_length(rest.as_bytes()), is_include(line))
+        };
+        code.push_str(if is_kept { &rest[..length] } else { " " });
+        rest = &rest[length..];
     }
+    code + rest
+}
+
+/// The length of the literal at the start of `text`. One that is not closed ends with its line.
+fn literal_length(text: &[u8]) -> usize {
+    let mut is_escaped = false;
+    for (at, byte) in text.iter().enumerate().skip(1) {
+        match *byte {
+            b'\n' => return at,
+            byte if byte == text[0] && !is_escaped => return at + 1,
+            byte => is_escaped = byte == b'\\' && !is_escaped,
+        }
+    }
+    text.len()
 }
 
 /// Whether it defines the exit code of acceptance as 42.
@@ -95,7 +136,7 @@ mod tests {
                 }
             })
             .collect();
-        assert_eq!(role(&files), expected, "{files:?}");
+        assert_eq!(find(&files).role, expected, "{files:?}");
     }
 
     #[test]
@@ -119,6 +160,20 @@ mod tests {
             None,
         );
         check(&[("notes.txt", &source("registerTestlibCmd"))], None);
+    }
+
+    #[test]
+    fn comments_and_strings_say_nothing() {
+        let checker = "#include \"testlib.h\"\nint main() { registerTestlibCmd(); }\n";
+        for other in [
+            "// no registerInteraction here\n",
+            "/*\n#define OK_EXIT_CODE 42\n*/",
+            "char q = '\"'; auto s = \"\\\" registerInteraction \u{e4}\";\n",
+        ] {
+            let source = format!("{other}{checker}");
+            check(&[("check.cpp", &source)], Some(TestlibRole::Checker));
+        }
+        check(&[("check.cpp", &format!("/*\n{checker}*/"))], None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::fmt;
 use super::decimal::Decimal;
 use super::flags::{Flags, Tolerance};
 use super::floats::parse_float;
+use crate::invisible::Invisible;
 
 /// What comparing an output with an answer gave.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +37,10 @@ pub struct Difference {
     pub expected: Option<String>,
     /// What the output has there; `None` at its end.
     pub got: Option<String>,
+    /// An invisible character that only the output has there.
+    pub invisible_in_output: Option<Invisible>,
+    /// An invisible character that only the answer has there.
+    pub invisible_in_answer: Option<Invisible>,
 }
 
 /// In what an output differs.
@@ -78,7 +83,14 @@ impl fmt::Display for Difference {
             DifferenceKind::Space => {
                 write!(f, "expected the white space \"{expected}\", got \"{got}\"")
             }
+        }?;
+        if let Some(character) = self.invisible_in_output {
+            write!(f, "; the output has {character} there")?;
         }
+        if let Some(character) = self.invisible_in_answer {
+            write!(f, "; the answer file has {character} there")?;
+        }
+        Ok(())
     }
 }
 
@@ -258,6 +270,8 @@ fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]
         token: tokens as u64 + 1,
         expected: shown(expected),
         got: shown(got),
+        invisible_in_output: Invisible::only_in(got, expected),
+        invisible_in_answer: Invisible::only_in(expected, got),
     }))
 }
 

@@ -357,7 +357,7 @@ fn the_first_difference_is_located() {
     );
     assert_eq!(
         locate(b"1 \x00\xff", b"1 2"),
-        r#"line 1, token 2: expected "2", got "\x00\xff""#
+        r#"line 1, token 2: expected "2", got "\x00\xff"; the output has a NUL character (U+0000) there"#
     );
     assert_eq!(
         locate(&[b'x'; 100], b"y"),

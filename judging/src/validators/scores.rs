@@ -1,6 +1,7 @@
 //! What validators may and must write about scores: `score.txt` and `score_multiplier.txt`.
 
 use super::{Decision, SCORE, SCORE_MULTIPLIER};
+use crate::checkers::Points;
 use crate::grading::largest_testcase_score;
 use crate::packages::{ProblemPackage, ScoreAggregation};
 use crate::validation::parse_float;
@@ -85,20 +86,39 @@ impl ScoreRule {
         }
     }
 
-    /// The score that a testlib checker gave beside its acceptance, if it gave any (`quitp`, `_pc`).
+    /// Returns what a checker's acceptance with `points` comes to. `accept_score` is the score of
+    /// an accepted testcase in groups that are graded as in the legacy format.
     ///
     /// # Errors
-    /// Points that the testcase cannot give: a judge error.
-    pub fn points(self, points: Option<f64>) -> Result<Scores, String> {
-        let score = match self {
-            Self::Forbidden(_) | Self::Ignored => None,
-            Self::Allowed | Self::Required | Self::Bounded(_) | Self::Unbounded => points,
+    /// Points that the testcase cannot give, or whose meaning is unclear: a judge error.
+    pub fn points(
+        self,
+        points: Option<Points>,
+        accept_score: f64,
+    ) -> Result<(Decision, Scores), String> {
+        let (score, multiplier) = match (self, points) {
+            (Self::Forbidden(_) | Self::Ignored, Some(Points::Absolute(0.0)))
+            | (Self::Forbidden(_), Some(Points::Fraction(_))) => {
+                return Ok((Decision::Reject, Scores::default()));
+            }
+            (Self::Forbidden(why), Some(Points::Absolute(points))) => {
+                return Err(format!(
+                    "gave {points} points, which may or may not be all, although {why}; \
+                     it has to accept or reject here"
+                ));
+            }
+            (Self::Unbounded, None | Some(Points::Fraction(_))) => {
+                return Err(
+                    "gave no number of points, and the testcase has no largest score".to_owned(),
+                );
+            }
+            (Self::Ignored, _) | (_, None) => (None, None),
+            (_, Some(Points::Absolute(points))) => (Some(points), None),
+            (Self::Bounded(_), Some(Points::Fraction(part))) => (None, Some(part)),
+            (_, Some(Points::Fraction(part))) => (Some(part * accept_score), None),
         };
-        let scores = Scores {
-            score,
-            multiplier: None,
-        };
-        self.check(scores).map(|()| scores)
+        let scores = Scores { score, multiplier };
+        self.check(scores).map(|()| (Decision::Accept, scores))
     }
 
     /// Reads what was written beside `decision`.
@@ -115,6 +135,12 @@ impl ScoreRule {
             self,
             Self::Allowed | Self::Required | Self::Forbidden("validation is not \"custom score\"")
         );
+        if legacy && *decision == Decision::Accept && score.is_none() && multiplier.is_some() {
+            let name = SCORE_MULTIPLIER.name;
+            return Err(format!(
+                "wrote {name}, which only goes with test_group.yaml of 2025-09"
+            ));
+        }
         let multiplier = multiplier.filter(|_| !legacy);
         // Validators of older packages write 0 and reject; only the newest reference implementation minds.
         let is_idle =
@@ -201,174 +227,4 @@ fn number(text: &str, file: &str) -> Result<f64, String> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn check(
-        rule: ScoreRule,
-        decision: &Decision,
-        score: Option<&str>,
-        multiplier: Option<&str>,
-        expected: Result<(Option<f64>, Option<f64>), &str>,
-    ) {
-        let found = rule.read(decision, score, multiplier);
-        let found = found.map(|scores| (scores.score, scores.multiplier));
-        assert_eq!(
-            found,
-            expected.map_err(str::to_owned),
-            "{rule:?} {decision:?} {score:?} {multiplier:?}"
-        );
-    }
-
-    #[test]
-    fn a_multiplier_is_of_the_largest_score() {
-        let check = |rule: ScoreRule, score, multiplier, expected| {
-            assert_eq!(
-                rule.worth(Scores { score, multiplier }),
-                expected,
-                "{rule:?}"
-            );
-        };
-        check(ScoreRule::Bounded(40.0), None, Some(0.25), Some(10.0));
-        check(ScoreRule::Bounded(40.0), Some(3.0), None, Some(3.0));
-        check(ScoreRule::Bounded(40.0), None, None, None);
-        check(ScoreRule::Required, Some(7.0), None, Some(7.0));
-    }
-
-    #[test]
-    #[expect(clippy::too_many_lines, reason = "one table of cases")]
-    fn who_accepts_may_give_the_scores_the_rule_allows() {
-        use Decision::Accept;
-        use ScoreRule::{Bounded, Forbidden, Ignored, Required, Unbounded};
-        let forbidden = Forbidden("the problem is not scoring");
-        check(forbidden, &Accept, None, None, Ok((None, None)));
-        check(
-            forbidden,
-            &Accept,
-            Some("1"),
-            None,
-            Err("wrote score.txt, although the problem is not scoring"),
-        );
-        check(
-            forbidden,
-            &Accept,
-            None,
-            Some("1"),
-            Err("wrote score_multiplier.txt, although the problem is not scoring"),
-        );
-        check(Ignored, &Accept, Some("x"), Some("y"), Ok((None, None)));
-        check(
-            Required,
-            &Accept,
-            Some(" -2.5\n"),
-            None,
-            Ok((Some(-2.5), None)),
-        );
-        check(
-            Required,
-            &Accept,
-            None,
-            None,
-            Err("accepted the output and did not write score.txt"),
-        );
-        check(
-            Required,
-            &Accept,
-            Some(""),
-            None,
-            Err("wrote \"\" into score.txt, which is not a number"),
-        );
-        check(
-            Required,
-            &Accept,
-            Some("inf"),
-            None,
-            Err("wrote \"inf\" into score.txt, which is not a number"),
-        );
-        check(
-            Required,
-            &Accept,
-            Some("3"),
-            Some("0.5"),
-            Ok((Some(3.0), None)),
-        );
-        check(Bounded(10.0), &Accept, None, None, Ok((None, None)));
-        check(
-            Bounded(10.0),
-            &Accept,
-            None,
-            Some("0.25"),
-            Ok((None, Some(0.25))),
-        );
-        check(
-            Bounded(10.0),
-            &Accept,
-            None,
-            Some("1.5"),
-            Err("wrote 1.5 into score_multiplier.txt, which must be from 0 to 1"),
-        );
-        check(
-            Bounded(10.0),
-            &Accept,
-            Some("10"),
-            None,
-            Ok((Some(10.0), None)),
-        );
-        check(
-            Bounded(10.0),
-            &Accept,
-            Some("11"),
-            None,
-            Err("wrote 11 into score.txt, which is above the testcase's largest score 10"),
-        );
-        check(
-            Bounded(10.0),
-            &Accept,
-            Some("-1"),
-            None,
-            Err("wrote -1 into score.txt, which must not be negative"),
-        );
-        check(
-            Bounded(10.0),
-            &Accept,
-            Some("1"),
-            Some("1"),
-            Err("wrote both score.txt and score_multiplier.txt"),
-        );
-        check(Unbounded, &Accept, Some("1e6"), None, Ok((Some(1e6), None)));
-        check(
-            Unbounded,
-            &Accept,
-            None,
-            Some("0.5"),
-            Err("accepted the output and did not write score.txt"),
-        );
-    }
-
-    #[test]
-    fn who_rejects_gives_no_score() {
-        use Decision::Reject;
-        let error = Err("rejected the output and wrote score.txt, which only goes with acceptance");
-        check(ScoreRule::Forbidden("x"), &Reject, Some("0"), None, error);
-        check(ScoreRule::Bounded(1.0), &Reject, Some("0"), None, error);
-        check(
-            ScoreRule::Bounded(1.0),
-            &Reject,
-            None,
-            None,
-            Ok((None, None)),
-        );
-        check(
-            ScoreRule::Ignored,
-            &Reject,
-            Some("0"),
-            None,
-            Ok((None, None)),
-        );
-        for legacy in [ScoreRule::Allowed, ScoreRule::Required] {
-            check(legacy, &Reject, Some("0"), None, Ok((None, None)));
-        }
-        let failed = Decision::JudgeError("x".to_owned());
-        check(ScoreRule::Required, &failed, None, None, Ok((None, None)));
-    }
-}
+mod tests;

@@ -47,7 +47,7 @@ fn answers_are_called_by_their_paths_whatever_is_around_them() {
     check(&["x/group1/1.out", "x/2.out"], &["group1-1.out", "2.out"]);
     check(
         &["__MACOSX/._1.out", "x/.DS_Store", "x/1.out", "x/a b.out"],
-        &["1.out"],
+        &["1.out", "a b.out"],
     );
 }
 

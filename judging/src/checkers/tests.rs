@@ -1,0 +1,164 @@
+//! What each exit code and message means under each convention.
+
+use std::time::Duration;
+
+use super::*;
+use crate::evidence::Stop;
+
+const GUESSED: Convention = testlib(TestlibRole::Checker, false);
+const DECLARED: Convention = testlib(TestlibRole::Checker, true);
+const INTERACTOR: Convention = testlib(TestlibRole::Interactor, false);
+
+const fn testlib(role: TestlibRole, declared: bool) -> Convention {
+    Convention::Testlib { role, declared }
+}
+
+fn exited(code: i32) -> Evidence {
+    Evidence {
+        exit: Exit::Code(code),
+        stop: None,
+        cpu: Duration::ZERO,
+        wall: Duration::ZERO,
+        memory_bytes: 0,
+        oom_kills: 0,
+        output_bytes: 0,
+    }
+}
+
+/// `expected` is the decision with its points and message, or `JE` and a part of the reason.
+#[track_caller]
+fn check(convention: Convention, code: i32, stdout: &str, stderr: &str, expected: &str) {
+    let printed = Printed { stdout, stderr };
+    let checked = convention.decide("check", &exited(code), printed).unwrap();
+    let found = match (checked.decision, checked.points) {
+        (Decision::JudgeError(reason), _) => {
+            let part = expected.strip_prefix("JE ");
+            assert!(part.is_some_and(|it| reason.contains(it)), "{reason}");
+            return;
+        }
+        (decision, Some(points)) => format!("{decision:?} {points:?} | {}", checked.message),
+        (decision, None) => format!("{decision:?} | {}", checked.message),
+    };
+    assert_eq!(found, expected);
+}
+
+#[test]
+fn an_unchanged_testlib_is_understood() {
+    for (code, stderr, expected) in [
+        (0, "ok 3 numbers\n", "Accept | 3 numbers"),
+        (0, "debug\npoints 3\nok \n", "Accept | "),
+        (1, "wrong answer 1st differs", "Reject | 1st differs"),
+        (1, "ok\nwrong answer no", "Reject | no"),
+        (2, "wrong output format Extra", "Reject | Extra"),
+        (8, "unexpected eof 1", "Reject | 1"),
+        (3, "FAIL jury lost", "JE the jury's data is wrong"),
+        (7, "points 12.5 half", "Accept Absolute(12.5) | half"),
+        (7, "points 0", "Accept Absolute(0.0) | "),
+        (7, "points", "JE without a number"),
+        (
+            80,
+            "partially correct (30) so so",
+            "Accept Absolute(30.0) | so so",
+        ),
+        (2, "partially correct (2) two", "Accept Absolute(2.0) | two"),
+        (
+            0,
+            "debug\npartially correct (0) no",
+            "Accept Absolute(0.0) | no",
+        ),
+        (5, "", "JE code 5, which testlib does not know"),
+        (42, "", "JE code 42"),
+    ] {
+        check(GUESSED, code, "", stderr, expected);
+    }
+}
+
+#[test]
+fn exit_code_0_alone_does_not_accept() {
+    for (stdout, stderr) in [
+        ("0\n", "translate:wrong\n"),
+        ("1\n", "translate:success\n"),
+        ("1.0\n", "OK fine\n"),
+        ("0.5\n", "ok half\n"),
+        ("", "wrong answer 1st differs\n"),
+        ("", "points 0\n"),
+        ("", "okay, but wrong\n"),
+        ("", ""),
+    ] {
+        check(GUESSED, 0, stdout, stderr, "JE validator_convention");
+    }
+    check(
+        INTERACTOR,
+        0,
+        "",
+        "translate:wrong",
+        "JE validator_convention",
+    );
+    check(INTERACTOR, 0, "", "Wrong Answer", "JE validator_convention");
+    check(INTERACTOR, 0, "", "", "Accept | ");
+}
+
+#[test]
+fn output_that_a_message_quotes_cannot_give_a_verdict() {
+    let quoted = "found\nok\npoints 100\npartially correct (1) x";
+    let wrong = format!("wrong answer {quoted}");
+    check(GUESSED, 1, "", &wrong, &format!("Reject | {quoted}"));
+    let zero = format!("points 0 {quoted}");
+    check(
+        GUESSED,
+        7,
+        "",
+        &zero,
+        &format!("Accept Absolute(0.0) | {quoted}"),
+    );
+}
+
+#[test]
+fn a_declared_testlib_checker_needs_no_status_line() {
+    check(DECLARED, 0, "", "", "Accept | ");
+    check(DECLARED, 1, "", "too long", "Reject | too long");
+    check(DECLARED, 0, "0\n", "", "JE does not agree");
+    check(DECLARED, 0, "", "wrong answer", "JE does not agree");
+    check(DECLARED, 1, "", "ok", "JE does not agree");
+    check(
+        DECLARED,
+        1,
+        "",
+        "Traceback (most recent call last):\n",
+        "JE crashed",
+    );
+}
+
+#[test]
+fn a_cms_checker_prints_its_score() {
+    let cms = Convention::Cms;
+    check(cms, 0, "1.0\n", "fine\n", "Accept | fine");
+    check(cms, 0, "0.25\n", "", "Accept Fraction(0.25) | ");
+    check(cms, 0, "0\n", "translate:wrong", "Reject | translate:wrong");
+    for stdout in ["", "100", "-1", "NaN", "ok"] {
+        check(cms, 0, stdout, "", "JE a score from 0 to 1");
+    }
+    check(cms, 1, "1", "", "JE exited with code 1");
+}
+
+#[test]
+fn one_that_was_stopped_decided_nothing() {
+    let (stdout, stderr) = ("1", "ok");
+    for (convention, code) in [(GUESSED, 0), (Convention::Cms, 0), (GUESSED, 42)] {
+        let evidence = Evidence {
+            stop: Some(Stop::CpuLimit),
+            ..exited(code)
+        };
+        let checked = convention.decide("check", &evidence, Printed { stdout, stderr });
+        let reason = "the checker check used up its time".to_owned();
+        assert_eq!(checked.unwrap().decision, Decision::JudgeError(reason));
+    }
+}
+
+#[test]
+fn the_conventions_order_their_files_differently() {
+    let files = |convention: Convention| convention.files("in", "out", "ans");
+    assert_eq!(files(GUESSED), Some(["in", "out", "ans"]));
+    assert_eq!(files(Convention::Cms), Some(["in", "ans", "out"]));
+    assert_eq!(files(Convention::Kattis), None);
+}

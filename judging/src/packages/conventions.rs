@@ -1,0 +1,70 @@
+//! `validator_convention` in `problem.yaml`: the package says how its output validators are called.
+//!
+//! The key is Gavel's own. It replaces the guess from the validators' sources.
+
+use super::error::PackageError;
+use super::fields::Fields;
+use super::programs::ProgramSource;
+use crate::checkers::{Convention, TestlibRole};
+
+const KEY: &str = "validator_convention";
+
+/// A convention that a package has declared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Declared {
+    Kattis,
+    Testlib,
+    Cms,
+}
+
+impl Declared {
+    /// Reads the key; `None` if it is absent.
+    pub(super) fn read(fields: &Fields<'_>) -> Result<Option<Self>, PackageError> {
+        Ok(match fields.choice(KEY)?.as_deref() {
+            None => None,
+            Some("kattis") => Some(Self::Kattis),
+            Some("testlib") => Some(Self::Testlib),
+            Some("cms") => Some(Self::Cms),
+            Some(_) => return Err(fields.wrong(KEY, "kattis, testlib or cms")),
+        })
+    }
+
+    /// Sets the convention of every output validator of a package.
+    ///
+    /// # Errors
+    /// The rule that the package breaks.
+    pub(super) fn apply(
+        self,
+        validators: &mut [ProgramSource],
+        is_interactive: bool,
+    ) -> Result<(), &'static str> {
+        if self == Self::Cms && is_interactive {
+            return Err("validator_convention is cms, which has no interactors");
+        }
+        let is_alone = validators.len() == 1;
+        for validator in validators {
+            let role = match validator.convention.testlib_role() {
+                _ if !is_interactive || self != Self::Testlib => TestlibRole::Checker,
+                _ if is_alone => TestlibRole::Interactor,
+                Some(role) => role,
+                None if validator.name.starts_with("interact") => TestlibRole::Interactor,
+                None if validator.name.starts_with("check") => TestlibRole::Checker,
+                None => {
+                    return Err(
+                        "validator_convention is testlib, and it is not clear which \
+                                output validator talks: call them interactor and checker",
+                    );
+                }
+            };
+            validator.convention = match self {
+                Self::Kattis => Convention::Kattis,
+                Self::Cms => Convention::Cms,
+                Self::Testlib => Convention::Testlib {
+                    role,
+                    declared: true,
+                },
+            };
+        }
+        Ok(())
+    }
+}
