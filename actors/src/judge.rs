@@ -23,11 +23,16 @@ mod options;
 mod output;
 mod pass;
 mod placing;
+pub mod preflight;
 mod prepared;
 mod program;
 mod progress;
 #[cfg(test)]
+mod real_checkers;
+#[cfg(test)]
 mod real_kinds;
+#[cfg(test)]
+mod real_memory;
 #[cfg(test)]
 mod real_sources;
 #[cfg(test)]

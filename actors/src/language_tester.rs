@@ -16,7 +16,7 @@ use sandboxes::sandbox::{Sandbox, Slot, Wall, WallError, in_full};
 
 use crate::pool::{PoolClosed, PoolHandle, Pools, SlotLease, Urgency};
 use crate::supervision::Supervision;
-use crate::toolchains::{NoToolchain, Tested, ToolchainState};
+use crate::toolchains::{NoToolchain, Tested, ToolchainState, Toolchains};
 
 /// Messages that may wait; all of them start the same work anew.
 const MAILBOX: usize = 16;
@@ -24,6 +24,9 @@ const MAILBOX: usize = 16;
 const TRIES: u32 = 3;
 /// How long until a broken self-test is repeated in the background; doubles each time, up to the second number.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
+
+/// How often the files of all toolchains are looked at. A judgement also looks at those of its own.
+const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How often it is looked which languages are used.
 const USED: Duration = Duration::from_millis(500);
@@ -40,6 +43,7 @@ impl SlotLease {
         let toolchains = self.pool().toolchains();
         let tested = toolchains.tested(name).ok_or_else(unknown)?;
         let id = || tested.language.id.clone();
+        toolchains.refresh(tested);
         loop {
             match tested.state() {
                 ToolchainState::On { toolchain, .. } => return Ok(toolchain),
@@ -63,6 +67,7 @@ async fn test(tested: &Tested, lease: &SlotLease) -> Result<(), String> {
     if !tested.is_open() {
         return Ok(());
     }
+    lease.pool().toolchains().begin_test(tested);
     match try_out(&tested.language, lease).await {
         Ok(result) => {
             lease.pool().toolchains().enter(tested, result);
@@ -157,18 +162,45 @@ impl LanguageTester {
     }
 }
 
-/// Tests all languages, and repeats self-tests that failing sandboxes broke. While a pool's breaker is open, it gives out no slot, so its
-/// languages wait until its sandboxes work again. Then prepares toolchains, those that were interrupted again.
+/// Tests all languages and prepares their toolchains, and does so again whenever their files change.
+/// Self-tests that failing sandboxes broke and preparations that were interrupted are repeated. While
+/// a pool's breaker is open, it gives out no slot, so its languages wait until its sandboxes work.
 async fn sweep(pools: Vec<PoolHandle>) {
     let mut pause = PAUSE.0;
-    while let Ok(false) = test_all(&pools).await {
-        tokio::time::sleep(pause).await;
-        pause = PAUSE.1.min(pause * 2);
+    loop {
+        match test_and_prepare(&pools).await {
+            Err(PoolClosed) => return,
+            Ok(true) => {
+                pause = PAUSE.0;
+                wait_for_work(&pools).await;
+            }
+            Ok(false) => {
+                tokio::time::sleep(pause).await;
+                pause = PAUSE.1.min(pause * 2);
+            }
+        }
     }
-    pause = PAUSE.0;
-    while let Ok(false) = prepare_all(&pools).await {
-        tokio::time::sleep(pause).await;
-        pause = PAUSE.1.min(pause * 2);
+}
+
+/// Returns whether nothing was broken or interrupted.
+async fn test_and_prepare(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
+    Ok(test_all(pools).await? && prepare_all(pools).await?)
+}
+
+/// Ends when something has to be tested or prepared, and no file has changed since the last look:
+/// a self-test in the middle of an installation could turn a language off.
+async fn wait_for_work(pools: &[PoolHandle]) {
+    loop {
+        tokio::time::sleep(WATCH_INTERVAL).await;
+        let all: Vec<Toolchains> = pools.iter().map(|it| it.toolchains().clone()).collect();
+        let look = tokio::task::spawn_blocking(move || {
+            let changed = all.iter().filter(|it| it.look_for_changes()).count();
+            let has_work = |one: &Toolchains| one.all().any(|it| it.is_open() || one.lacks(it));
+            changed == 0 && all.iter().any(has_work)
+        });
+        if look.await.unwrap_or(true) {
+            return;
+        }
     }
 }
 

@@ -26,7 +26,7 @@ pub use self::inventory::{Entry, Fate, Inventory, Mark};
 pub use self::limits::RememberedLimits;
 pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
 use self::uploads::Uploads;
-pub use self::uploads::{UploadError, Uploaded};
+pub use self::uploads::{Staged, UploadError, Uploaded};
 pub use self::versions::{Incoming, Version};
 
 /// Why a directory that looks like a package is none.

@@ -92,6 +92,10 @@ pub(crate) struct Tested {
     broken: AtomicU32,
     /// Whether preparing the toolchain failed, so that it is not tried again before something changes.
     unprepared: AtomicBool,
+    /// Whether its files have changed since its last self-test. It is used meanwhile.
+    outdated: AtomicBool,
+    /// The fingerprint of its files when its last self-test began; `None` if it was not installed.
+    tested_files: Mutex<Option<String>>,
 }
 
 impl Tested {
@@ -102,7 +106,7 @@ impl Tested {
     /// Whether it still has to be tested. That is so also while it is off because its self-tests were broken.
     pub(crate) fn is_open(&self) -> bool {
         let testing = matches!(*self.state.lock(), ToolchainState::Testing);
-        testing || self.broken.load(Ordering::Relaxed) > 0
+        testing || self.broken.load(Ordering::Relaxed) > 0 || self.outdated.load(Ordering::Relaxed)
     }
 
     /// Notes that failing sandboxes broke a self-test, which says nothing about the language, unless it happens again and again.
@@ -133,9 +137,9 @@ impl Tested {
 }
 
 impl Kept {
-    fn equip(&self, toolchain: Arc<Toolchain>, host: &Host) -> Arc<Toolchain> {
+    fn equip(&self, toolchain: Arc<Toolchain>) -> Arc<Toolchain> {
         match &self.prepared {
-            Some(prepared) => Arc::new(prepared.equip(&toolchain, host)),
+            Some(prepared) => Arc::new(prepared.equip(&toolchain)),
             None => toolchain,
         }
     }
@@ -155,7 +159,7 @@ impl Toolchains {
             let recalled = kept.remembered.as_ref()?.recall(language, &host);
             let (toolchain, start_up) = recalled?;
             Some(ToolchainState::On {
-                toolchain: kept.equip(toolchain, &host),
+                toolchain: kept.equip(toolchain),
                 start_up,
             })
         };
@@ -165,6 +169,8 @@ impl Toolchains {
             test: tokio::sync::Mutex::default(),
             broken: AtomicU32::new(0),
             unprepared: AtomicBool::new(false),
+            outdated: AtomicBool::new(false),
+            tested_files: Mutex::default(),
         };
         let languages = catalogue.all().map(|l| (l.id.clone(), tested(l))).collect();
         Self {
@@ -219,9 +225,56 @@ impl Toolchains {
         self.shared.languages.get(&language.id)
     }
 
+    /// Notes the state of a language's files, before its self-test reads them.
+    pub(crate) fn begin_test(&self, tested: &Tested) {
+        *tested.tested_files.lock() = self.fingerprint(tested);
+    }
+
+    fn fingerprint(&self, tested: &Tested) -> Option<String> {
+        let located = Toolchain::locate(&tested.language, &self.shared.host).ok()?;
+        Some(located.fingerprint().to_owned())
+    }
+
+    /// Brings a language that is on up to date with its files, and returns whether they had changed.
+    /// The changed toolchain uses nothing that was prepared or compiled for the old one.
+    pub(crate) fn refresh(&self, tested: &Tested) -> bool {
+        let mut state = tested.state.lock();
+        let ToolchainState::On { toolchain, .. } = &mut *state else {
+            return false;
+        };
+        match toolchain.relocate(&self.shared.host) {
+            Ok(now) if now.fingerprint() == toolchain.fingerprint() => return false,
+            Ok(now) => *toolchain = self.shared.kept.equip(Arc::new(now)),
+            Err(_) => *state = ToolchainState::Testing,
+        }
+        let language = &tested.language.id;
+        tracing::info!(name: "routine", language, "toolchain or libraries have changed");
+        tested.outdated.store(true, Ordering::Relaxed);
+        tested.unprepared.store(false, Ordering::Relaxed);
+        true
+    }
+
+    /// Looks at the files of all languages, and returns whether any have changed since the last look.
+    /// A language that is off is tested again after a change. Blocks.
+    pub(crate) fn look_for_changes(&self) -> bool {
+        let mut has_changed = false;
+        for tested in self.all() {
+            has_changed |= self.refresh(tested);
+            if matches!(tested.state(), ToolchainState::Off { .. }) {
+                let now = self.fingerprint(tested);
+                if std::mem::replace(&mut *tested.tested_files.lock(), now.clone()) != now {
+                    tested.outdated.store(true, Ordering::Relaxed);
+                    has_changed = true;
+                }
+            }
+        }
+        has_changed
+    }
+
     /// Enters the result of a self-test that has ended.
     pub(crate) fn enter(&self, tested: &Tested, result: LanguageState) {
         tested.broken.store(0, Ordering::Relaxed);
+        tested.outdated.store(false, Ordering::Relaxed);
         let language = &tested.language.id;
         let state = match result {
             LanguageState::On {
@@ -230,7 +283,7 @@ impl Toolchains {
                 start_up,
             } => {
                 self.remember(&toolchain, start_up);
-                let toolchain = self.shared.kept.equip(toolchain, &self.shared.host);
+                let toolchain = self.shared.kept.equip(toolchain);
                 tracing::info!(name: "routine", language, version, ?start_up, "language is on");
                 ToolchainState::On {
                     toolchain,
@@ -261,10 +314,14 @@ impl Toolchains {
         let Some(prepared) = &self.shared.kept.prepared else {
             return false;
         };
+        if tested.language.prepare.is_empty() {
+            return false;
+        }
+        self.refresh(tested);
         if tested.unprepared.load(Ordering::Relaxed) {
             return false;
         }
-        matches!(tested.state(), ToolchainState::On { toolchain, .. } if prepared.lacks(&toolchain, &self.shared.host))
+        matches!(tested.state(), ToolchainState::On { toolchain, .. } if prepared.lacks(&toolchain))
     }
 
     /// Prepares what is still missing, in sandboxes of `wall`, and has the language use it from now on.
@@ -279,11 +336,10 @@ impl Toolchains {
         else {
             return Ok(());
         };
-        let host = &self.shared.host;
-        let made = prepared.make(&toolchain, host, wall, slot).await;
+        let made = prepared.make(&toolchain, wall, slot).await;
         tested.unprepared.store(made.is_err(), Ordering::Relaxed);
         if let ToolchainState::On { toolchain, .. } = &mut *tested.state.lock() {
-            *toolchain = self.shared.kept.equip(Arc::clone(toolchain), host);
+            *toolchain = self.shared.kept.equip(Arc::clone(toolchain));
         }
         made
     }
@@ -292,7 +348,7 @@ impl Toolchains {
         let Some(remembered) = &self.shared.kept.remembered else {
             return;
         };
-        if let Err(error) = remembered.remember(toolchain, start_up, &self.shared.host) {
+        if let Err(error) = remembered.remember(toolchain, start_up) {
             let language = &toolchain.language().id;
             tracing::warn!(language, %error, "failed to keep the result of a self-test");
         }

@@ -42,12 +42,7 @@ pub(super) async fn compile(
     toolchain: Arc<Toolchain>,
     lease: &SlotLease,
 ) -> Result<Compiled, Trouble> {
-    let mut sources = included(env, package, sources_of(submission), &toolchain)?;
-    for file in &mut sources.files {
-        if let Some(name) = usual_name(&file.name, toolchain.language()) {
-            file.name = name;
-        }
-    }
+    let sources = included(env, package, sources_of(submission), &toolchain)?;
     let bounds = compile_bounds(package, lease.pool().bounds());
     match build(env, &toolchain, &sources, &bounds, lease).await? {
         Build::Failed(report) => Ok(Compiled::Failed(report)),
@@ -59,20 +54,6 @@ pub(super) async fn compile(
     }
 }
 
-/// `Main.java` for `Main.JAVA`, which its compiler would not know.
-fn usual_name(name: &str, language: &Language) -> Option<String> {
-    let (stem, extension) = name.rsplit_once('.')?;
-    let lower = extension.to_lowercase();
-    let is_known = |wanted: &str| {
-        let mut known = language
-            .extensions
-            .iter()
-            .chain(&language.shared_extensions);
-        known.any(|extension| extension == wanted)
-    };
-    (!is_known(extension) && is_known(&lower)).then(|| format!("{stem}.{lower}"))
-}
-
 /// The files of a submission, without what editors put before them.
 pub(super) fn sources_of(submission: &Submission) -> Sources {
     let own = submission
@@ -82,6 +63,7 @@ pub(super) fn sources_of(submission: &Submission) -> Sources {
     Sources {
         files: own.collect(),
         entry_point: submission.entry_point.clone(),
+        dialect: submission.extras.dialect.clone(),
         ..Default::default()
     }
 }
@@ -133,6 +115,7 @@ pub(super) async fn jury_submission(
     let mut sources = jury::read(package, &submission.program).map_err(AttemptError::Package)?;
     sources.entry_point.clone_from(&submission.entry_point);
     let catalogue = env.pools.catalogue();
+    sources.dialect.clone_from(&submission.language);
     let named = submission.language.as_ref();
     let named = named.and_then(|name| catalogue.get(name));
     let language = named.or_else(|| catalogue.detect_submission(&sources.files));
@@ -181,22 +164,5 @@ fn compile_bounds(package: &ProblemPackage, bounds: &PoolBounds) -> CompileBound
             .min(bounds.max_compile_memory_bytes),
         output_bytes: bounds.max_program_bytes,
         ..CompileBounds::default()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use sandboxes::languages::Catalogue;
-
-    use super::*;
-
-    #[test]
-    fn only_an_extension_in_capitals_is_changed() {
-        let catalogue = Catalogue::load().unwrap();
-        let name = |language: &str, name: &str| usual_name(name, catalogue.get(language).unwrap());
-        assert_eq!(name("java", "Hello.JAVA").as_deref(), Some("Hello.java"));
-        assert_eq!(name("java", "Hello.java"), None);
-        assert_eq!(name("java", "DATA.TXT"), None);
-        assert_eq!(name("java", "Makefile"), None);
     }
 }

@@ -11,10 +11,10 @@ use sandboxes::sandbox::Limits;
 
 use crate::pool::{PoolBounds, PoolHandle};
 
-/// How much of a run's standard error is kept; no verdict depends on it.
+/// How much of a run's standard error is kept. A runtime's report of a full heap is found anywhere in it.
 const STDERR_BYTES: u64 = 4 << 10;
-/// How much of a validator's standard error is kept, for staff.
-const VALIDATOR_STDERR_BYTES: u64 = 16 << 10;
+/// How much of a validator's standard error is read. A checker's status follows its debugging output.
+const VALIDATOR_STDERR_BYTES: u64 = 4 << 20;
 /// Processes and threads of a run beyond what its language needs to start at all.
 const PROCESSES: u32 = 64;
 /// Open files of a run.

@@ -5,6 +5,8 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
+use judging::checkers::Points;
+use judging::invisible::Invisible;
 use judging::judgements::Attachment;
 use judging::validators::{
     DIFF_POSITION, FEEDBACK_FILES, IMAGES, JUDGE_MESSAGE, NEXT_PASS, SCORE, SCORE_MULTIPLIER,
@@ -22,8 +24,14 @@ pub(super) struct Feedback {
     pub(super) team_message: Option<String>,
     pub(super) score: Option<String>,
     pub(super) score_multiplier: Option<String>,
-    /// Set by a testlib checker, which writes no score files: the points it gave, if any.
-    pub(super) points: Option<Option<f64>>,
+    /// Whether a checker took part, which gives points instead of writing score files.
+    pub(super) is_of_checker: bool,
+    /// The points of a checker, if it gave any.
+    pub(super) points: Option<Points>,
+    /// Whether two validators gave different scores.
+    pub(super) scores_differ: bool,
+    /// An invisible character in a rejected output, which the contestant is told about.
+    pub(super) invisible: Option<Invisible>,
     /// The input of the next pass.
     pub(super) next_pass: Option<Arc<File>>,
     /// Pictures and the position of the first difference.
@@ -72,9 +80,8 @@ impl Feedback {
         Self {
             judge_message: said(JUDGE_MESSAGE.name, MESSAGE_BYTES),
             team_message: said(TEAM_MESSAGE.name, MESSAGE_BYTES),
-            score: text(SCORE.name, 64),
-            score_multiplier: text(SCORE_MULTIPLIER.name, 64),
-            points: None,
+            score: text(SCORE.name, MESSAGE_BYTES),
+            score_multiplier: text(SCORE_MULTIPLIER.name, MESSAGE_BYTES),
             next_pass,
             attachments: IMAGES
                 .iter()
@@ -94,6 +101,7 @@ impl Feedback {
                     })
                 })
                 .collect(),
+            ..Self::default()
         }
     }
 
@@ -105,6 +113,20 @@ impl Feedback {
                 (first, second) => first.or(second),
             }
         }
+        fn differ<T: PartialEq>(first: Option<T>, second: Option<T>) -> bool {
+            first
+                .zip(second)
+                .is_some_and(|(first, second)| first != second)
+        }
+        let number = |text: &Option<String>| text.as_ref().map(|it| it.trim().parse::<f64>().ok());
+        self.scores_differ |= later.scores_differ
+            || differ(self.points, later.points)
+            || differ(number(&self.score), number(&later.score))
+            || differ(
+                number(&self.score_multiplier),
+                number(&later.score_multiplier),
+            );
+        self.is_of_checker |= later.is_of_checker;
         self.judge_message = joined(self.judge_message.take(), later.judge_message);
         self.team_message = joined(self.team_message.take(), later.team_message);
         self.score = self.score.take().or(later.score);

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
+use judging::checkers::TestlibRole;
 use judging::evidence::{Evidence, Exit};
 use judging::packages::{ProblemPackage, Testcase};
-use judging::testlib::TestlibRole;
 use judging::validators::ACCEPT_CODE;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{Sandbox, WallError, in_full};
@@ -32,29 +32,58 @@ pub struct BadInput {
     pub reason: String,
 }
 
-/// Runs every input validator of `package` over every input of it, on a slot of its own.
+/// An input validator that could not be run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NotRun {
+    /// The input validator.
+    pub validator: String,
+    /// Why not.
+    pub reason: String,
+}
+
+/// What the input validators of a package found.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct InputReport {
+    /// Inputs that a validator does not accept.
+    pub rejected: Vec<BadInput>,
+    /// Validators that have checked nothing.
+    pub not_run: Vec<NotRun>,
+}
+
+/// Runs every input validator of `package` over every input of it. Each validator takes a slot when
+/// no submission wants one.
 ///
 /// # Errors
-/// Why they could not be run: one does not compile, a sandbox failed, a file cannot be read.
+/// When sandboxes fail or a file cannot be read.
 pub async fn check_inputs(
     env: &Environment,
     package: &ProblemPackage,
-) -> Result<Vec<BadInput>, String> {
-    let lease = env.pools.first().lease(Urgency::Background).await;
-    let lease = lease.map_err(|closed| closed.to_string())?;
-    let mut found = Vec::new();
+) -> Result<InputReport, String> {
+    let mut report = InputReport::default();
+    for name in &package.unsupported_input_validators {
+        report.not_run.push(NotRun {
+            validator: name.clone(),
+            reason: "checktestdata and VIVA scripts are not supported".to_owned(),
+        });
+    }
     for source in &package.input_validators {
-        let what = "the input validator";
-        let checked = match jury::program(env, package, what, source, &lease).await {
-            Ok(program) => check_with(env, package, &program, &lease, &mut found).await,
+        let lease = env.pools.first().lease(Urgency::Background).await;
+        let lease = lease.map_err(|closed| closed.to_string())?;
+        let checked = match jury::program(env, package, "the input validator", source, &lease).await
+        {
+            Ok(program) => check_with(env, package, &program, &lease, &mut report.rejected).await,
             Err(trouble) => Err(trouble),
         };
-        checked.map_err(|trouble| match trouble {
-            Trouble::Attempt(error) => error.to_string(),
-            Trouble::Hopeless(reason) => reason,
-        })?;
+        match checked {
+            Ok(()) => {}
+            Err(Trouble::Attempt(error)) => return Err(error.to_string()),
+            Err(Trouble::Hopeless(reason)) => report.not_run.push(NotRun {
+                validator: source.name.clone(),
+                reason,
+            }),
+        }
     }
-    Ok(found)
+    Ok(report)
 }
 
 async fn check_with(
@@ -130,7 +159,7 @@ fn refusal(
             "an input validator was cancelled".to_owned(),
         ));
     };
-    let accepts = match validator.testlib {
+    let accepts = match validator.convention.testlib_role() {
         Some(TestlibRole::Validator) => 0,
         _ => ACCEPT_CODE,
     };
@@ -138,19 +167,24 @@ fn refusal(
     if !stopped && evidence.exit == Exit::Code(accepts) {
         return Ok(None);
     }
-    let mut said = outcome.stderr.clone();
+    let mut said = outcome.stderr;
+    said.truncate(SAID_BYTES as usize);
     if said.is_empty() {
         said = outcome.stdout.start(SAID_BYTES).unwrap_or_default();
     }
     let said = String::from_utf8_lossy(&said);
-    Ok(Some(format!("{}: {}", ended(&evidence), said.trim())))
+    let reason = ended(&evidence, accepts);
+    Ok(Some(match said.trim() {
+        "" => reason,
+        said => format!("{reason}: {said}"),
+    }))
 }
 
-fn ended(evidence: &Evidence) -> String {
+fn ended(evidence: &Evidence, accepts: i32) -> String {
     match (evidence.stop, evidence.exit) {
         _ if evidence.oom_kills > 0 => "used up its memory".to_owned(),
         (Some(stop), _) => format!("was stopped ({stop:?})"),
-        (None, Exit::Code(code)) => format!("exited with code {code}"),
+        (None, Exit::Code(code)) => format!("exited with code {code} instead of {accepts}"),
         (None, Exit::Signal(signal)) => format!("was killed by signal {signal}"),
     }
 }

@@ -14,7 +14,7 @@ mod transcript;
 
 use std::time::Duration;
 
-use judging::testlib::TestlibRole;
+use judging::checkers::TestlibRole;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
 use sandboxes::outcome::{Exit, Outcome, Stop};
@@ -109,14 +109,19 @@ impl SlotRuns<'_> {
         let validators = self.validators.as_ref();
         let asked = validators.map(|validators| validators.asked(turn.testcase));
         let is_checker = |index: &usize| {
-            validators
-                .is_some_and(|validators| validators.role(*index) == Some(TestlibRole::Checker))
+            validators.is_some_and(|validators| validators.convention(*index).is_checker())
         };
         let (checkers, talkers): (Vec<usize>, Vec<usize>) =
             asked.unwrap_or_default().into_iter().partition(is_checker);
-        let mut last = None;
+        let mut last: Option<Pass> = None;
         for index in talkers {
-            let pass = self.dialogue(sandbox, index, turn, conditions).await?;
+            let mut pass = self.dialogue(sandbox, index, turn, conditions).await?;
+            if let (Some(PassEnding::Judged(_, mut all)), PassEnding::Judged(_, own)) =
+                (last.map(|it| it.ending), &mut pass.ending)
+            {
+                all.merge(std::mem::take(own));
+                *own = all;
+            }
             let accepted = matches!(pass.ending, PassEnding::Judged(Decision::Accept, _));
             last = Some(pass);
             if !accepted {
@@ -146,7 +151,7 @@ impl SlotRuns<'_> {
         let Some(validators) = &mut self.validators else {
             return Ok(());
         };
-        let mut output = None;
+        let (mut output, mut has_checker_points) = (None, false);
         for index in checkers {
             let PassEnding::Judged(decision @ Decision::Accept, feedback) = ending else {
                 return Ok(());
@@ -157,10 +162,12 @@ impl SlotRuns<'_> {
             };
             output = Some(left.clone());
             let (checked, said) = validators.check(*index, turn, left).await?;
-            let points = said.points.flatten().or(feedback.points.flatten());
             *decision = checked;
+            if said.points.is_some() && !has_checker_points {
+                // A checker's points replace the interactor's.
+                (feedback.points, has_checker_points) = (None, true);
+            }
             feedback.merge(said);
-            feedback.points = Some(points);
         }
         Ok(())
     }
@@ -181,7 +188,7 @@ impl SlotRuns<'_> {
             .run_of(turn)
             .ok_or_else(|| WallError::Lost("there is no program to talk to".to_owned()))?;
         prepared.furnish(sandbox, turn.testcase).await?;
-        let codes = Codes::of(validators.role(validator));
+        let codes = Codes::of(validators.convention(validator).testlib_role());
         let (validators_sandbox, mut theirs) = validators.prepare(validator, turn).await?;
         let bounds = TalkLimits {
             accepts: codes.accept,
@@ -267,7 +274,11 @@ impl SlotRuns<'_> {
             _ => {
                 // CPU time that the submission used after the validator had decided does not count.
                 evidence.cpu = evidence.cpu.min(limit);
-                PassEnding::Judged(decision, feedback)
+                let ending = PassEnding::Judged(decision, feedback);
+                match validator_first {
+                    true => ending,
+                    false => self.prepared.explain_rejection(ending, &submission),
+                }
             }
         };
         Ok(Pass {
@@ -291,5 +302,7 @@ fn assume_rejection(talked: &mut Talked, code: i32) {
     if let Ok(outcome) = &mut talked.validator {
         outcome.stop = None;
         outcome.exit = Exit::Code(code);
+        // What an interactor has printed so far is no status, and must not contradict this one.
+        outcome.stderr.splice(..0, *b"wrong answer ");
     }
 }

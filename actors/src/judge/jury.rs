@@ -6,10 +6,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use judging::checkers::Convention;
 use judging::ids::ContentHash;
 use judging::packages::constants::substitute;
 use judging::packages::{ProblemPackage, ProgramSource, Validation};
-use judging::testlib::TestlibRole;
 use judging::text::for_compilers;
 use sandboxes::languages::{CompileBounds, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::Limits;
@@ -32,8 +32,8 @@ const INSTALLED: [&str; 2] = ["/usr/include/testlib.h", "/usr/local/include/test
 pub(super) struct JuryProgram {
     /// What it is called in the package.
     pub(super) name: String,
-    /// Which kind of program it is, if it uses testlib.
-    pub(super) testlib: Option<TestlibRole>,
+    /// How it is called and how it reports.
+    pub(super) convention: Convention,
     pub(super) program: Program,
     /// The bounds of its runs.
     pub(super) limits: Limits,
@@ -50,7 +50,7 @@ pub(super) async fn program(
 ) -> Result<JuryProgram, Trouble> {
     let hopeless = |why: &str| Trouble::Hopeless(format!("{what} {} {why}", source.name));
     let mut sources = read(package, source).map_err(AttemptError::Package)?;
-    if source.testlib.is_some() {
+    if source.includes_testlib {
         add_testlib(env.testlib.as_deref(), &mut sources).map_err(|why| hopeless(&why))?;
     }
     let toolchain = match env.pools.catalogue().detect_program(&sources.files) {
@@ -82,7 +82,7 @@ pub(super) async fn program(
     let program = Program::new(&toolchain, &artifact, memory);
     Ok(JuryProgram {
         name: source.name.clone(),
-        testlib: source.testlib,
+        convention: source.convention,
         limits: validator_limits(&package.limits, lease.pool(), program.processes()),
         program,
     })
@@ -97,8 +97,7 @@ pub(super) async fn output_validators(
     let Validation::Custom { validators, .. } = &package.validation else {
         return Ok(None);
     };
-    if package.kind.multi_pass && validators.len() > 1 {
-        let reason = "a multi-pass problem has one output validator, and this one has several";
+    if let Some(reason) = package.unfit_validators() {
         return Err(Trouble::Hopeless(reason.to_owned()));
     }
     let mut programs = Vec::with_capacity(validators.len());
@@ -153,6 +152,24 @@ pub fn misses_language(pools: &Pools, package: &ProblemPackage) -> Option<String
     })
 }
 
+/// Whether `source` needs a language or testlib, which this machine lacks and another may have.
+pub(super) fn may_work_elsewhere(
+    env: &Environment,
+    package: &ProblemPackage,
+    source: &ProgramSource,
+) -> bool {
+    let Ok(mut sources) = read(package, source) else {
+        return false;
+    };
+    let Some(language) = env.pools.catalogue().detect_program(&sources.files) else {
+        // Another machine may have a definition for it.
+        return true;
+    };
+    let state = env.pools.first().toolchains().state(&language.id);
+    !matches!(state, Some((_, ToolchainState::On { .. })))
+        || (source.includes_testlib && add_testlib(env.testlib.as_deref(), &mut sources).is_err())
+}
+
 /// Why the output validators of `package` cannot be compiled on this machine, when what they miss is testlib, which no package
 /// can be blamed for. `configured` is where the header is said to be.
 #[must_use]
@@ -160,7 +177,7 @@ pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Op
     let Validation::Custom { validators, .. } = &package.validation else {
         return None;
     };
-    let mut written_with_it = validators.iter().filter(|source| source.testlib.is_some());
+    let mut written_with_it = validators.iter().filter(|source| source.includes_testlib);
     written_with_it.find_map(|source| {
         let missing = add_testlib(configured, &mut read(package, source).ok()?).err()?;
         Some(format!("the output validator {} {missing}", source.name))
@@ -195,7 +212,7 @@ pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Resu
         let content = fs::read(&file.path).map_err(|error| {
             io::Error::new(error.kind(), format!("{}: {error}", file.path.display()))
         })?;
-        let content = as_scripts_run(for_compilers(content));
+        let content = for_compilers(content);
         let content = substitute(&content, &package.constants).into_owned();
         files.push(SourceFile::new(file.name.clone(), content));
     }
@@ -203,19 +220,6 @@ pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Resu
         files,
         ..Default::default()
     })
-}
-
-/// The kernel takes the `\r` that Windows puts at the end of a `#!` line for a part of the interpreter's name, and shells take others for
-/// a part of the last word.
-fn as_scripts_run(source: Vec<u8>) -> Vec<u8> {
-    if !source.starts_with(b"#!") || !source.contains(&b'\r') {
-        return source;
-    }
-    let lines = source.split(|byte| *byte == b'\n');
-    let lines: Vec<&[u8]> = lines
-        .map(|line| line.strip_suffix(b"\r").unwrap_or(line))
-        .collect();
-    lines.join(&b'\n')
 }
 
 /// Gives a program testlib, unless it brings its own: the one that is configured, else the one the compiler finds.
@@ -244,15 +248,6 @@ fn add_testlib(configured: Option<&Path>, sources: &mut Sources) -> Result<(), S
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn scripts_of_windows_name_their_interpreter() {
-        let read = |source: &[u8]| as_scripts_run(source.to_vec());
-        assert_eq!(read(b"#!/bin/sh\r\nexit 42\r\n"), b"#!/bin/sh\nexit 42\n");
-        for kept in [&b"#!/bin/sh\nprintf 'a\rb'\n"[..], b"int main;\r\n"] {
-            assert_eq!(read(kept), kept);
-        }
-    }
 
     #[test]
     fn a_configured_testlib_has_to_be_there() {

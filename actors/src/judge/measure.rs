@@ -14,7 +14,7 @@ use judging::expectations::{Expectation, Kept};
 use judging::ids::{JudgementId, LanguageId, SubmissionId, TenantId, UserId};
 use judging::packages::time_limits::infer;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
-use judging::submissions::{Priority, SourceFile, Submission};
+use judging::submissions::{Extras, Priority, SourceFile, Submission};
 use sandboxes::languages::{Sources, Toolchain};
 use uuid::Uuid;
 
@@ -93,11 +93,7 @@ async fn slowest_accepted(
     let mut slowest = Slowest::default();
     let mut is_measured = false;
     let mut reasons = Vec::new();
-    for submission in &package.submissions {
-        let promised = submission.expectation.as_ref();
-        let Some(promised) = promised.filter(|promised| promised.bounds_from_below()) else {
-            continue;
-        };
+    for (submission, promised) in bounding(package) {
         match measure(env, package, submission, promised, lease).await {
             Ok(times) => {
                 let own = times.own.into_iter();
@@ -128,6 +124,32 @@ async fn slowest_accepted(
         package.id
     );
     Err(Trouble::Hopeless(reason))
+}
+
+/// Checks that a time limit can be measured, by judging accepted submissions until one keeps its
+/// promise. Returns why none does, if so.
+pub(super) async fn why_unmeasurable(
+    env: &Environment,
+    package: &Arc<ProblemPackage>,
+    lease: &SlotLease,
+) -> Result<Option<String>, AttemptError> {
+    let mut reasons = Vec::new();
+    for (submission, promised) in bounding(package) {
+        match measure(env, package, submission, promised, lease).await {
+            Ok(Times { all: Some(_), .. }) => return Ok(None),
+            Ok(_) => reasons.push(format!("{}: no run counts", submission.name)),
+            Err(Trouble::Hopeless(why)) => reasons.push(format!("{}: {why}", submission.name)),
+            Err(Trouble::Attempt(error)) => return Err(error),
+        }
+    }
+    Ok(Some(reasons.join("; ")))
+}
+
+/// The jury submissions that have to pass within the time limit.
+fn bounding(package: &ProblemPackage) -> impl Iterator<Item = (&JurySubmission, &Expectation)> {
+    let submissions = package.submissions.iter();
+    let promising = submissions.filter_map(|it| Some((it, it.expectation.as_ref()?)));
+    promising.filter(|(_, promised)| promised.bounds_from_below())
 }
 
 /// The slowest runs of one submission.
@@ -248,7 +270,10 @@ fn job(env: &Environment, package: &ProblemPackage, language: String, sources: S
             priority: Priority::Low,
             received_at: env.clock.now(),
             idempotency_key: None,
-            extras: Default::default(),
+            extras: Extras {
+                dialect: sources.dialect,
+                ..Extras::default()
+            },
         }),
         package: None,
         attempt: 1,

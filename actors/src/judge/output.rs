@@ -8,6 +8,7 @@ use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
+use judging::invisible::{Invisible, SEARCHED_BYTES};
 use judging::judgements::Attachment;
 use judging::outputs::{STDERR, STDOUT, attach};
 use judging::validation::{Comparison, Flags, compare, compare_readers};
@@ -30,6 +31,20 @@ pub(super) async fn compare_output(
     let (output, testcase, flags) = (output.clone(), Arc::clone(testcase), flags.clone());
     let compared = tokio::task::spawn_blocking(move || compare_large(&output, &testcase, &flags));
     compared.await.map_err(io::Error::other)?
+}
+
+/// An invisible character near the start of `output` that the answer of `testcase` does not have.
+pub(super) fn invisible_in(
+    output: &Captured,
+    testcase: &OpenTestcase,
+) -> io::Result<Option<Invisible>> {
+    let output = output.start(SEARCHED_BYTES as u64)?;
+    Ok(match &testcase.answer {
+        Answer::Bytes(answer) => Invisible::only_in(&output, answer),
+        Answer::File(file, len) => {
+            Invisible::only_in(&output, &read_all(file, (*len).min(SEARCHED_BYTES as u64))?)
+        }
+    })
 }
 
 /// Standard output and error of a run as attachments, of `most` bytes together.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use judging::evidence::Evidence;
 use judging::packages::{ProblemPackage, Testcase};
 use judging::rules::{RunLimits, RunVerdict, run_verdict};
-
+use judging::validators::Decision;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{Content, Limits, PlacedFile, Run, Sandbox};
 
@@ -15,7 +15,7 @@ use super::answers::Answers;
 use super::errors::{AttemptError, RunError};
 use super::jury::JuryProgram;
 use super::options::{JudgingOptions, Transcripts};
-use super::pass::Turn;
+use super::pass::{PassEnding, Turn};
 use super::program::Program;
 use super::sources_check::SourcesCheck;
 use crate::pool::PoolHandle;
@@ -129,9 +129,23 @@ impl Prepared<'_> {
     /// The verdict of a run that ended badly.
     pub(super) fn run_verdict(&self, evidence: &Evidence, outcome: &Outcome) -> Option<RunVerdict> {
         match &self.submitted {
-            Submitted::Program(program) => program.verdict(evidence, &self.limits, outcome),
+            Submitted::Program(program) => {
+                program.verdict(evidence, &self.limits, outcome, self.enforced.processes)
+            }
             Submitted::Answers(_) => run_verdict(evidence, &self.limits),
         }
+    }
+
+    /// Replaces a wrong answer by MLE or RTE if the runtime ran out of memory or threads: a program
+    /// exits with 0 when only one of its threads has died.
+    pub(super) fn explain_rejection(&self, ending: PassEnding, outcome: &Outcome) -> PassEnding {
+        if let (Submitted::Program(program), PassEnding::Judged(Decision::Reject, _)) =
+            (&self.submitted, &ending)
+            && let Some(failed) = program.shortage_verdict(outcome, self.enforced.processes)
+        {
+            return PassEnding::Failed(failed);
+        }
+        ending
     }
 }
 

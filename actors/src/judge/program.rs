@@ -1,13 +1,14 @@
 //! A compiled program that is ready to be run: how its language starts it, and the files it needs.
 
 use std::fs::File;
+use std::io;
 use std::sync::Arc;
 
 use judging::evidence::Evidence;
 use judging::rules::{Cause, RunLimits, RunVerdict, run_verdict};
 use judging::verdicts::Verdict;
-use sandboxes::languages::{Artifact, ArtifactRule, RunPlan, Toolchain};
-use sandboxes::outcome::Outcome;
+use sandboxes::languages::{Artifact, ArtifactRule, RunPlan, Shortage, Toolchain};
+use sandboxes::outcome::{Exit, Outcome};
 use sandboxes::sandbox::{Limits, PlacedFile, Run};
 
 /// A compiled program of a submission or of a package, under one memory limit.
@@ -38,22 +39,54 @@ impl Program {
         Self { data, ..self }
     }
 
-    /// The verdict of a run that ended badly. Some run-time systems, such as Java's, find the memory limit before the kernel does.
+    /// The verdict of a run that ended badly; `processes` is its limit on processes and threads.
     pub(super) fn verdict(
         &self,
         evidence: &Evidence,
         limits: &RunLimits,
         outcome: &Outcome,
+        processes: u32,
     ) -> Option<RunVerdict> {
         let verdict = run_verdict(evidence, limits)?;
-        if verdict.verdict != Verdict::Rte || !self.toolchain.ran_out_of_memory(outcome) {
-            return Some(verdict);
+        match verdict.verdict {
+            Verdict::Mle => Some(verdict),
+            _ => self.shortage_verdict(outcome, processes).or(Some(verdict)),
         }
-        Some(RunVerdict {
-            verdict: Verdict::Mle,
-            cause: Cause::Memory,
-            message: "its run-time system ran out of memory".to_owned(),
+    }
+
+    /// The verdict that replaces any other failure, including a wrong answer, if the runtime has
+    /// reported that it ran out of memory or threads. Never ask this about a run that succeeded.
+    pub(super) fn shortage_verdict(&self, outcome: &Outcome, processes: u32) -> Option<RunVerdict> {
+        Some(match self.shortage(outcome)? {
+            Shortage::Memory | Shortage::MemoryEndedThread => RunVerdict {
+                verdict: Verdict::Mle,
+                cause: Cause::Memory,
+                message: "its run-time system ran out of memory".to_owned(),
+            },
+            Shortage::Threads => RunVerdict {
+                verdict: Verdict::Rte,
+                cause: match outcome.exit {
+                    Exit::Code(code) => Cause::ExitCode(code),
+                    Exit::Signal(signal) => Cause::Signal(signal),
+                },
+                message: format!(
+                    "could not start another thread: the limit is {processes} processes and \
+                     threads, including those of its runtime"
+                ),
+            },
         })
+    }
+
+    /// What its runtime has said it ran out of.
+    pub(super) fn shortage(&self, outcome: &Outcome) -> Option<Shortage> {
+        self.toolchain.language().run.shortage(outcome)
+    }
+
+    /// Searches standard output for the runtime's messages, for a run whose errors went there.
+    pub(super) fn search_joined_errors(&self, outcome: &mut Outcome) -> io::Result<()> {
+        let rule = &self.toolchain.language().run;
+        outcome.markers_found |= rule.find_markers(&outcome.stdout.bytes()?);
+        Ok(())
     }
 
     /// What it needs in its sandbox before the first run.
@@ -98,7 +131,7 @@ impl Program {
             limits,
             keep_work,
             starts_in_box: false,
-            manner: Default::default(),
+            manner: self.plan.manner.clone(),
         }
     }
 }

@@ -348,7 +348,7 @@ async fn inputs_are_held_against_their_validators() {
     let found = super::inputs::check_inputs(&world.env, &package)
         .await
         .unwrap();
-    let [bad] = found.as_slice() else {
+    let [bad] = found.rejected.as_slice() else {
         panic!("{found:?}")
     };
     assert_eq!(
@@ -356,7 +356,8 @@ async fn inputs_are_held_against_their_validators() {
         ("secret/002", "strict.py")
     );
     assert!(
-        bad.reason.contains("exited with code 1: not one"),
+        bad.reason
+            .contains("exited with code 1 instead of 42: not one"),
         "{bad:?}"
     );
 }

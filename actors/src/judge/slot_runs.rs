@@ -64,14 +64,13 @@ impl<'a> SlotRuns<'a> {
         helper: bool,
     ) -> Self {
         let validators = prepared.validators.as_ref();
-        let scoring = prepared.package.kind.scoring;
         Self {
             prepared,
             shared,
             lease,
             helper,
             queue: VecDeque::new(),
-            validators: validators.map(|programs| Validators::new(lease, programs, scoring)),
+            validators: validators.map(|programs| Validators::new(lease, programs)),
         }
     }
 

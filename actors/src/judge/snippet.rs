@@ -59,11 +59,7 @@ pub(super) async fn judge(
     reporter.language(toolchain.version());
     let limits = limits(&snippet, lease);
     reporter.limits(&limits);
-    let sources = sources::of(
-        &snippet,
-        job.submission.entry_point.clone(),
-        toolchain.language(),
-    );
+    let sources = sources::of(&snippet, &job.submission, toolchain.language());
     let mut compiled = async || {
         let (artifact, compile) =
             match compile(env, &toolchain, &sources, snippet.limits.compile, lease).await? {

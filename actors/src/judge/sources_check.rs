@@ -1,5 +1,6 @@
 //! The static validator (2025-09, "Static validator"): it judges the sources of a submission, in a directory that holds them.
 
+use judging::checkers::Convention;
 use judging::validators::Decision;
 use sandboxes::languages::Sources;
 use sandboxes::sandbox::{Content, PlacedFile, Sandbox, WORK_DIR, WallError};
@@ -56,7 +57,7 @@ impl SourcesCheck {
         let who = Who {
             title: "static validator",
             name,
-            checker: None,
+            convention: Convention::Kattis,
         };
         conclude(&mut sandbox, &who, limits, outcome).await
     }

@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
+use judging::checkers::{Convention, Printed};
 use judging::packages::Testcase;
-use judging::testlib::{self, TestlibRole};
 use judging::validators::{self, Decision};
 use sandboxes::outcome::{Captured, Outcome};
 use sandboxes::sandbox::{
@@ -37,15 +37,13 @@ pub(super) struct Who<'a> {
     pub(super) title: &'a str,
     /// Its name in the package.
     pub(super) name: &'a str,
-    /// Set for a testlib checker: whether the problem gives scores.
-    pub(super) checker: Option<bool>,
+    /// How its result is read.
+    pub(super) convention: Convention,
 }
 
 /// Runs the validators of a package for one judgement. Their sandbox is made for the first testcase that needs it.
 pub(super) struct Validators<'a> {
     lease: &'a SlotLease,
-    /// Whether the problem gives scores.
-    scoring: bool,
     programs: &'a [JuryProgram],
     current: Option<(Occupant, SandboxHandle)>,
 }
@@ -59,10 +57,9 @@ enum Occupant {
 }
 
 impl<'a> Validators<'a> {
-    pub(super) fn new(lease: &'a SlotLease, programs: &'a [JuryProgram], scoring: bool) -> Self {
+    pub(super) fn new(lease: &'a SlotLease, programs: &'a [JuryProgram]) -> Self {
         Self {
             lease,
-            scoring,
             programs,
             current: None,
         }
@@ -106,7 +103,7 @@ impl<'a> Validators<'a> {
         let mut decisions = Vec::new();
         let mut feedback = Feedback::default();
         for index in self.asked(turn.testcase) {
-            let (decision, said) = if self.role(index) == Some(TestlibRole::Checker) {
+            let (decision, said) = if self.convention(index).is_checker() {
                 let output = Content::File(Arc::clone(&output));
                 self.check(index, turn, output).await?
             } else {
@@ -129,12 +126,12 @@ impl<'a> Validators<'a> {
         Ok((validators::join(decisions), feedback))
     }
 
-    /// Which kind of program a validator is, if it uses testlib.
-    pub(super) fn role(&self, index: usize) -> Option<TestlibRole> {
-        self.programs[index].testlib
+    /// How a validator is called.
+    pub(super) fn convention(&self, index: usize) -> Convention {
+        self.programs[index].convention
     }
 
-    /// Asks a testlib checker about an output.
+    /// Asks a checker, which reads the output from a file.
     pub(super) async fn check(
         &mut self,
         index: usize,
@@ -185,7 +182,7 @@ impl<'a> Validators<'a> {
         let JuryProgram {
             program,
             limits,
-            testlib,
+            convention,
             ..
         } = &self.programs[index];
         let files = program.files();
@@ -210,17 +207,13 @@ impl<'a> Validators<'a> {
         let path = |name| format!("{BOX_DIR}/{name}");
         let feedback_dir = format!("{WORK_DIR}/{FEEDBACK}");
         let flags = &turn.testcase.validator_flags;
-        let args = match testlib {
-            Some(TestlibRole::Checker) => {
-                testlib::checker_arguments(&path(INPUT), &path(OUTPUT), &path(ANSWER), flags)
-            }
-            Some(TestlibRole::Interactor) => {
-                let said = format!("{feedback_dir}/{INTERACTOR_OUTPUT}");
-                testlib::interactor_arguments(&path(INPUT), &said, &path(ANSWER), flags)
-            }
-            Some(TestlibRole::Validator) | None => {
-                validators::arguments(&path(INPUT), &path(ANSWER), &feedback_dir, flags)
-            }
+        let output = match convention.is_checker() {
+            true => path(OUTPUT),
+            false => format!("{feedback_dir}/{INTERACTOR_OUTPUT}"),
+        };
+        let args = match convention.files(path(INPUT), output, path(ANSWER)) {
+            Some(files) => files.into_iter().chain(flags.iter().cloned()).collect(),
+            None => validators::arguments(&path(INPUT), &path(ANSWER), &feedback_dir, flags),
         };
         let run = program.run(&args, None, limits.clone(), true);
         Ok((sandbox, run))
@@ -245,17 +238,13 @@ impl<'a> Validators<'a> {
         let JuryProgram {
             name,
             limits,
-            testlib,
+            convention,
             ..
         } = &self.programs[index];
-        let speaks_testlib = matches!(
-            testlib,
-            Some(TestlibRole::Checker | TestlibRole::Interactor)
-        );
         let who = Who {
             title: "output validator",
             name,
-            checker: speaks_testlib.then_some(self.scoring),
+            convention: *convention,
         };
         let sandbox = Self::sandbox(&mut self.current)?;
         conclude(sandbox, &who, limits, outcome).await
@@ -295,18 +284,23 @@ pub(super) async fn conclude(
         }
         Err(error) => return Err(error),
     };
-    let decision = match who.checker {
-        None => validators::decide_as(&called, &evidence),
-        Some(scoring) => {
-            let said = String::from_utf8_lossy(&outcome.stderr);
-            let judged = testlib::decide(who.name, &evidence, &said, scoring);
-            feedback.points = Some(judged.points);
-            let message = cut(&judged.message, MESSAGE_BYTES).to_owned();
-            feedback.judge_message = Some(message).filter(|said| !said.is_empty());
-            return Ok((explained(judged.decision, &[], &feedback), feedback));
-        }
+    let stdout = outcome.stdout.start(MESSAGE_BYTES as u64);
+    let stdout = stdout.map_err(|source| WallError::Step {
+        step: "read the output of a validator",
+        source,
+    })?;
+    let printed = Printed {
+        stdout: &String::from_utf8_lossy(&stdout),
+        stderr: &String::from_utf8_lossy(&outcome.stderr),
     };
-    Ok((explained(decision, &outcome.stderr, &feedback), feedback))
+    let Some(checked) = who.convention.decide(who.name, &evidence, printed) else {
+        let decision = validators::decide_as(&called, &evidence);
+        return Ok((explained(decision, &outcome.stderr, &feedback), feedback));
+    };
+    (feedback.is_of_checker, feedback.points) = (true, checked.points);
+    let message = cut(&checked.message, MESSAGE_BYTES).to_owned();
+    feedback.judge_message = Some(message).filter(|said| !said.is_empty());
+    Ok((explained(checked.decision, &[], &feedback), feedback))
 }
 
 /// Adds what a failed validator wrote to standard error and as its message for judges to the reason.

@@ -126,3 +126,38 @@ async fn a_language_that_is_off_says_why_and_can_come_back() {
     tester.send(RetestLanguages).await.unwrap();
     until_on(&world).await;
 }
+
+/// The toolchain of the toy language, as a judgement would get it now.
+async fn toy(world: &World) -> Arc<Toolchain> {
+    let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
+    lease.toolchain("toy").await.unwrap()
+}
+
+#[actix::test]
+async fn a_changed_toolchain_is_noticed_at_once_and_tested_again() {
+    let world = world(1);
+    tokio::time::pause();
+    LanguageTester::start(vec![world.pool.clone()], &world.supervision);
+    let before = toy(&world).await;
+    assert_eq!(before.fingerprint(), toy(&world).await.fingerprint());
+    let tests = world.script.count("run 40 2");
+    std::fs::write(world.dir.path().join("host/usr/bin/toy"), "newer").unwrap();
+    assert_ne!(before.fingerprint(), toy(&world).await.fingerprint());
+    while world.script.count("run 40 2") == tests {
+        tokio::time::sleep(WATCH_INTERVAL).await;
+    }
+}
+
+#[actix::test]
+async fn a_language_that_is_installed_later_comes_on_by_itself() {
+    let world = world(1);
+    let program = world.dir.path().join("host/usr/bin/toy");
+    std::fs::remove_file(&program).unwrap();
+    tokio::time::pause();
+    LanguageTester::start(vec![world.pool.clone()], &world.supervision);
+    assert_eq!(world.judge("echo", "sum").await.verdict, Verdict::Je);
+    std::fs::write(&program, "").unwrap();
+    while !is_on(&world) {
+        tokio::time::sleep(WATCH_INTERVAL).await;
+    }
+}

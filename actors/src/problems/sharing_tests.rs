@@ -6,6 +6,7 @@ use std::path::Path;
 use judging::ids::{ContentHash, Timestamp};
 
 use super::*;
+use crate::problems::Staged;
 
 struct Gateway {
     dir: tempfile::TempDir,
@@ -35,9 +36,8 @@ impl Gateway {
     fn upload(&self, problem: &str, answer: &str, at: i64) -> ContentHash {
         let incoming = self.library.incoming().unwrap();
         write(&incoming.path().join(problem), answer);
-        let uploaded = self
-            .library
-            .upload(&incoming, &problem.into(), Timestamp(at));
+        let uploaded = Staged::read(&incoming, &problem.into())
+            .and_then(|staged| self.library.upload(&incoming, staged, Timestamp(at)));
         uploaded.unwrap().package.hash
     }
 

@@ -40,6 +40,33 @@ pub(super) struct Changes {
     deleted: Vec<(ProblemId, ContentHash)>,
 }
 
+/// An uploaded package that has been read and is not served yet.
+#[derive(Debug)]
+pub struct Staged {
+    /// The package, in the directory that it was unpacked into.
+    pub package: Arc<ProblemPackage>,
+    warnings: Vec<PackageWarning>,
+}
+
+impl Staged {
+    /// Reads the package in the directory `id` of `incoming`. Blocks: reads every byte.
+    ///
+    /// # Errors
+    /// [`UploadError`].
+    pub fn read(incoming: &Incoming, id: &ProblemId) -> Result<Self, UploadError> {
+        let mut package = staged(incoming, id, &Leniency::default())?;
+        check_limits(&package)?;
+        let warnings = std::mem::take(&mut package.warnings);
+        if !package.misnamed.is_empty() {
+            // They go, so that every program that reads it later sees the same package.
+            remove_all(&package.root, &package.misnamed).map_err(UploadError::Disk)?;
+            package = staged(incoming, id, &Leniency::kept())?;
+        }
+        let package = Arc::new(package);
+        Ok(Self { package, warnings })
+    }
+}
+
 /// What came of an upload.
 #[derive(Clone, Debug)]
 pub struct Uploaded {
@@ -101,30 +128,23 @@ impl ProblemLibrary {
             .map_err(UploadError::Disk)
     }
 
-    /// Adds the package in the directory `id` of `incoming` as the newest version of the problem. Blocks: reads every byte.
+    /// Adds a package that [`Staged::read`] has read from `incoming` as the newest version of its
+    /// problem. Blocks: reads every byte.
     ///
     /// # Errors
     /// [`UploadError`].
     pub fn upload(
         &self,
         incoming: &Incoming,
-        id: &ProblemId,
+        staged: Staged,
         now: Timestamp,
     ) -> Result<Uploaded, UploadError> {
         let uploads = self.uploads()?;
-        let mut staged = staged(incoming, id, &Leniency::default())?;
-        check_limits(&staged)?;
-        let warnings = std::mem::take(&mut staged.warnings);
-        if !staged.misnamed.is_empty() {
-            // They go, so that every program that reads it later sees the same package.
-            remove_all(&staged.root, &staged.misnamed).map_err(UploadError::Disk)?;
-            staged = self::staged(incoming, id, &Leniency::kept())?;
-        }
         let mut changes = uploads.changes.lock();
-        let mark = uploads.mark(id, now, Fate::Uploaded);
-        let uploaded = self.place(uploads, &mut changes, incoming, &staged, mark)?;
+        let mark = uploads.mark(&staged.package.id, now, Fate::Uploaded);
+        let uploaded = self.place(uploads, &mut changes, incoming, &staged.package, mark)?;
         Ok(Uploaded {
-            warnings,
+            warnings: staged.warnings,
             ..uploaded
         })
     }

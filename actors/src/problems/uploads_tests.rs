@@ -41,7 +41,9 @@ impl Stand {
     fn upload(&self, library: &ProblemLibrary, answer: &str, at: i64) -> Uploaded {
         let incoming = library.incoming().unwrap();
         write(incoming.path(), answer);
-        library.upload(&incoming, &self.id, Timestamp(at)).unwrap()
+        Staged::read(&incoming, &self.id)
+            .and_then(|staged| library.upload(&incoming, staged, Timestamp(at)))
+            .unwrap()
     }
 
     fn delete(
@@ -129,7 +131,8 @@ fn what_broke_off_leaves_nothing() {
     let incoming = library.incoming().unwrap();
     write(incoming.path(), "3\n");
     fs::remove_file(incoming.path().join("sum/data/secret/1.ans")).unwrap();
-    let refused = library.upload(&incoming, &stand.id, Timestamp(1));
+    let refused = Staged::read(&incoming, &stand.id)
+        .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)));
     let Err(UploadError::Package(broken)) = refused else {
         panic!("{refused:?}");
     };
@@ -188,7 +191,9 @@ fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
     };
     let incoming = library.incoming().unwrap();
     stage(incoming.path());
-    let uploaded = library.upload(&incoming, &stand.id, Timestamp(1)).unwrap();
+    let uploaded = Staged::read(&incoming, &stand.id)
+        .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
+        .unwrap();
     assert_eq!(uploaded.package.testcases.len(), 1);
     let told = uploaded.warnings.iter().map(ToString::to_string);
     let told = told.filter(|warning| warning.contains("ignored for its name"));
@@ -218,7 +223,9 @@ fn a_limit_that_nobody_could_use_is_refused() {
         let incoming = library.incoming().unwrap();
         write(incoming.path(), "3\n");
         fs::write(incoming.path().join("sum/problem.yaml"), yaml).unwrap();
-        match library.upload(&incoming, &stand.id, Timestamp(1)) {
+        match Staged::read(&incoming, &stand.id)
+            .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
+        {
             Ok(uploaded) => Ok(uploaded.package.handed_in_bytes()),
             Err(UploadError::Package(broken)) => Err(broken.code),
             Err(other) => panic!("{other}"),

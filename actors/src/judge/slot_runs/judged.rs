@@ -32,23 +32,12 @@ impl SlotRuns<'_> {
                 (failed.verdict, failed.message, nothing.0, nothing.1, None)
             }
             PassEnding::Judged(decision, feedback) => {
-                let rule = ScoreRule::of(self.prepared.package, index);
-                let scores = match feedback.points {
-                    Some(points) => rule.points(points),
-                    None => rule.read(
-                        &decision,
-                        feedback.score.as_deref(),
-                        feedback.score_multiplier.as_deref(),
-                    ),
-                };
-                let (decision, scores) = match scores {
-                    Ok(scores) => (decision, scores),
-                    // The validator wrote an invalid score.
-                    Err(what) => {
-                        let reason = self.blamed(testcase, &what);
-                        (Decision::JudgeError(reason), Scores::default())
-                    }
-                };
+                let (decision, scores) =
+                    self.scored(index, decision, &feedback)
+                        .unwrap_or_else(|what| {
+                            let reason = self.blamed(testcase, &what);
+                            (Decision::JudgeError(reason), Scores::default())
+                        });
                 let (verdict, message, fault) = said(decision, &feedback);
                 (verdict, message, feedback, scores, fault)
             }
@@ -75,6 +64,31 @@ impl SlotRuns<'_> {
             },
             fault,
         }
+    }
+
+    /// The validators' decision with their scores, which may turn it into a rejection. `Err` says
+    /// what is wrong with the scores.
+    fn scored(
+        &self,
+        index: usize,
+        decision: Decision,
+        feedback: &Feedback,
+    ) -> Result<(Decision, Scores), String> {
+        let package = self.prepared.package;
+        let rule = ScoreRule::of(package, index);
+        let (score, multiplier) = (&feedback.score, &feedback.score_multiplier);
+        let has_files = score.is_some() || multiplier.is_some();
+        if decision == Decision::Accept {
+            if feedback.scores_differ || (has_files && feedback.points.is_some()) {
+                return Err("gave several scores for one output".to_owned());
+            }
+            if feedback.is_of_checker && !has_files {
+                let group = &package.groups[package.testcases[index].group];
+                return rule.points(feedback.points, group.config.accept_score);
+            }
+        }
+        let scores = rule.read(&decision, score.as_deref(), multiplier.as_deref())?;
+        Ok((decision, scores))
     }
 
     /// The reason of a judge error: `what` the validator of a testcase did.
@@ -136,10 +150,13 @@ fn said(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option<Str
         Decision::Reject => (Verdict::Wa, "the output is wrong", None),
         Decision::JudgeError(reason) => (Verdict::Je, "the judges' program failed", Some(reason)),
     };
-    let message = match &feedback.team_message {
+    let mut message = match &feedback.team_message {
         Some(said) => format!("{sentence}: {said}"),
         None => sentence.to_owned(),
     };
+    if let (Verdict::Wa, Some(character)) = (verdict, feedback.invisible) {
+        message = format!("{message}; it contains {character}");
+    }
     (verdict, message, fault)
 }
 

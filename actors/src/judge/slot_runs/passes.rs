@@ -17,7 +17,7 @@ use crate::judge::evidence::evidence;
 use crate::judge::feedback::Feedback;
 use crate::judge::interaction::conditions::Conditions;
 use crate::judge::judgement_runs::Judged;
-use crate::judge::output::compare_output;
+use crate::judge::output::{compare_output, invisible_in};
 use crate::judge::pass::{Pass, PassEnding, Turn};
 use crate::judge::prepared::Submitted;
 use crate::sandbox::SandboxHandle;
@@ -161,7 +161,10 @@ impl SlotRuns<'_> {
         }
         let ending = match verdict {
             Some(failed) => PassEnding::Failed(failed),
-            None => self.validated(turn, &outcome.stdout).await?,
+            None => {
+                let ending = self.validated(turn, &outcome.stdout).await?;
+                self.prepared.explain_rejection(ending, &outcome)
+            }
         };
         let samples = self
             .prepared
@@ -191,22 +194,27 @@ impl SlotRuns<'_> {
         turn: &Turn<'_>,
         output: &Captured,
     ) -> Result<PassEnding, RunError> {
+        let unreadable = |error| RunError::Attempt(AttemptError::Output(error));
         if let Some(validators) = &mut self.validators {
-            let (decision, feedback) = validators.judge(turn, output).await?;
+            let (decision, mut feedback) = validators.judge(turn, output).await?;
+            if decision == Decision::Reject {
+                feedback.invisible = invisible_in(output, turn.files).map_err(unreadable)?;
+            }
             return Ok(PassEnding::Judged(decision, feedback));
         }
         let flags = &turn.testcase.flags;
         let compared = compare_output(output, turn.files, flags).await;
-        let compared = compared.map_err(|error| RunError::Attempt(AttemptError::Output(error)))?;
-        let (decision, said) = match compared {
-            Comparison::Accepted => (Decision::Accept, None),
-            Comparison::Rejected(difference) => (Decision::Reject, Some(difference.to_string())),
-        };
-        let feedback = Feedback {
-            judge_message: said,
-            ..Feedback::default()
-        };
-        Ok(PassEnding::Judged(decision, feedback))
+        Ok(match compared.map_err(unreadable)? {
+            Comparison::Accepted => PassEnding::Judged(Decision::Accept, Feedback::default()),
+            Comparison::Rejected(difference) => {
+                let feedback = Feedback {
+                    judge_message: Some(difference.to_string()),
+                    invisible: difference.invisible_in_output,
+                    ..Feedback::default()
+                };
+                PassEnding::Judged(Decision::Reject, feedback)
+            }
+        })
     }
 
     /// The evidence of a run, and its verdict if it ended badly.

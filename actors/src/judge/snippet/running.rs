@@ -3,16 +3,16 @@
 use std::io;
 
 use judging::evidence::Evidence;
+use judging::invisible::Invisible;
 use judging::judgements::{Attachment, RunReport};
 use judging::outputs::{self, attach, is_expected};
-use judging::rules::RunLimits;
+use judging::rules::{RunLimits, RunVerdict};
 use judging::snippets::{File, Input, MOST_OUTPUT_BYTES, Snippet};
 use judging::verdicts::Verdict;
-use sandboxes::languages::RunPlan;
+use sandboxes::languages::{RunPlan, Shortage};
 use sandboxes::outcome::{Outcome, sealed_file};
 use sandboxes::sandbox::{
-    BOX_DIR, Content, FURNISHED_DIR, Limits, Manner, PlacedFile, Run, Sandbox, WallError,
-    WantedFile,
+    BOX_DIR, Content, FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, WallError, WantedFile,
 };
 
 use crate::judge::errors::AttemptError;
@@ -130,7 +130,7 @@ impl Running<'_> {
         room: u64,
     ) -> Result<RunReport, AttemptError> {
         self.furnish(sandbox).await.map_err(AttemptError::Wall)?;
-        let outcome = match sandbox
+        let mut outcome = match sandbox
             .run(self.run(input).map_err(AttemptError::Output)?)
             .await
         {
@@ -140,6 +140,10 @@ impl Running<'_> {
             }
             outcome => outcome.map_err(AttemptError::Wall)?,
         };
+        if self.snippet.joins_errors {
+            let searched = self.program.search_joined_errors(&mut outcome);
+            searched.map_err(AttemptError::Output)?;
+        }
         let mut run = self.judged(input, &outcome).map_err(AttemptError::Output)?;
         run.attachments = kept(&outcome, room).map_err(AttemptError::Output)?;
         for path in &self.snippet.fetch {
@@ -185,7 +189,7 @@ impl Running<'_> {
             cpu: self.limits.cpu + asked.grace,
             wall: asked.wall.mul_f64(self.lease.pool().time_factor()),
             stderr_bytes: asked.output_bytes,
-            processes: asked.processes.max(self.program.processes()),
+            processes: self.processes(),
             file_bytes: asked.file_bytes.max(self.program.file_bytes()),
             ..enforced_limits(&self.limits, 0)
         };
@@ -194,29 +198,48 @@ impl Running<'_> {
             .transpose()?;
         let mut run = self.program.run(args, stdin, limits, !fetch.is_empty());
         run.args.splice(1..1, self.snippet.runtime_options.clone());
-        run.manner = Manner {
-            may_sleep: true,
-            joins_errors: self.snippet.joins_errors,
-        };
+        run.manner.may_sleep = true;
+        run.manner.joins_errors = self.snippet.joins_errors;
         Ok(run)
+    }
+
+    fn processes(&self) -> u32 {
+        self.snippet.limits.processes.max(self.program.processes())
     }
 
     fn judged(&self, input: &Input, outcome: &Outcome) -> io::Result<RunReport> {
         let evidence = evidence(outcome)
             .ok_or_else(|| io::Error::other("a run was cancelled that nobody cancelled"))?;
-        Ok(
-            match (
-                self.program.verdict(&evidence, &self.limits, outcome),
-                &input.expected,
-            ) {
-                (Some(failed), _) => report(failed.verdict, &failed.message, evidence),
-                (None, None) => report(Verdict::Ac, "ended well", evidence),
-                (None, Some(expected)) => match is_expected(&outcome.stdout.bytes()?, expected) {
-                    true => report(Verdict::Ac, "accepted", evidence),
-                    false => report(Verdict::Wa, "the output is wrong", evidence),
-                },
-            },
-        )
+        let (program, processes) = (&self.program, self.processes());
+        let failure = |failed: RunVerdict| report(failed.verdict, &failed.message, evidence);
+        if let Some(failed) = program.verdict(&evidence, &self.limits, outcome, processes) {
+            return Ok(failure(failed));
+        }
+        let shortage = program.shortage_verdict(outcome, processes).map(failure);
+        let Some(expected) = &input.expected else {
+            // No output tells whether it succeeded, so only an error that nobody caught counts.
+            let lost_thread = program.shortage(outcome) == Some(Shortage::MemoryEndedThread);
+            let failed = shortage.filter(|_| lost_thread);
+            return Ok(failed.unwrap_or_else(|| report(Verdict::Ac, "ended well", evidence)));
+        };
+        let output = outcome.stdout.bytes()?;
+        if is_expected(&output, expected) {
+            return Ok(report(Verdict::Ac, "accepted", evidence));
+        }
+        let message = wrong_output(&output, expected);
+        Ok(shortage.unwrap_or_else(|| report(Verdict::Wa, &message, evidence)))
+    }
+}
+
+fn wrong_output(output: &[u8], expected: &[u8]) -> String {
+    let wrong = "the output is wrong";
+    match (
+        Invisible::only_in(output, expected),
+        Invisible::only_in(expected, output),
+    ) {
+        (Some(character), _) => format!("{wrong}; it contains {character}"),
+        (None, Some(character)) => format!("{wrong}; the expected output contains {character}"),
+        (None, None) => wrong.to_owned(),
     }
 }
 

@@ -2,19 +2,20 @@
 
 use judging::ids::ContentHash;
 use judging::snippets::{File, Snippet, plain_path};
-use judging::submissions::{Submission, is_file_name};
+use judging::submissions::Submission;
 use judging::text::for_compilers;
 use sandboxes::languages::{EntryKind, Language, SourceFile, Sources};
 use sandboxes::sandbox::BOX_DIR;
 
-pub(super) fn of(snippet: &Snippet, entry_point: Option<String>, language: &Language) -> Sources {
+pub(super) fn of(snippet: &Snippet, submission: &Submission, language: &Language) -> Sources {
     let options = snippet
         .compiler_options
         .iter()
         .map(|word| option(word, &snippet.files))
         .collect();
     let mut sources = Sources {
-        entry_point,
+        entry_point: submission.entry_point.clone(),
+        dialect: submission.extras.dialect.clone(),
         options,
         ..Sources::default()
     };
@@ -25,12 +26,9 @@ pub(super) fn of(snippet: &Snippet, entry_point: Option<String>, language: &Lang
     let usual = &language.source.default;
     for (index, file) in snippet.files.iter().enumerate() {
         let mut one = SourceFile::new(&file.path, file.content.clone());
-        // Names of sources get into the scripts of some languages, so an odd one is replaced or is no source.
-        let is_plain = |name: &str| name.split('/').all(is_file_name);
-        if index == 0 && is_own(&one.name) && !is_plain(&one.name) && !has(&snippet.files, usual) {
-            one.name.clone_from(usual);
-        }
-        if !file.is_source || !is_plain(&one.name) {
+        // Archives carry hidden files such as `._main.c`. One is a source only if it comes first.
+        let is_hidden = one.name.split('/').any(|part| part.starts_with('.'));
+        if !file.is_source || (is_hidden && index > 0) {
             sources.beside.push(one);
             continue;
         }

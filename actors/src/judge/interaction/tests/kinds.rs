@@ -187,7 +187,7 @@ const CHECKER: &str = r#"#include "testlib.h"
 int main(int argc, char **argv) {
     registerTestlibCmd(argc, argv); int x = 0;
     std::ifstream(argv[2]) >> x;
-    if (x == 6) return 0;
+    if (x == 6) { fprintf(stderr, "ok it is"); return 0; }
     fprintf(stderr, "wrong answer %d is not 6", x); return 1;
 }"#;
 

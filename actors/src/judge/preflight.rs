@@ -1,0 +1,97 @@
+//! Finds out whether a package can be judged with, before it is served: its own programs have to
+//! compile, and it needs a time limit or a submission from which to measure one.
+
+use std::sync::Arc;
+
+use judging::packages::{ProblemPackage, TimeLimit};
+
+use super::environment::Environment;
+use super::errors::{AttemptError, Trouble};
+use super::{jury, measure};
+use crate::pool::Urgency;
+
+const TIME_LIMIT_ADVICE: &str = "set limits.time_limit in problem.yaml";
+
+/// Why every submission to a package would end as a judge error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unjudgeable {
+    /// A stable code for clients.
+    pub code: &'static str,
+    /// What is wrong, for the package's author.
+    pub message: String,
+}
+
+/// Checks what needs no sandbox.
+///
+/// # Errors
+/// Why the package cannot be judged with anywhere.
+pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
+    if let Some(rule) = package.unfit_validators() {
+        return Err(unjudgeable(package, "package_rule", rule));
+    }
+    if package.lacks_time_limit() {
+        let why = format!(
+            "there is no time limit, and no accepted submission to measure one from; \
+             {TIME_LIMIT_ADVICE}"
+        );
+        return Err(unjudgeable(package, "package_no_time_limit", &why));
+    }
+    Ok(())
+}
+
+/// Compiles the package's programs and, if it names no time limit, judges an accepted submission.
+/// It takes a slot when no submission wants one. Returns a warning if this machine cannot tell.
+///
+/// # Errors
+/// Why the package cannot be judged with.
+pub async fn try_out(
+    env: &Environment,
+    package: &Arc<ProblemPackage>,
+) -> Result<Option<String>, Unjudgeable> {
+    let needs_limit = matches!(package.time_limit, TimeLimit::Infer(_))
+        && !package.kind.submit_answer
+        && env.library.time_limits(package).is_none();
+    if !needs_limit && jury::sources(package).next().is_none() {
+        return Ok(None);
+    }
+    let not_checked =
+        |error: AttemptError| Ok(Some(format!("its programs were not tried: {error}")));
+    let Ok(lease) = env.pools.first().lease(Urgency::Background).await else {
+        return not_checked(AttemptError::Closed);
+    };
+    for source in jury::sources(package) {
+        match jury::program(env, package, "its program", source, &lease).await {
+            Ok(_) => {}
+            Err(Trouble::Attempt(error)) => return not_checked(error),
+            Err(Trouble::Hopeless(why)) if jury::may_work_elsewhere(env, package, source) => {
+                return Ok(Some(format!(
+                    "this machine cannot judge with it yet: {why}"
+                )));
+            }
+            Err(Trouble::Hopeless(why)) => {
+                return Err(unjudgeable(package, "package_program", &why));
+            }
+        }
+    }
+    if !needs_limit {
+        return Ok(None);
+    }
+    match measure::why_unmeasurable(env, package, &lease).await {
+        Ok(None) => Ok(None),
+        Err(error) => not_checked(error),
+        Ok(Some(reasons)) => {
+            let why = format!(
+                "there is no time limit, and no accepted submission could be measured \
+                 ({reasons}); {TIME_LIMIT_ADVICE}"
+            );
+            Err(unjudgeable(package, "package_no_time_limit", &why))
+        }
+    }
+}
+
+fn unjudgeable(package: &ProblemPackage, code: &'static str, why: &str) -> Unjudgeable {
+    Unjudgeable {
+        code,
+        message: format!("{}: {why}", package.id),
+    }
+}
