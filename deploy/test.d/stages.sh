@@ -213,7 +213,7 @@ check_packages() {
   testdata/generate
   testlib=$(deploy/testlib)
   as_root env GAVEL_JUDGING_TESTLIB="$testlib" "$gavel" verify "${quick[@]}" "${packages[@]}"
-  is_full || as_root "$gavel" verify --submission 'time_limit_exceeded/*' testdata/problems/{guess,pebbles,stairs}
+  is_full || as_root "$gavel" verify --skip-input-validators --submission 'time_limit_exceeded/*' testdata/problems/{guess,pebbles,stairs}
   as_root deploy/large-packages --gavel "$gavel" --megabytes "$megabytes"
 }
 

@@ -239,7 +239,8 @@ async fn through(
 /// The files as those see them who tell languages apart.
 fn sources(files: &[SourceFile]) -> Vec<sandboxes::languages::SourceFile> {
     let source = |file: &SourceFile| {
-        sandboxes::languages::SourceFile::new(file.name.clone(), file.content.clone())
+        let content = judging::text::for_compilers(file.content.clone());
+        sandboxes::languages::SourceFile::new(file.name.clone(), content)
     };
     files.iter().map(source).collect()
 }

@@ -31,7 +31,8 @@ use crate::process::signals::Signals;
 use crate::system::{Launch, Role, System, linking_to};
 use crate::verify::ledger::Ledger;
 use crate::verify::outcome::{Broken, Counts, Summary, Verified};
-use crate::verify::package::{AHEAD, Bench, OnBench, Wishes};
+use crate::verify::package::{AHEAD, Bench, OnBench};
+use crate::verify::wishes::Wishes;
 
 /// Packages open at once: while the last submissions of one are judged, the next one is read and fills the slots.
 const PACKAGES_AT_ONCE: usize = 3;
@@ -62,6 +63,9 @@ pub(crate) struct Args {
     /// Runs every testcase, also those that cannot change the verdict
     #[arg(long, visible_alias = "all")]
     all_testcases: bool,
+    /// Does not run the input validators
+    #[arg(long)]
+    skip_input_validators: bool,
     /// The wall around the programs [default: native; with --hostile every wall that stands here]; then it may be repeated
     #[arg(long, value_name = "NAME")]
     wall: Vec<String>,
@@ -89,7 +93,7 @@ fn glob(text: &str) -> Result<Glob, String> {
     Glob::new(text).ok_or_else(|| "not a glob pattern: * and {a,b} may be used".to_owned())
 }
 
-/// Verifies; the exit code is 0 when every promise was kept, 1 when one was not, 2 when a package is broken or we failed.
+/// Verifies; the exit code is 0 when every promise was kept, 1 when one was not or an input is invalid, 2 when a package is broken or we failed.
 ///
 /// # Errors
 /// When the wall does not stand or supervision gives up.
@@ -211,7 +215,10 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
         PACKAGES_AT_ONCE,
         async |path| match opener.open(path).await {
             Ok(opened) => match one(&bench, &show, opened).await {
-                Ok(done) => verified.borrow_mut().push(done),
+                Ok(done) => {
+                    show.inputs(&done);
+                    verified.borrow_mut().push(done);
+                }
                 Err(error) => *failed.borrow_mut() = Some(error),
             },
             Err(why) => {
@@ -263,6 +270,7 @@ fn wishes(system: &System, args: &Args) -> anyhow::Result<Wishes> {
         languages,
         submissions: args.submission.clone(),
         all_testcases: args.all_testcases,
+        skip_input_validators: args.skip_input_validators,
     })
 }
 
@@ -279,9 +287,10 @@ fn sum_up(
     }
     // Who looks at the exit code alone must not take this for a sound package.
     let nothing = broken.is_empty() && counts.submissions == counts.skipped;
+    let all_ok = verified.iter().all(Verified::is_ok);
     let summary = Summary {
         summary: true,
-        ok: counts.violated == 0 && broken.is_empty() && !nothing,
+        ok: all_ok && broken.is_empty() && !nothing,
         problems: verified.len(),
         counts,
         cost: bench.ledger.cost(bench.system.judges().pools.slots()),
@@ -292,6 +301,7 @@ fn sum_up(
     show.summary(&summary)?;
     Ok(ExitCode::from(match () {
         () if !broken.is_empty() => OWN_FAILURE,
+        () if !all_ok => 1,
         () if nothing => {
             anstream::eprintln!(
                 "gavel: {}",
@@ -302,7 +312,7 @@ fn sum_up(
             );
             OWN_FAILURE
         }
-        () => u8::from(counts.violated > 0),
+        () => 0,
     }))
 }
 

@@ -6,7 +6,7 @@ use actix_web::http::StatusCode;
 use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
 use actors::clock::SystemClock;
 use actors::event_log::EventLog;
-use actors::problems::Inventory;
+use actors::problems::{Inventory, Staged};
 use actors::store::StoreConfig;
 use actors::supervision::{Faults, Supervision};
 use cluster::gateway::{Peer, Sharing};
@@ -82,7 +82,8 @@ impl Stand {
         std::fs::write(root.join("data/secret/1.in"), "1 2\n").unwrap();
         std::fs::write(root.join("data/secret/1.ans"), answer).unwrap();
         let problems = &self.state.problems;
-        let uploaded = problems.upload(&incoming, &"sum".into(), Timestamp(1));
+        let uploaded = Staged::read(&incoming, &"sum".into())
+            .and_then(|staged| problems.upload(&incoming, staged, Timestamp(1)));
         uploaded.unwrap().package.hash
     }
 

@@ -209,10 +209,7 @@ mod tests {
             "a/b",
             "/etc/passwd",
             "a\\\\b",
-            "-rf",
             ".bashrc",
-            "a b",
-            "é",
             "a\\n",
         ] {
             check(
@@ -220,7 +217,7 @@ mod tests {
                 Err("invalid_file_name"),
             );
         }
-        for name in ["Main.java", "_x", "a..b", "2.py"] {
+        for name in ["Main.java", "_x", "a..b", "2.py", "-rf", "a (1).c", "é"] {
             check(
                 &with(&format!(r#""files":[{{"name":"{name}","content":""}}]"#)),
                 Ok(&[(name, "")]),

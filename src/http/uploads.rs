@@ -15,7 +15,7 @@ use actix_multipart::MultipartError;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_DISPOSITION, ContentDisposition, LOCATION};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
-use actors::problems::{Incoming, UploadError, Uploaded, Version};
+use actors::problems::{Incoming, Staged, UploadError, Uploaded, Version};
 use futures_util::{Stream, StreamExt};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::Format;
@@ -126,25 +126,26 @@ pub(crate) async fn upload(
     let named = query.into_inner().id.map(problem_id).transpose()?;
     let library = &system.problems;
     let received = library.incoming().map_err(refused)?;
-    let staged = library.incoming().map_err(refused)?;
+    let incoming = library.incoming().map_err(refused)?;
     let archive = received.path().join(ARCHIVE);
     let file_name = receive(&system, &request, body, &archive).await?;
     let by_file = file_name.as_deref().and_then(stem).map(str::to_owned);
-    let library = library.clone();
     let (is_named, called) = (named.is_some(), by_file.clone());
-    let taken = web::block(move || {
-        let id = unpack(&received, &staged, named, by_file)?;
-        let before = library.get(&id);
-        let taken = library
-            .upload(&staged, &id, times::now())
-            .map_err(refused)?;
-        Ok::<_, ApiError>((taken, before))
+    let failed = |error| ApiError::internal("take a package in", &error);
+    let read = web::block(move || {
+        let id = unpack(&received, &incoming, named, by_file)?;
+        let staged = Staged::read(&incoming, &id).map_err(refused)?;
+        Ok::<_, ApiError>((incoming, staged))
     });
-    let (taken, before) = taken
-        .await
-        .map_err(|error| ApiError::internal("take a package in", &error))??;
+    let (incoming, staged) = read.await.map_err(failed)??;
+    let doubt = crate::verify::upload::check(&system, &staged.package).await;
+    let doubt = doubt.map_err(|why| ApiError::package(why.code, why.message))?;
+    let (library, before) = (library.clone(), library.get(&staged.package.id));
+    let taken = web::block(move || library.upload(&incoming, staged, times::now()));
+    let taken = taken.await.map_err(failed)?.map_err(refused)?;
     system.problems_changed();
     let mut view = uploaded(&taken);
+    view.warnings.extend(doubt);
     if let Ok(statements) = system.service().statements(&taken.package).await {
         view.warnings.extend(statements.warnings());
     }

@@ -18,7 +18,8 @@ use crate::service::{Caller, Scope};
 use crate::system::System;
 use crate::verify::ledger::{Cost, Ledger};
 use crate::verify::outcome::{Line, Verified};
-use crate::verify::package::{Bench, OnBench, Wishes};
+use crate::verify::package::{Bench, OnBench};
+use crate::verify::wishes::Wishes;
 
 /// Verifications at once: one keeps a slot busy as long as no contestant wants it.
 static AT_ONCE: Semaphore = Semaphore::const_new(1);
@@ -124,7 +125,7 @@ async fn work(
     match OnBench::new(&bench, package, shown, &tell).verify().await {
         Ok(verified) => send(VerifyLine::Sums(Sums {
             summary: true,
-            ok: verified.counts.violated == 0,
+            ok: verified.is_ok(),
             verified,
             cost: bench.ledger.cost(system.judges().pools.slots()),
         })),

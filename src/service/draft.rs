@@ -6,7 +6,7 @@ use judging::answers;
 use judging::drafts::{self, Body, Bounds, Code, check_files, check_texts};
 use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::packages::ProblemPackage;
-use judging::submissions::{SourceFile, Submission};
+use judging::submissions::{Extras, SourceFile, Submission};
 use uuid::Uuid;
 
 use super::languages::Spoken;
@@ -108,7 +108,10 @@ impl Draft {
             priority,
             received_at: self.received_at,
             idempotency_key: self.idempotency_key,
-            extras: Default::default(),
+            extras: Extras {
+                dialect: language.dialect,
+                ..Extras::default()
+            },
         }
     }
 }

@@ -23,6 +23,8 @@ pub(super) struct Spoken {
     pub(super) id: LanguageId,
     /// What a lone source is called.
     pub(super) file_name: String,
+    /// The dialect that the name asks for, such as `c++17`.
+    pub(super) dialect: Option<String>,
 }
 
 /// A language that works.
@@ -88,6 +90,7 @@ impl Service {
             return Ok(Spoken {
                 id: LanguageId(ANSWER.to_owned()),
                 file_name: format!("{ANSWER}.txt"),
+                dialect: None,
             });
         }
         let Some(name) = named else {
@@ -156,6 +159,7 @@ impl Service {
         Ok(Spoken {
             id: LanguageId(language.id.clone()),
             file_name: language.source.default.clone(),
+            dialect: language.dialect(name).map(|_| name.to_lowercase()),
         })
     }
 }

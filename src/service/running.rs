@@ -183,6 +183,7 @@ impl Service {
             extras: Extras {
                 snippet: Some(snippet.head(draft.awaited && priority != Priority::Low)),
                 webhook: self.webhook_of_request(caller, draft.webhook)?,
+                dialect: language.dialect,
             },
             files: snippet.pack(),
             tenant: caller.tenant.clone(),

@@ -143,7 +143,7 @@ impl Service {
         caller: &Caller,
         submission: Box<Submission>,
     ) -> Result<Receipt, Refusal> {
-        if !submission.extras.is_empty() {
+        if submission.is_snippet() || submission.extras.webhook.is_some() {
             Box::pin(self.get_ready_for(&submission)).await?;
         }
         let client = Client {

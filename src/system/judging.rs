@@ -37,6 +37,8 @@ pub(crate) struct Judging {
     pub(crate) scheduler: Addr<Scheduler>,
     /// Submissions that are judged other than usual.
     pub(crate) options: OptionsBySubmission,
+    /// What checks of packages run in.
+    pub(crate) environment: Arc<Environment>,
     _autoscaler: Addr<Autoscaler>,
     background: Option<(Addr<LanguageTester>, Addr<LimitMeasurer>)>,
     /// What is pulled from the broker, in a cluster.
@@ -199,12 +201,16 @@ impl Half<'_> {
         }
         let background = self.launch.in_background.then(|| {
             let tester = LanguageTester::start(pools.all().to_vec(), supervision);
-            (tester, LimitMeasurer::start(environment, supervision))
+            (
+                tester,
+                LimitMeasurer::start(Arc::clone(&environment), supervision),
+            )
         });
         Ok(Judging {
             pools,
             scheduler,
             options,
+            environment,
             _autoscaler: autoscaler,
             background,
             jobs: amqp,

@@ -10,6 +10,7 @@ use judging::judgements::VerdictReport;
 use judging::packages::constants::substitute;
 use judging::packages::{JurySubmission, ProblemPackage};
 use judging::submissions::{Priority, SourceFile};
+use judging::text::for_compilers;
 use sandboxes::languages::{Language, SourceFile as Source};
 
 use crate::service::{Caller, Draft, off_here};
@@ -25,6 +26,8 @@ pub(crate) struct Spoken {
     pub(crate) id: String,
     /// Time limits are multiplied by this.
     pub(crate) time_factor: f64,
+    /// The dialect that the package names, such as `c++17`.
+    dialect: Option<String>,
 }
 
 impl Spoken {
@@ -32,6 +35,7 @@ impl Spoken {
         Self {
             id: language.id.clone(),
             time_factor: language.time_factor.max(0.01),
+            dialect: None,
         }
     }
 }
@@ -72,7 +76,8 @@ pub(crate) fn language(
     // A name that only another judge knows says nothing.
     let found = named.and_then(|name| catalogue.get(name)).or_else(|| {
         let sources = files.iter();
-        let sources = sources.map(|file| Source::new(file.name.clone(), file.content.clone()));
+        let sources =
+            sources.map(|file| Source::new(file.name.clone(), for_compilers(file.content.clone())));
         catalogue.detect_submission(&sources.collect::<Vec<_>>())
     });
     let Some(language) = found else {
@@ -81,6 +86,7 @@ pub(crate) fn language(
             return Ok(Spoken {
                 id: ANSWERS.to_owned(),
                 time_factor: 1.0,
+                dialect: None,
             });
         }
         return Err(Skipped {
@@ -90,7 +96,10 @@ pub(crate) fn language(
     };
     match off(system, &language.id) {
         Some(skipped) => Err(skipped),
-        None => Ok(Spoken::of(language)),
+        None => Ok(Spoken {
+            dialect: named.filter(|it| language.dialect(it).is_some()).cloned(),
+            ..Spoken::of(language)
+        }),
     }
 }
 
@@ -130,7 +139,7 @@ pub(crate) fn draft(
 ) -> Draft {
     Draft::new(Body {
         problem: package.id.clone(),
-        language: Some(language.id.clone()),
+        language: Some(language.dialect.as_ref().unwrap_or(&language.id).clone()),
         entry_point: jury.entry_point.clone(),
         source: drafts::Source::Files(files),
         entry: None,

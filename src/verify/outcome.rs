@@ -3,6 +3,7 @@
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::inputs::Inputs;
 use super::ledger::Cost;
 use super::limits::Margins;
 
@@ -96,8 +97,18 @@ pub(crate) struct Verified {
     /// How much room there is around its time limit.
     #[serde(flatten)]
     pub(crate) margins: Margins,
+    /// What its input validators found.
+    #[serde(flatten)]
+    pub(crate) inputs: Inputs,
     /// What to look at: a tight limit, a warning of the package.
     pub(crate) warnings: Vec<String>,
+}
+
+impl Verified {
+    /// Whether every promise was kept and every input is valid.
+    pub(crate) fn is_ok(&self) -> bool {
+        self.counts.violated == 0 && self.inputs.invalid_inputs.is_empty()
+    }
 }
 
 /// A package that cannot be judged with.
@@ -117,7 +128,7 @@ pub(crate) struct Broken {
 pub(crate) struct Summary<'a> {
     /// Always true: tells this line from the others.
     pub(crate) summary: bool,
-    /// Whether every promise was kept and no package was broken; skipped submissions do not count.
+    /// Whether every promise was kept, every input is valid and no package was broken; skipped submissions do not count.
     pub(crate) ok: bool,
     /// Packages that were verified.
     pub(crate) problems: usize,

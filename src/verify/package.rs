@@ -11,17 +11,19 @@ use actors::judge::measure::PROVISIONAL;
 use actors::judge::{JudgingOptions, Transcripts};
 use anyhow::Context;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use judging::expectations::{Expectation, Glob, Kept};
+use judging::expectations::{Expectation, Kept};
 use judging::judgements::VerdictReport;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
 use judging::submissions::SourceFile;
 use judging::verdicts::Verdict;
 use tokio::sync::Semaphore;
 
+use super::inputs::{self, Inputs};
 use super::jury::{self, Skipped, Spoken};
 use super::ledger::{Ledger, millis};
 use super::limits::{self, Margins, Measured};
 use super::outcome::{Counts, Line, SKIPPED, Verified};
+use super::wishes::Wishes;
 use crate::system::System;
 
 /// What everybody who verifies shares.
@@ -41,24 +43,6 @@ pub(crate) const AHEAD: usize = 2;
 
 /// What of a long reason, as compilers give them, is shown.
 const REASON_LINES: usize = 12;
-
-/// Which submissions are verified, and how.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Wishes {
-    /// Only submissions in these languages, by id; all when empty.
-    pub(crate) languages: Vec<String>,
-    /// Only submissions whose path below `submissions/` one of these matches; all when empty.
-    pub(crate) submissions: Vec<Glob>,
-    /// Runs every testcase of every submission.
-    pub(crate) all_testcases: bool,
-}
-
-impl Wishes {
-    /// Whether the submission at this path below `submissions/` is asked for.
-    pub(crate) fn includes(&self, name: &str) -> bool {
-        self.submissions.is_empty() || self.submissions.iter().any(|glob| glob.covers(name))
-    }
-}
 
 /// One package on the bench.
 pub(crate) struct OnBench<'a> {
@@ -105,7 +89,7 @@ impl<'a> OnBench<'a> {
         }
     }
 
-    /// Verifies every submission that is wished for.
+    /// Verifies every submission that is wished for, then the inputs.
     ///
     /// # Errors
     /// When the system fails; what a submission or the package does wrong is a line.
@@ -149,17 +133,21 @@ impl<'a> OnBench<'a> {
             done?;
         }
         drop(running);
-        Ok(self.finish())
+        let inputs = match self.bench.wishes.skip_input_validators {
+            true => Inputs::default(),
+            false => inputs::validate(self.bench.system, &self.package).await?,
+        };
+        Ok(self.finish(inputs))
     }
 
-    fn finish(self) -> Verified {
+    fn finish(self, inputs: Inputs) -> Verified {
         let limit = self.limit();
         let mut margins = self.margins.into_inner();
         margins.time_limit_ms = limit.map(millis);
         margins.inferred = matches!(self.package.time_limit, TimeLimit::Infer(_));
         margins.finish();
         let own = self.package.warnings.iter();
-        let own = own.filter(|warning| warning.may_change_verdicts());
+        let own = own.filter(|it| it.may_change_verdicts() || it.is_about_ignored_text());
         let mut warnings: Vec<String> = own.map(ToString::to_string).collect();
         warnings.extend(self.warnings.into_inner());
         warnings.extend(margins.warnings(&self.package));
@@ -167,6 +155,7 @@ impl<'a> OnBench<'a> {
             problem: self.shown,
             counts: self.counts.into_inner(),
             margins,
+            inputs,
             warnings,
         }
     }

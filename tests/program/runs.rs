@@ -5,6 +5,7 @@ mod judge0;
 mod judge0_rules;
 mod others;
 mod own;
+mod verdicts;
 mod webhooks;
 
 use base64::Engine;

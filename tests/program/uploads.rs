@@ -247,3 +247,58 @@ fn a_problem_is_verified_on_the_server() {
     )
     .refused(404, "problem_not_found");
 }
+
+#[test]
+fn a_package_that_can_never_be_judged_is_refused() {
+    let server = Server::start(Options::default());
+    let right = ("submissions/accepted/a.sh", "echo 3");
+    let wrong = ("submissions/accepted/a.sh", "echo 4");
+    let custom = (
+        "problem.yaml",
+        "validation: custom\nlimits: {time_limit: 1}\n",
+    );
+    let checks_only = "validation: custom interactive\nlimits: {time_limit: 1}\n";
+    let checker = "#include \"testlib.h\"\nint main() { registerTestlibCmd(); }\n";
+    let cases: [(&[(&str, &str)], &str, &str); 5] = [
+        (&[], "package_no_time_limit", "limits.time_limit"),
+        (&[wrong], "package_no_time_limit", "accepted/a.sh"),
+        (
+            &[custom, ("output_validators/v.c", "int main(")],
+            "package_program",
+            "v.c:1",
+        ),
+        (
+            &[
+                ("problem.yaml", checks_only),
+                ("output_validators/v.cpp", checker),
+            ],
+            "package_rule",
+            "talks",
+        ),
+        (&[right], "", ""),
+    ];
+    for (files, code, reason) in cases {
+        let dir = tempfile::tempdir().unwrap();
+        let usual = [
+            ("problem.yaml", "name: T\n"),
+            ("data/secret/1.in", ""),
+            ("data/secret/1.ans", "3"),
+        ];
+        for (name, content) in usual.iter().chain(files) {
+            let path = dir.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, content).unwrap();
+        }
+        let answer = upload(&server, "?id=t", &zipped(dir.path(), ""));
+        if code.is_empty() {
+            assert_eq!(answer.status, 201, "{answer:?}");
+            continue;
+        }
+        answer.refused(422, code);
+        assert!(
+            answer.json()["message"].to_string().contains(reason),
+            "{answer:?}"
+        );
+        assert_eq!(get(server.url(), &format!("{PROBLEMS}/t")).status, 404);
+    }
+}

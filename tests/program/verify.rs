@@ -1,5 +1,7 @@
 //! `gavel verify` against small packages: what it prints, how it ends, and what it leaves behind.
 
+mod packages_themselves;
+
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;

@@ -10,7 +10,7 @@ use judging::packages::ProblemPackage;
 use super::super::table::{fitted, memory, plain, time};
 use crate::verify::limits::Measured;
 use crate::verify::outcome::{Broken, Line, Summary, Verified};
-use crate::verify::package::Wishes;
+use crate::verify::wishes::Wishes;
 
 /// Where lines go.
 pub(super) struct Show {
@@ -56,6 +56,26 @@ impl Show {
         self.print(&text);
     }
 
+    /// What the input validators of a package found. In JSON that is a part of the summary.
+    pub(super) fn inputs(&self, done: &Verified) {
+        if self.json {
+            return;
+        }
+        let print = |mark: &str, name: String, what: String| {
+            let first_line = what.lines().next().unwrap_or_default();
+            let name = format!("{}/{name}", done.problem);
+            self.print(&plain(&format!("{mark} {name:<48} {first_line}")));
+        };
+        for bad in &done.inputs.invalid_inputs {
+            let what = format!("input validator {} {}", bad.validator, bad.reason);
+            print("FAIL", format!("data/{}.in", bad.testcase), what);
+        }
+        for one in &done.inputs.skipped_input_validators {
+            let what = format!("input validator not run: {}", one.reason);
+            print("skip", format!("input_validators/{}", one.validator), what);
+        }
+    }
+
     /// A package that cannot be judged with.
     pub(super) fn broken(&self, broken: &Broken) {
         let say = || {
@@ -83,7 +103,7 @@ impl Show {
         }
         for done in summary.margins {
             for warning in &done.warnings {
-                anstream::eprintln!("warning: {}: {warning}", done.problem);
+                anstream::eprintln!("warning: {}: {}", done.problem, lines_of(warning));
             }
         }
         self.print(&table(summary.margins).to_string());
@@ -105,6 +125,11 @@ impl Show {
             None => write(),
         }
     }
+}
+
+/// A text of several lines that a terminal only shows.
+fn lines_of(text: &str) -> String {
+    Vec::from_iter(text.lines().map(plain)).join("\n")
 }
 
 fn for_people(line: &Line) -> String {
@@ -194,6 +219,17 @@ fn last_words(summary: &Summary<'_>) -> String {
             ", {} SKIPPED (their lines say why)",
             counts.skipped
         ));
+    }
+    let inputs = || summary.margins.iter().map(|done| &done.inputs);
+    let invalid: usize = inputs().map(|it| it.invalid_inputs.len()).sum();
+    if invalid > 0 {
+        text.push_str(&format!(
+            "; inputs REJECTED by an input validator: {invalid}"
+        ));
+    }
+    let skipped: usize = inputs().map(|it| it.skipped_input_validators.len()).sum();
+    if skipped > 0 {
+        text.push_str(&format!("; input validators SKIPPED: {skipped}"));
     }
     if !summary.broken.is_empty() {
         text.push_str(&format!("; {} packages are broken", summary.broken.len()));

@@ -1,0 +1,23 @@
+//! Which parts of a package are verified, and how.
+
+use judging::expectations::Glob;
+
+/// Which submissions are verified, and how.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Wishes {
+    /// Only submissions in these languages, by id; all when empty.
+    pub(crate) languages: Vec<String>,
+    /// Only submissions whose path below `submissions/` one of these matches; all when empty.
+    pub(crate) submissions: Vec<Glob>,
+    /// Runs every testcase of every submission.
+    pub(crate) all_testcases: bool,
+    /// Leaves out the input validators.
+    pub(crate) skip_input_validators: bool,
+}
+
+impl Wishes {
+    /// Whether the submission at this path below `submissions/` is asked for.
+    pub(crate) fn includes(&self, name: &str) -> bool {
+        self.submissions.is_empty() || self.submissions.iter().any(|glob| glob.covers(name))
+    }
+}

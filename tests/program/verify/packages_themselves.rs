@@ -1,0 +1,65 @@
+//! What `gavel verify` says about a package apart from its submissions: inputs, and text without effect.
+
+use std::fs;
+
+use serde_json::json;
+
+use super::Workshop;
+
+impl Workshop {
+    fn write(&self, name: &str, content: &str) {
+        let path = self.path().join("sum").join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+}
+
+#[test]
+fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
+    let shop = Workshop::new();
+    let bounds = "import sys\nsys.exit('negative' if '-' in input() else 42)\n";
+    shop.write("input_validators/bounds.py", bounds);
+    shop.write("input_validators/broken.c", "int main(");
+    shop.write("input_validators/format.ctd", "INT(1, 9) NEWLINE\n");
+    let (code, lines, said) = shop.verify(&["sum"]);
+    let summary = lines.last().unwrap();
+    assert_eq!((code, &summary["ok"]), (Some(1), &json!(false)), "{said}");
+    let reason = "exited with code 1 instead of 42: negative";
+    assert_eq!(
+        summary["margins"][0]["invalidInputs"],
+        json!([{"testcase": "secret/02", "validator": "bounds.py", "reason": reason}])
+    );
+    let printed = shop.command(&["sum"]).output().unwrap().stdout;
+    let printed = String::from_utf8(printed).unwrap();
+    for part in [
+        "FAIL sum/data/secret/02.in",
+        "skip sum/input_validators/broken.c",
+        "skip sum/input_validators/format.ctd",
+    ] {
+        assert!(printed.contains(part), "no {part:?} in {printed}");
+    }
+    let (code, _, said) = shop.verify(&["sum", "--skip-input-validators"]);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+fn unknown_keys_and_promises_about_nothing_are_reported() {
+    let shop = Workshop::new();
+    shop.write("problem.yaml", "name: Sum\nlimits: {timelimit: 5}\n");
+    shop.write("data/secret/testdata.yaml", "on_rejects: break\n");
+    shop.write("submissions.json", r#"{"accepted/gone.py": {}}"#);
+    let promises =
+        "Accepted/sum.py: {permitted: [AC]}\naccepted/*: {secret/big: {permitted: [AC]}}\n";
+    shop.write("submissions/submissions.yaml", promises);
+    let (_, lines, said) = shop.verify(&["sum"]);
+    let warnings = lines.last().unwrap()["margins"][0]["warnings"].to_string();
+    for part in [
+        "limits.timelimit",
+        "on_rejects",
+        "gone.py",
+        "Accepted/sum.py",
+        "secret/big",
+    ] {
+        assert!(warnings.contains(part), "no {part:?} in {warnings} {said}");
+    }
+}
