@@ -259,7 +259,7 @@ fn a_package_that_can_never_be_judged_is_refused() {
     );
     let checks_only = "validation: custom interactive\nlimits: {time_limit: 1}\n";
     let checker = "#include \"testlib.h\"\nint main() { registerTestlibCmd(); }\n";
-    let cases: [(&[(&str, &str)], &str, &str); 5] = [
+    let cases: [(&[_], &str, &str); 5] = [
         (&[], "package_no_time_limit", "limits.time_limit"),
         (&[wrong], "package_no_time_limit", "accepted/a.sh"),
         (

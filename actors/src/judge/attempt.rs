@@ -159,7 +159,9 @@ impl<'a> Attempt<'a> {
                 file_bytes: limits.output_bytes.max(program.file_bytes()),
                 ..enforced_limits(&limits, program.processes())
             },
-            ..self.with_jury(Submitted::Program(program), limits).await?
+            ..self
+                .with_jury(Submitted::Program(Box::new(program)), limits)
+                .await?
         })
     }
 

@@ -25,7 +25,7 @@ use crate::sandbox::SandboxHandle;
 /// What was handed in.
 pub(super) enum Submitted {
     /// A program, compiled.
-    Program(Program),
+    Program(Box<Program>),
     /// The answers themselves.
     Answers(Answers),
 }

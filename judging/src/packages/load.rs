@@ -96,6 +96,11 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         .or(ini.name)
         .or_else(|| statements::title(&package.statements));
     package.name = named.unwrap_or_else(|| tree.name.clone());
+    Ok(with_findings(tree, package))
+}
+
+/// Adds the warnings about the package as a whole, and moves all findings from `tree` into it.
+fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
     jury::warn_of_unused_scopes(&tree, &package);
     if package.lacks_time_limit() {
         let message =
@@ -105,7 +110,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
     let (warnings, misnamed) = tree.into_findings();
     package.warnings = warnings;
     package.misnamed = misnamed.into_iter().collect();
-    Ok(package)
+    package
 }
 
 /// Programs read data as they are, so the mark that an editor put before them is a part of the first word, and what Windows has before
