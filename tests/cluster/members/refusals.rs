@@ -37,7 +37,7 @@ fn table() -> Vec<(Value, &'static str)> {
         (json!({"problem": null, "source": ""}), "invalid_request"),
         (json!({"language": null, "source": ""}), "invalid_request"),
         (json!({"priority": "now", "source": ""}), "invalid_request"),
-        (json!({"files": [file("a b.py", "")]}), "invalid_file_name"),
+        (json!({"files": [file(".a.py", "")]}), "invalid_file_name"),
         (
             json!({"language": "absent", "source": ""}),
             "language_unavailable",
