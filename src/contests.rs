@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use actors::checksummed;
 use judging::contests::Contest;
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 
 /// Where first sights are remembered.
-const FIRST_SEEN: &str = "contests-first-seen.json";
+pub(crate) const FIRST_SEEN: &str = "contests-first-seen.json";
 
 /// What was found.
 #[derive(Clone, Debug, Default)]
@@ -48,6 +49,7 @@ impl Contests {
 /// Reads every contest. A broken file is reported and stops no other one.
 pub(crate) fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Contests {
     let memory = data.join(FIRST_SEEN);
+    checksummed::verify(&memory);
     let mut seen = recall(&memory);
     let known = seen.len();
     let mut contests = Contests::default();
@@ -156,13 +158,10 @@ fn recall(path: &Path) -> BTreeMap<String, i64> {
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-/// Through a second file, so that a crash leaves the old one or the new one.
 fn remember(path: &Path, seen: &BTreeMap<String, i64>) {
-    let fresh = path.with_extension("json.new");
     let written = serde_json::to_vec_pretty(seen)
         .map_err(std::io::Error::other)
-        .and_then(|text| std::fs::write(&fresh, text))
-        .and_then(|()| std::fs::rename(&fresh, path));
+        .and_then(|text| checksummed::write(path, &text));
     if let Err(error) = written {
         tracing::error!(file = %path.display(), %error, "contests will start anew after a restart");
     }

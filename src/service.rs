@@ -5,6 +5,7 @@
 //! store; what it gets to show is made for its caller's audience.
 
 pub(crate) mod access;
+pub(crate) mod backup;
 mod caller;
 mod cancelling;
 mod contests;

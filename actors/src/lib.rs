@@ -5,6 +5,7 @@
 pub mod admission;
 pub mod autoscaler;
 pub mod breaker;
+pub mod checksummed;
 pub mod clock;
 pub mod compile_cache;
 pub mod event_log;
@@ -15,7 +16,7 @@ pub mod language_tester;
 pub mod pool;
 pub mod problems;
 pub mod records;
-mod room;
+pub mod room;
 pub mod sandbox;
 pub mod scheduler;
 pub mod scoreboard;

@@ -27,7 +27,7 @@ pub use self::limits::RememberedLimits;
 pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
 use self::uploads::Uploads;
 pub use self::uploads::{Staged, UploadError, Uploaded};
-pub use self::versions::{Incoming, Version};
+pub use self::versions::{Incoming, StoredPackages, Version};
 
 /// Why a directory that looks like a package is none.
 #[derive(Clone, Debug, PartialEq, Eq)]

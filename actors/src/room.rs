@@ -19,11 +19,19 @@ pub(crate) enum Room {
 
 /// How much room there is where `dir` lies, against a reserve. File systems that do not say have plenty.
 pub(crate) fn at(dir: &Path, reserve: u64) -> Room {
-    let Ok(disk) = rustix::fs::statvfs(dir) else {
-        return Room::Plenty;
-    };
+    free_and_reserved(dir, reserve).map_or(Room::Plenty, |(free, reserved)| of(free, reserved))
+}
+
+/// Whether twice the server's reserve is left on the disk of `dir` after writing `bytes` to it.
+#[must_use]
+pub fn remains_after(dir: &Path, bytes: u64) -> bool {
+    free_and_reserved(dir, RESERVE).is_none_or(|(free, reserved)| free >= bytes + 2 * reserved)
+}
+
+fn free_and_reserved(dir: &Path, reserve: u64) -> Option<(u64, u64)> {
+    let disk = rustix::fs::statvfs(dir).ok()?;
     let (free, whole) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
-    of(free, reserve.min(whole / 20))
+    Some((free, reserve.min(whole / 20)))
 }
 
 fn of(free: u64, reserve: u64) -> Room {

@@ -6,31 +6,43 @@
 
 mod arrivals;
 mod artifacts;
+mod audit;
 mod blobs;
-mod broken;
 mod bundles;
+mod checkpoint;
 mod codec;
 mod convert;
+mod damage;
+#[cfg(test)]
+mod damage_tests;
 mod database;
 mod deferred;
 mod disk;
+mod error;
 mod excuses;
 mod expiry;
+mod export;
 mod fold;
 mod followers;
 #[cfg(test)]
 mod golden;
 mod groups;
+mod inspection;
 mod intake;
 mod keys;
 mod layer;
+mod loader;
 mod news;
+mod offline;
+mod opening;
 mod pages;
+mod progress;
 mod queries;
 mod reads;
 mod recent;
 mod record_sets;
 mod records;
+mod recovery;
 mod redo;
 mod replica;
 mod retention;
@@ -38,6 +50,7 @@ mod rows;
 mod rush;
 #[cfg(test)]
 pub(crate) mod samples;
+mod sled_files;
 mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -46,7 +59,7 @@ mod views;
 mod writer;
 
 use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::JoinHandle;
@@ -59,7 +72,13 @@ use tokio::sync::{Notify, watch};
 pub(crate) use artifacts::Found;
 pub use codec::CodecError;
 pub(crate) use convert::content_of;
+pub use damage::ensure_complete;
 pub use deferred::Deferral;
+pub use error::StoreError;
+pub use export::ExportSink;
+pub use loader::{Loader, Restoring};
+pub use progress::Progress;
+pub use recovery::{Losses, Report, Revoke, StoppedStore};
 pub use replica::{Aside, Folded, Position, Replicated};
 pub(crate) use retention::Retire;
 pub use views::{
@@ -72,7 +91,7 @@ use crate::event_log::EmbeddedEventLog;
 use crate::room;
 use crate::supervision::Supervision;
 use artifacts::Artifacts;
-use database::{Database, Opened};
+use database::Database;
 use excuses::Excuses;
 use intake::Intake;
 use recent::Recent;
@@ -88,6 +107,8 @@ pub struct StoreConfig {
     pub redo_bytes: u64,
     /// Bytes of the disk that are kept for the verdicts of what was accepted; of a small disk a twentieth.
     pub reserve_bytes: u64,
+    /// Whether a cluster can fill the store again. A damaged one is then replaced by an empty one.
+    pub is_replica: bool,
 }
 
 impl StoreConfig {
@@ -98,92 +119,7 @@ impl StoreConfig {
             cache_bytes: 4 << 20,
             redo_bytes: 4 << 20,
             reserve_bytes: room::RESERVE,
-        }
-    }
-}
-
-/// What failed in the store.
-#[derive(Debug, thiserror::Error)]
-pub enum StoreError {
-    /// A directory cannot be made, opened or synced.
-    #[error("failed to prepare directory {path}")]
-    Directory {
-        /// Which one.
-        path: PathBuf,
-        /// Why.
-        #[source]
-        source: std::io::Error,
-    },
-    /// Another process uses the data directory.
-    #[error("data directory {path} is in use by another process")]
-    InUse {
-        /// Which one.
-        path: PathBuf,
-    },
-    /// The database cannot be used, and an empty one neither.
-    #[error("database is broken: {0}")]
-    Broken(String),
-    /// A snapshot is of a replica that has read no further than this store.
-    #[error("the snapshot goes no further than what is here")]
-    Behind,
-    /// Reading the database failed.
-    #[error("failed to read from the database")]
-    Read(#[source] sled::Error),
-    /// Writing the database failed.
-    #[error("failed to write to the database")]
-    Write(#[source] sled::Error),
-    /// The disk did not confirm.
-    #[error("failed to sync to disk")]
-    Sync(#[source] std::io::Error),
-    /// An artifact cannot be read or written.
-    #[error("failed to access artifact {path}")]
-    Artifact {
-        /// Which one.
-        path: PathBuf,
-        /// Why.
-        #[source]
-        source: std::io::Error,
-    },
-    /// An artifact's content does not match its name.
-    #[error("content of artifact {path} does not match its name")]
-    ArtifactContent {
-        /// Which one.
-        path: PathBuf,
-    },
-    /// A record makes no sense.
-    #[error("failed to decode a record")]
-    Codec(#[from] CodecError),
-    /// The operating system refused the store thread.
-    #[error("failed to start the store thread")]
-    Thread(#[source] std::io::Error),
-    /// The store is closed, or restarting after a failure.
-    #[error("store is not open")]
-    NotOpen,
-}
-
-impl StoreError {
-    /// Whether it failed for nothing but room on the disk.
-    fn is_disk_full(&self) -> bool {
-        match self {
-            Self::Directory { source, .. }
-            | Self::Artifact { source, .. }
-            | Self::Sync(source)
-            | Self::Read(sled::Error::Io(source))
-            | Self::Write(sled::Error::Io(source)) => room::is_lacking(source),
-            _ => false,
-        }
-    }
-
-    /// Whether it is about one record or artifact, which is damaged or missing, and not about the store.
-    #[must_use]
-    pub fn is_of_a_record(&self) -> bool {
-        match self {
-            Self::ArtifactContent { .. } | Self::Codec(_) => true,
-            Self::Artifact { source, .. } => {
-                let is_lost = source.kind() == std::io::ErrorKind::NotFound;
-                is_lost || source.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error())
-            }
-            _ => false,
+            is_replica: false,
         }
     }
 }
@@ -197,7 +133,6 @@ pub struct Store {
 /// What the store thread and its readers share.
 pub(crate) struct Shared {
     config: StoreConfig,
-    moved_aside: Option<PathBuf>,
     /// `None` while it restarts and after it was closed.
     database: RwLock<Option<Database>>,
     artifacts: Artifacts,
@@ -217,6 +152,8 @@ pub(crate) struct Shared {
     has_room: AtomicBool,
     /// Whether the store was closed for want of it.
     ran_full: AtomicBool,
+    /// Whether damage was found since it was opened.
+    is_damaged: AtomicBool,
     excuses: Excuses,
     /// Judgements that other machines are at.
     begun_elsewhere: unlogged::BegunElsewhere,
@@ -229,41 +166,65 @@ pub(crate) struct Shared {
 /// So long a start waits for room on the disk: who starts a server again and again then does not take it for one that always fails.
 const ROOM_PATIENCE: Duration = Duration::from_secs(10);
 
-fn open_with_room(config: &StoreConfig, stamp: i64) -> Result<Opened, StoreError> {
+/// Opens the database and brings its lists up to date.
+fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
+    let dir = config.dir.join("store");
     let began = Instant::now();
-    loop {
-        match Database::open(&config.dir.join("store"), config.cache_bytes, stamp) {
+    let database = loop {
+        match Database::open(&dir, config.cache_bytes) {
             Err(error) if error.is_disk_full() && began.elapsed() < ROOM_PATIENCE => {
                 tracing::error!("the disk is full: waiting for room to open the store");
                 std::thread::sleep(Duration::from_secs(1));
             }
-            opened => return opened,
+            opened => break opened?,
         }
+    };
+    arrivals::complete(&database).map_err(|error| damage::classify(&dir, error))?;
+    Ok(database)
+}
+
+/// Opens the database. A replica's damaged database is moved aside for an empty one.
+fn open_or_replace(config: &StoreConfig, stamp: i64) -> Result<Database, StoreError> {
+    ensure_complete(&config.dir)?;
+    let opened = match damage::missing_database(&config.dir) {
+        Some(reason) => Err(StoreError::damaged(&config.dir.join("store"), reason)),
+        None => open_database(config),
+    };
+    match opened {
+        Err(StoreError::Damaged { reason, .. }) if config.is_replica => {
+            let aside = damage::move_aside(&config.dir, stamp);
+            let aside = aside.map_err(StoreError::file(&config.dir))?;
+            tracing::error!(
+                aside = %aside.display(),
+                "the store is damaged and will be rebuilt from the cluster: {reason}"
+            );
+            metrics::counter!("gavel_store_corruptions_total").increment(1);
+            open_database(config)
+        }
+        opened => opened,
     }
 }
 
 impl Store {
     /// Opens the store in `config.dir` and starts its thread under `supervision`.
     ///
-    /// A database that is broken is moved aside as `store.corrupt-<timestamp>` with a loud error, and an empty one is opened.
-    ///
     /// # Errors
-    /// [`StoreError`] when the directory cannot be used or another process holds it.
+    /// [`StoreError`] when the directory cannot be used or another process holds it, and
+    /// [`StoreError::Damaged`] unless the store [is a replica](StoreConfig::is_replica).
     pub fn open(
         config: StoreConfig,
         supervision: &Supervision,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, StoreError> {
         let lock = writer::lock_dir(&config.dir)?;
-        let stamp = clock.now().0;
-        let opened = open_with_room(&config, stamp)?;
-        arrivals::complete(&opened.database)?;
-        let artifacts = Artifacts::open(config.dir.join("artifacts"))?;
+        let database = open_or_replace(&config, clock.now().0)?;
+        let artifacts = Artifacts::create(&config.dir)?;
+        artifacts.protect_for_damaged_database();
         let excuses = Excuses::open(&config.dir);
-        let kept = unlogged::Kept::new(&opened.database)?;
+        let kept = unlogged::Kept::new(&database)?;
         let shared = Arc::new(Shared {
-            durable: watch::Sender::new(writer::applied(&opened.database)?),
-            database: RwLock::new(Some(opened.database)),
+            durable: watch::Sender::new(writer::applied(&database)?),
+            database: RwLock::new(Some(database)),
             artifacts,
             records: watch::Sender::new(0),
             intake: Intake::default(),
@@ -274,12 +235,12 @@ impl Store {
             begun: AtomicU64::new(0),
             has_room: AtomicBool::new(true),
             ran_full: AtomicBool::new(false),
+            is_damaged: AtomicBool::new(false),
             excuses,
             begun_elsewhere: unlogged::BegunElsewhere::default(),
             kept,
             lock: Mutex::new(Some(lock)),
             thread: Mutex::default(),
-            moved_aside: opened.moved_aside,
             config,
         });
         let own = Arc::clone(&shared);
@@ -329,12 +290,6 @@ impl Store {
         self.shared.excuses.end();
         drop(self.shared.database.write().take());
         drop(self.shared.lock.lock().take());
-    }
-
-    /// Where a broken database was moved to when this store was opened; somebody must be told.
-    #[must_use]
-    pub fn moved_aside(&self) -> Option<&Path> {
-        self.shared.moved_aside.as_deref()
     }
 
     /// The clock that its records are stamped by.

@@ -1,8 +1,13 @@
 //! `gavel admin`: what operators do that is no part of serving. Secrets come from files, never from arguments, which everybody may read.
 
+mod archive_file;
+mod backup;
+mod check;
 mod desk;
 mod invalid;
 mod lists;
+mod ownership;
+mod progress;
 mod show;
 
 use std::path::{Path, PathBuf};
@@ -56,6 +61,14 @@ enum Command {
         #[command(subcommand)]
         command: invalid::Invalid,
     },
+    /// Writes one archive of everything that cannot be rebuilt, also while the server runs
+    Backup(backup::Backup),
+    /// Restores a backup into an empty data directory
+    Restore(backup::Restore),
+    /// Verifies a data directory or a backup; exits with 1 if it is damaged
+    Check(check::Check),
+    /// Salvages a damaged store into a new one and lists what is lost; deletes nothing
+    Recover(Place),
 }
 
 #[derive(clap::Args)]
@@ -153,6 +166,10 @@ enum Key {
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let (place, request) = match args.command {
         Command::Invalid { command } => return invalid::run(&command),
+        Command::Backup(backup) => return backup.run(),
+        Command::Restore(restore) => return restore.run(),
+        Command::Check(check) => return check.run(),
+        Command::Recover(place) => return check::recover(&place),
         Command::Init {
             name,
             password,

@@ -3,6 +3,7 @@
 
 use std::process::ExitCode;
 
+use actors::store::StoreError;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
@@ -14,6 +15,8 @@ use crate::system::Role;
 
 /// Exit code of a failure of ours, bad usage included.
 pub(crate) const OWN_FAILURE: u8 = 2;
+/// Exit code when the data directory is damaged or incomplete (`EX_DATAERR`): a restart cannot help.
+const DAMAGED_DATA: u8 = 65;
 
 /// A judge: runs programs behind walls against testcases and answers with a verdict.
 #[derive(Parser)]
@@ -31,7 +34,7 @@ enum Command {
     Gateway(serve::Args),
     /// Judges for a cluster
     Judgehost(serve::Args),
-    /// What operators do beside serving
+    /// Manages accounts and keys, and backs up, restores, checks and recovers data
     Admin(admin::Args),
     /// Judges source files on this machine and prints a table
     Judge(judge::Args),
@@ -92,6 +95,14 @@ pub(crate) fn run() -> ExitCode {
     };
     outcome.unwrap_or_else(|error| {
         anstream::eprintln!("gavel: {error:#}");
-        ExitCode::from(OWN_FAILURE)
+        let needs_operator = matches!(
+            error.downcast_ref(),
+            Some(StoreError::Damaged { .. } | StoreError::Interrupted { .. })
+        );
+        ExitCode::from(if needs_operator {
+            DAMAGED_DATA
+        } else {
+            OWN_FAILURE
+        })
     })
 }

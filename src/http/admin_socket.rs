@@ -2,6 +2,8 @@
 //!
 //! **Invariant**: it lies in a directory that only the server's user may enter, whatever the umask is.
 
+pub(crate) mod streaming;
+
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io;
 use std::os::fd::AsRawFd;
@@ -14,7 +16,9 @@ use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 
-use crate::service::access::Access;
+use self::streaming::LongRequest;
+use crate::config::model::Paths;
+use crate::service::Service;
 use crate::service::access::admin_requests::AdminRequest;
 
 /// Below the data directory.
@@ -27,9 +31,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// What was done, or the sentence and the code of a refusal.
 pub(crate) type Answer = Result<Value, String>;
 
-/// Answers from now on. The caller holds the lock of `data`.
-pub(super) fn serve(data: &Path, access: Arc<Access>) -> io::Result<()> {
-    let directory = data.join(DIRECTORY);
+/// Answers from now on. The caller holds the lock of the data directory.
+pub(super) fn serve(paths: Paths, service: Arc<Service>) -> io::Result<()> {
+    let directory = paths.data.join(DIRECTORY);
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
@@ -42,7 +46,9 @@ pub(super) fn serve(data: &Path, access: Arc<Access>) -> io::Result<()> {
     actix::spawn(async move {
         loop {
             match listener.accept().await {
-                Ok((stream, _)) => drop(actix::spawn(answer(stream, Arc::clone(&access)))),
+                Ok((stream, _)) => {
+                    actix::spawn(answer(stream, Arc::clone(&service), paths.clone()));
+                }
                 Err(_) => tokio::time::sleep(PAUSE).await,
             }
         }
@@ -52,15 +58,11 @@ pub(super) fn serve(data: &Path, access: Arc<Access>) -> io::Result<()> {
 
 /// Asks the server that uses `data`; `None` when none runs.
 pub(crate) async fn ask(data: &Path, request: &AdminRequest) -> io::Result<Option<Answer>> {
-    let connected = async {
-        let directory = File::open(data.join(DIRECTORY))?;
-        UnixStream::connect(socket_in(&directory)).await
+    let Some(stream) = connect(data)? else {
+        return Ok(None);
     };
-    let absent = [io::ErrorKind::NotFound, io::ErrorKind::ConnectionRefused];
-    let mut stream = match connected.await {
-        Err(error) if absent.contains(&error.kind()) => return Ok(None),
-        connected => connected?,
-    };
+    stream.set_nonblocking(true)?;
+    let mut stream = UnixStream::from_std(stream)?;
     stream.write_all(&serde_json::to_vec(request)?).await?;
     stream.shutdown().await?;
     let mut answer = Vec::new();
@@ -68,19 +70,39 @@ pub(crate) async fn ask(data: &Path, request: &AdminRequest) -> io::Result<Optio
     Ok(Some(serde_json::from_slice(&answer)?))
 }
 
+/// Connects to the server that uses `data`. Returns `None` if none runs.
+fn connect(data: &Path) -> io::Result<Option<std::os::unix::net::UnixStream>> {
+    let connected = File::open(data.join(DIRECTORY))
+        .and_then(|directory| std::os::unix::net::UnixStream::connect(socket_in(&directory)));
+    let absent = [io::ErrorKind::NotFound, io::ErrorKind::ConnectionRefused];
+    match connected {
+        Err(error) if absent.contains(&error.kind()) => Ok(None),
+        connected => connected.map(Some),
+    }
+}
+
 /// The address of a socket has at most 107 bytes, and the path of a data directory may have more.
 fn socket_in(directory: &File) -> String {
     format!("/proc/self/fd/{}/socket", directory.as_raw_fd())
 }
 
-async fn answer(mut stream: UnixStream, access: Arc<Access>) -> io::Result<()> {
+async fn answer(mut stream: UnixStream, service: Arc<Service>, paths: Paths) -> io::Result<()> {
     let mut request = Vec::new();
     (&mut stream)
         .take(MAX_REQUEST_BYTES)
         .read_to_end(&mut request)
         .await?;
+    if let Ok(request) = serde_json::from_slice::<LongRequest>(&request) {
+        let (stream, source) = (stream.into_std()?, service.backup_source(paths));
+        // The server does not wait for this thread when it stops. The client sees the end.
+        let thread = std::thread::Builder::new().name("backup".to_owned());
+        return thread
+            .spawn(move || streaming::answer(&stream, request, &source))
+            .map(drop);
+    }
     let answer: Answer = match serde_json::from_slice(&request) {
-        Ok(request) => access
+        Ok(request) => service
+            .access()
             .carry_out(request)
             .await
             .map_err(|refusal| refusal.in_a_line()),

@@ -120,7 +120,7 @@ impl Listeners {
 /// Lets `gavel admin` in, and returns when clients may come, too.
 async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> {
     let (access, http) = (system.service().access(), &config.http);
-    let served = admin_socket::serve(&config.paths.data, Arc::clone(access));
+    let served = admin_socket::serve(config.paths.clone(), Arc::clone(system.service()));
     served.context("failed to make the socket for gavel admin in the data directory")?;
     let exposed = Api::ports(config)
         .find(|(_, address, _)| http.listen.ip().is_loopback() && !address.ip().is_loopback());

@@ -8,6 +8,7 @@ pub(crate) mod admin_requests;
 pub(crate) mod keys;
 mod logins;
 mod proofs;
+mod revoking;
 mod secrets;
 mod sessions;
 pub(crate) mod tenants;
@@ -30,13 +31,14 @@ use tokio::sync::watch;
 
 use self::logins::Logins;
 pub(crate) use self::proofs::{Grant, Proof};
+pub(crate) use self::revoking::revoked_value;
 pub(crate) use self::secrets::{Secret, random_bytes};
 pub(crate) use self::tokens::Issuers;
 use super::{Caller, Refusal};
 use crate::config::model::Config;
 
-/// In the data directory. A store that breaks is begun anew, which must not open the server.
-const MARKER: &str = "has-accounts";
+/// In the data directory. It keeps the server closed if the store loses its accounts.
+pub(crate) const MARKER: &str = "has-accounts";
 /// How long a request waits for a new replica to read the stream, and how often it looks.
 const READING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(20));
 

@@ -20,8 +20,8 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use self::guard::Guard;
-pub(crate) use self::sealing::KeySource;
 use self::sealing::Sealer;
+pub(crate) use self::sealing::{KEY_FILE, KeySource};
 use super::access::{Secret, random_bytes};
 use super::views::times;
 use super::{Caller, Ran, Refusal, Role, Scope, Service};

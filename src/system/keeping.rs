@@ -73,6 +73,7 @@ impl Half<'_> {
         warn_of_scores(&contests, problems);
         let mut settings = StoreConfig::new(&config.paths.data);
         settings.cache_bytes = config.store.cache.0;
+        settings.is_replica = wire.is_some();
         if !self.launch.in_background {
             // It is thrown away with its last verdict.
             settings.reserve_bytes = 0;

@@ -21,6 +21,7 @@ use crate::service::webhooks::{KeySource, Webhooks};
 /// Makes the directory of everything that lasts, where it is not there.
 pub(super) fn data(config: &Config) -> anyhow::Result<()> {
     let data = &config.paths.data;
+    actors::store::ensure_complete(data)?;
     std::fs::create_dir_all(data).with_context(|| format!("failed to make {}", data.display()))
 }
 

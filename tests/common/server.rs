@@ -52,17 +52,22 @@ impl Options {
 impl Server {
     /// Starts one and waits until it listens.
     pub(crate) fn start(options: Options) -> Self {
+        Self::try_start(options).unwrap_or_else(did_not_start)
+    }
+
+    /// Starts one and waits until it listens. Returns its exit status and its log if it ends first.
+    pub(crate) fn try_start(options: Options) -> Result<Self, (ExitStatus, String)> {
         let dir = tempfile::tempdir().unwrap();
         if !options.tests_languages {
             super::languages::recall(&options.data(dir.path()));
         }
-        let (child, url) = spawn(dir.path(), &options);
-        Self {
+        let (child, url) = spawn(dir.path(), &options)?;
+        Ok(Self {
             child,
             url,
             options,
             dir,
-        }
+        })
     }
 
     /// `http://127.0.0.1:PORT`.
@@ -83,7 +88,7 @@ impl Server {
 
     /// Starts it again on the same data, on another port.
     pub(crate) fn start_again(&mut self) {
-        let (child, url) = spawn(self.dir.path(), &self.options);
+        let (child, url) = spawn(self.dir.path(), &self.options).unwrap_or_else(did_not_start);
         self.child = child;
         self.url = url;
     }
@@ -158,7 +163,11 @@ fn directories(dir: &Path, options: &Options) -> Vec<PathBuf> {
     flags
 }
 
-fn spawn(dir: &Path, options: &Options) -> (Child, String) {
+fn did_not_start<T>((status, log): (ExitStatus, String)) -> T {
+    panic!("the server did not start ({status}):\n{log}")
+}
+
+fn spawn(dir: &Path, options: &Options) -> Result<(Child, String), (ExitStatus, String)> {
     let log = File::options()
         .create(true)
         .append(true)
@@ -196,10 +205,12 @@ fn spawn(dir: &Path, options: &Options) -> (Child, String) {
         .read_line(&mut line)
         .unwrap();
     let Some(url) = line.trim().strip_prefix("listening on ") else {
-        child.kill().ok();
-        child.wait().ok();
+        if !line.is_empty() {
+            child.kill().ok();
+        }
+        let status = child.wait().unwrap();
         let log = std::fs::read_to_string(dir.join("log")).unwrap_or_default();
-        panic!("the server did not start: {line:?}\n{log}");
+        return Err((status, line + &log));
     };
-    (child, url.to_owned())
+    Ok((child, url.to_owned()))
 }

@@ -1,59 +1,17 @@
 //! A disk that fills up: what was accepted is judged, nothing new is taken, reading goes on, and all is well when there is room again.
 
 use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use crate::common::disk::Disk;
 use crate::common::http::{Answer, get, post};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
 const SUBMISSIONS: &str = "/api/v1/submissions";
 const PATIENCE: Duration = Duration::from_secs(60);
-
-/// A small disk of its own.
-struct Disk(tempfile::TempDir);
-
-impl Disk {
-    fn new(mib: u32) -> Self {
-        let at = tempfile::tempdir().unwrap();
-        let size = format!("-osize={mib}m,mode=755");
-        let mut mount = Command::new("mount");
-        let mounted = mount.args(["-ttmpfs", &size, "tmpfs"]).arg(at.path());
-        assert!(mounted.status().unwrap().success(), "only root may mount");
-        Self(at)
-    }
-
-    fn filler(&self) -> PathBuf {
-        self.0.path().join("filler")
-    }
-
-    /// Leaves so many bytes.
-    fn fill(&self, left: u64) {
-        let disk = rustix::fs::statvfs(self.0.path()).unwrap();
-        let free = disk.f_bavail * disk.f_frsize;
-        let mut bytes = fs::read(self.filler()).unwrap_or_default();
-        bytes.resize(
-            bytes.len() + usize::try_from(free.saturating_sub(left)).unwrap(),
-            0,
-        );
-        // The last page may be somebody else's by now.
-        fs::write(self.filler(), bytes).ok();
-    }
-}
-
-impl Drop for Disk {
-    fn drop(&mut self) {
-        Command::new("umount")
-            .arg("-l")
-            .arg(self.0.path())
-            .status()
-            .ok();
-    }
-}
 
 fn submit(server: &Server, source: &str) -> Answer {
     let body = json!({"problem": "sum", "language": "python3", "source": source});
@@ -91,7 +49,7 @@ fn a_disk_that_fills_up_loses_nothing() {
     packages::sum(problems.path());
     let options = Options {
         problems: vec![problems.path().to_owned()],
-        data: Some(disk.0.path().join("data")),
+        data: Some(disk.path().join("data")),
         ..Options::default()
     };
     let mut server = Server::start(options.with("admission.user_bucket.burst=1000"));

@@ -26,6 +26,8 @@ mod contests;
 #[cfg(test)]
 mod crash;
 #[cfg(test)]
+mod data;
+#[cfg(test)]
 mod every_wall;
 #[cfg(test)]
 mod full_disk;

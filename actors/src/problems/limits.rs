@@ -10,6 +10,8 @@ use judging::ids::ContentHash;
 use judging::packages::MeasuredLimits;
 use parking_lot::Mutex;
 
+use crate::checksummed;
+
 /// The limits measured so far.
 #[derive(Debug)]
 pub struct RememberedLimits {
@@ -22,6 +24,10 @@ impl RememberedLimits {
     #[must_use]
     pub fn open(path: &Path) -> Self {
         let known = match fs::read(path) {
+            Ok(_) if checksummed::damage(path).is_some() => {
+                tracing::warn!(path = %path.display(), "damaged: measuring time limits again");
+                BTreeMap::new()
+            }
             Ok(text) => serde_json::from_slice(&text).unwrap_or_else(|error| {
                 tracing::warn!(path = %path.display(), %error, "measuring time limits again");
                 BTreeMap::new()
@@ -54,12 +60,10 @@ impl RememberedLimits {
         let mut known = self.known.lock();
         known.insert(package.to_string(), limits);
         let text = serde_json::to_vec_pretty(&*known)?;
-        let staged = self.path.with_extension("json.new");
         if let Some(dir) = self.path.parent() {
             fs::create_dir_all(dir)?;
         }
-        fs::write(&staged, text)?;
-        fs::rename(&staged, &self.path)
+        checksummed::write(&self.path, &text)
     }
 }
 
@@ -89,6 +93,9 @@ mod tests {
             [7, 1]
         );
         assert_eq!(again.get(other), None);
+        let changed = fs::read_to_string(&path).unwrap().replace(": 7", ": 6");
+        fs::write(&path, changed).unwrap();
+        assert_eq!(RememberedLimits::open(&path).get(package), None);
         fs::write(&path, "{").unwrap();
         assert_eq!(RememberedLimits::open(&path).get(package), None);
     }

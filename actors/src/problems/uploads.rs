@@ -38,6 +38,8 @@ pub(super) struct Changes {
     loaded: HashMap<(ProblemId, ContentHash), Weak<ProblemPackage>>,
     /// Deleted versions whose files are still there.
     deleted: Vec<(ProblemId, ContentHash)>,
+    /// No files are removed while this has other owners.
+    pause: Arc<()>,
 }
 
 /// An uploaded package that has been read and is not served yet.
@@ -314,6 +316,12 @@ impl ProblemLibrary {
         Ok(Some(changes.keep(package)))
     }
 
+    /// Keeps the files of deleted versions until the result is dropped.
+    #[must_use]
+    pub fn pause_removals(&self) -> Option<Arc<()>> {
+        Some(Arc::clone(&self.uploads().ok()?.changes.lock().pause))
+    }
+
     pub(super) fn uploads(&self) -> Result<&Uploads, UploadError> {
         self.shared.uploads.get().ok_or(UploadError::Off)
     }
@@ -374,7 +382,12 @@ impl Uploads {
 
     /// Removes the files of deleted versions that nobody judges with any more.
     fn reap(&self, changes: &mut Changes) {
-        let Changes { loaded, deleted } = changes;
+        if Arc::strong_count(&changes.pause) > 1 {
+            return;
+        }
+        let Changes {
+            loaded, deleted, ..
+        } = changes;
         deleted.retain(|version| {
             let held = loaded.get(version);
             let held = held.is_some_and(|held| held.strong_count() > 0);

@@ -6,16 +6,17 @@
 
 use std::cmp::Reverse;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::packages::{Format, ProblemPackage};
+use judging::packages::{self, Format, Leniency, ProblemPackage};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::inventory::{Entry, Fate, Inventory, Mark};
+use crate::checksummed;
 
 const INCOMING: &str = ".incoming";
 const DELETIONS: &str = ".deletions.json";
@@ -112,7 +113,9 @@ impl Versions {
             if versions.dir(&problem, hash).join(DELETED).exists() {
                 versions.remove(&problem, hash);
             }
+            checksummed::verify(&versions.dir(&problem, hash).join(DESCRIPTION));
         }
+        checksummed::verify(&versions.root.join(DELETIONS));
         let mut inventory = versions.deletions();
         for version in versions.list()? {
             inventory.note(&version.entry());
@@ -142,8 +145,7 @@ impl Versions {
     /// Writes down what was deleted, durably.
     pub(super) fn keep_deletions(&self, inventory: &Inventory) -> io::Result<()> {
         let deletions: Vec<Entry> = inventory.deletions().collect();
-        write(&self.root.join(DELETIONS), &deletions)?;
-        sync(&self.root)
+        write(&self.root.join(DELETIONS), &deletions)
     }
 
     /// An empty directory on the same file system.
@@ -202,8 +204,7 @@ impl Versions {
         let home = self.root.join(package.id.as_str());
         let dir = self.dir(&package.id, package.hash);
         if dir.exists() {
-            write(&dir.join(DESCRIPTION), &description)?;
-            return sync(&dir);
+            return write(&dir.join(DESCRIPTION), &description);
         }
         write(&staged.join(DESCRIPTION), &description)?;
         sync_all(staged)?;
@@ -222,8 +223,7 @@ impl Versions {
             number: entry.mark.number,
             ..read(&path)?
         };
-        write(&path, &description)?;
-        sync(&dir)
+        write(&path, &description)
     }
 
     /// Removes the files of a version.
@@ -259,6 +259,55 @@ impl Versions {
     }
 }
 
+/// The files of uploaded packages, for checks and backups. Reading them changes nothing.
+#[derive(Debug, Default)]
+pub struct StoredPackages {
+    /// The files and directories that a backup needs.
+    pub paths: Vec<PathBuf>,
+    /// One sentence for each damaged version.
+    pub damage: Vec<String>,
+}
+
+impl StoredPackages {
+    /// Lists the versions below `root` and checks each against its hash. Blocks: reads every byte.
+    ///
+    /// # Errors
+    /// If a directory cannot be listed.
+    pub fn read(root: &Path) -> io::Result<Self> {
+        let versions = Versions {
+            root: root.to_owned(),
+        };
+        let mut stored = Self::default();
+        for (problem, hash) in versions.on_disk()? {
+            let dir = versions.dir(&problem, hash);
+            if dir.join(DELETED).exists() {
+                continue;
+            }
+            let (package, description) = (dir.join(problem.as_str()), dir.join(DESCRIPTION));
+            let reason = match packages::load_with(&package, &Leniency::kept()) {
+                Ok(loaded) if loaded.hash == hash => read::<Description>(&description)
+                    .err()
+                    .map(|it| it.to_string()),
+                Ok(_) => Some("its files were changed".to_owned()),
+                Err(error) => Some(error.to_string()),
+            };
+            stored.damage.extend(reason.map(|reason| {
+                format!(
+                    "version {hash} of problem {problem} is damaged ({reason}): upload it again"
+                )
+            }));
+            stored.damage.extend(checksummed::damage(&description));
+            stored.paths.extend([package, description]);
+        }
+        stored
+            .damage
+            .extend(checksummed::damage(&root.join(DELETIONS)));
+        stored.paths.push(root.join(DELETIONS));
+        stored.paths.retain(|path| path.exists());
+        Ok(stored)
+    }
+}
+
 /// How a format calls itself.
 fn format_name(format: Format) -> String {
     let name = serde_json::to_value(format).ok();
@@ -282,13 +331,9 @@ fn read<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
     Ok(serde_json::from_slice(&fs::read(path)?)?)
 }
 
-/// Replaces a small file as a whole.
+/// Replaces a small file atomically and durably.
 fn write(path: &Path, content: &impl Serialize) -> io::Result<()> {
-    let staged = path.with_extension("new");
-    let mut file = File::create(&staged)?;
-    file.write_all(&serde_json::to_vec(content)?)?;
-    file.sync_all()?;
-    fs::rename(&staged, path)
+    checksummed::write(path, &serde_json::to_vec(content)?)
 }
 
 fn sync(dir: &Path) -> io::Result<()> {

@@ -195,8 +195,7 @@ mod tests {
     use super::*;
 
     fn database(dir: &std::path::Path) -> Database {
-        let opened = Database::open(&dir.join("store"), 1 << 20, 1).expect("it opens");
-        opened.database
+        Database::open(&dir.join("store"), 1 << 20).expect("it opens")
     }
 
     /// An id that says nothing of when it came.

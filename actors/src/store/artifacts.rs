@@ -6,10 +6,12 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use judging::ids::ContentHash;
 
-use super::{Store, StoreError};
+use super::{Store, StoreError, damage};
 
 impl Store {
     /// The content of an artifact, checked against its name; `None` when there is no such artifact. Blocks.
@@ -34,24 +36,59 @@ const TEMPORARY: &str = "tmp-";
 /// The directory of artifacts.
 pub(super) struct Artifacts {
     dir: PathBuf,
-    handle: File,
+    /// Removals are paused while this has other owners.
+    pause: Arc<()>,
+    /// Whether a damaged database that may refer to any artifact is in the data directory.
+    is_protected: AtomicBool,
 }
 
 impl Artifacts {
-    pub(super) fn open(dir: PathBuf) -> Result<Self, StoreError> {
-        let open = || -> io::Result<File> {
-            fs::create_dir_all(&dir)?;
-            let handle = File::open(&dir)?;
-            handle.sync_all()?;
-            if let Some(parent) = dir.parent() {
-                File::open(parent)?.sync_all()?;
-            }
-            Ok(handle)
-        };
-        match open() {
-            Ok(handle) => Ok(Self { dir, handle }),
-            Err(source) => Err(StoreError::Directory { path: dir, source }),
+    /// The artifacts of a data directory, which need not exist.
+    pub(super) fn at(data: &Path) -> Self {
+        Self {
+            dir: data.join("artifacts"),
+            pause: Arc::default(),
+            is_protected: AtomicBool::new(false),
         }
+    }
+
+    /// The artifacts of a data directory. Creates their directory if it is missing.
+    pub(super) fn create(data: &Path) -> Result<Self, StoreError> {
+        let artifacts = Self::at(data);
+        fs::create_dir_all(&artifacts.dir)
+            .and_then(|()| File::open(&artifacts.dir)?.sync_all())
+            .and_then(|()| File::open(data)?.sync_all())
+            .map_err(|source| StoreError::Directory {
+                path: artifacts.dir.clone(),
+                source,
+            })?;
+        Ok(artifacts)
+    }
+
+    pub(super) fn directory(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Keeps all artifacts until the result is dropped. The janitor removes unused ones later.
+    pub(super) fn pause_removals(&self) -> Arc<()> {
+        Arc::clone(&self.pause)
+    }
+
+    /// Keeps all artifacts, until the next call, if a damaged database was moved aside.
+    pub(super) fn protect_for_damaged_database(&self) {
+        let aside = self.dir.parent().and_then(damage::moved_aside);
+        let was_protected = self.is_protected.swap(aside.is_some(), Ordering::Relaxed);
+        metrics::gauge!("gavel_store_cleanup_suspended").set(u8::from(aside.is_some()));
+        if let Some(aside) = aside.filter(|_| !was_protected) {
+            tracing::warn!(
+                damaged = %aside.display(),
+                "no stored file is deleted until you remove this damaged database"
+            );
+        }
+    }
+
+    pub(super) fn may_remove(&self) -> bool {
+        Arc::strong_count(&self.pause) == 1 && !self.is_protected.load(Ordering::Relaxed)
     }
 
     fn path(&self, hash: &ContentHash) -> PathBuf {
@@ -71,7 +108,8 @@ impl Artifacts {
                 .map_err(|source| StoreError::Artifact { path, source })?;
         }
         if any {
-            self.handle.sync_all().map_err(StoreError::Sync)?;
+            let synced = File::open(&self.dir).and_then(|dir| dir.sync_all());
+            synced.map_err(StoreError::Sync)?;
         }
         Ok(())
     }
@@ -150,7 +188,7 @@ mod tests {
     #[test]
     fn an_artifact_is_written_whole_read_checked_and_removed() {
         let dir = tempfile::tempdir().expect("a directory");
-        let artifacts = Artifacts::open(dir.path().join("artifacts")).expect("it opens");
+        let artifacts = Artifacts::create(dir.path()).expect("it opens");
         let bytes = b"int main() {}".repeat(1000);
         let hash = ContentHash::of(&bytes);
         artifacts

@@ -4,7 +4,7 @@
 //! **Invariants**: a key can be in one bundle only, which its id names; where it has a row of its own too, the bundle counts; ranges do
 //! not look into bundles, so submissions are read by their ids alone.
 
-use std::ops::Range;
+use std::ops::{Deref, Range};
 
 use sled::IVec;
 
@@ -110,7 +110,10 @@ fn decoded(value: &[u8]) -> BundleRecord {
 }
 
 /// The rows that a row of sled stands for.
-pub(super) fn unbundled((key, value): (IVec, IVec)) -> Vec<(IVec, IVec)> {
+pub(super) fn unbundled<B>((key, value): (B, B)) -> Vec<(B, B)>
+where
+    B: Deref<Target = [u8]> + From<Vec<u8>>,
+{
     if key.first() != Some(&(Table::Bundles as u8)) {
         return vec![(key, value)];
     }

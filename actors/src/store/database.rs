@@ -2,32 +2,27 @@
 //! from memory; sled takes many over at once.
 //!
 //! **Invariants**: only the store thread writes. `flush()` of sled is `sync_file_range`, so [`Database::sync`] adds an fdatasync of
-//! its own fd of the data file; names are fsynced once at open. A database that does not open is moved aside, never deleted.
+//! its own fd of the data file; names are fsynced once at open.
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::ops::Bound;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::Path;
+use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::StoreError;
-use super::blobs::Blobs;
-use super::broken::{Broken, free_name, is_environment, is_held, remove_half_written};
+use super::checkpoint::Commit;
 use super::disk::Disk;
-use super::redo::{Redo, RedoError};
-use super::rows::{Found, Rows};
+use super::export::Changes;
+use super::redo::Redo;
+use super::rows::{Chunk, Found};
+use super::{StoreError, opening};
 use crate::supervision::panic_text;
 
 /// Commits wait when sled is behind by so many times what it is given at once.
 const BEHIND: u64 = 4;
-/// How long the threads of a database that was closed may take to let go of its files.
-const RELEASE: Duration = Duration::from_secs(2);
 
 /// One table. All of them lie in one sled tree, each key behind the byte of its table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,7 +62,7 @@ impl Table {
     }
 
     /// The first key behind this table.
-    fn end(self) -> Vec<u8> {
+    pub(super) fn end(self) -> Vec<u8> {
         vec![self as u8 + 1]
     }
 }
@@ -81,116 +76,20 @@ pub(super) struct Database {
     redo: Mutex<Redo>,
     /// Gives sled the last round but one.
     settler: Mutex<Option<JoinHandle<Result<(), StoreError>>>>,
-}
-
-/// What opening found.
-pub(super) struct Opened {
-    pub(super) database: Database,
-    /// Where a broken database was moved to.
-    pub(super) moved_aside: Option<PathBuf>,
+    /// Receives a copy of each commit while an export runs.
+    export: Mutex<Weak<Changes>>,
 }
 
 impl Database {
-    /// Opens the database in `dir`, or moves a broken one aside and opens an empty one. The caller holds the lock on `dir`'s
-    /// parent, so a failure here is never another process at work.
-    pub(super) fn open(dir: &Path, cache_bytes: u64, stamp: i64) -> Result<Opened, StoreError> {
-        let reason = match Self::open_released(dir, cache_bytes) {
-            Ok(database) => {
-                return Ok(Opened {
-                    database,
-                    moved_aside: None,
-                });
-            }
-            Err(Broken::Unreadable(error)) => return Err(error),
-            Err(Broken::Corrupt(reason)) => reason,
-        };
-        let aside = free_name(dir, stamp);
-        tracing::error!(dir = %dir.display(), aside = %aside.display(), "the database is broken and was moved aside: {reason}");
-        metrics::counter!("gavel_store_corruptions_total").increment(1);
-        std::fs::rename(dir, &aside).map_err(|source| StoreError::Directory {
-            path: dir.to_owned(),
-            source,
-        })?;
-        match Self::try_open(dir, cache_bytes) {
-            Ok(database) => Ok(Opened {
-                database,
-                moved_aside: Some(aside),
-            }),
-            Err(Broken::Unreadable(error)) => Err(error),
-            Err(Broken::Corrupt(reason)) => Err(StoreError::Broken(reason)),
-        }
-    }
-
-    /// Opens it, waiting for a moment while it is held: sled's threads let go of a database that failed or was closed a little later.
-    fn open_released(dir: &Path, cache_bytes: u64) -> Result<Self, Broken> {
-        let deadline = Instant::now() + RELEASE;
-        loop {
-            match Self::try_open(dir, cache_bytes) {
-                Err(Broken::Unreadable(error)) if is_held(&error) && Instant::now() < deadline => {
-                    std::thread::sleep(Duration::from_millis(20));
-                }
-                opened => return opened,
-            }
-        }
-    }
-
-    fn try_open(dir: &Path, cache_bytes: u64) -> Result<Self, Broken> {
-        let at = |source| {
-            Broken::Unreadable(StoreError::Directory {
-                path: dir.to_owned(),
-                source,
-            })
-        };
-        std::fs::create_dir_all(dir).map_err(at)?;
-        // It holds the hashes of passwords. Some file systems know no modes.
-        let _ = std::fs::set_permissions(dir, std::os::unix::fs::PermissionsExt::from_mode(0o700));
-        remove_half_written(dir).map_err(at)?;
-        let open = || -> Result<(sled::Db, sled::Tree), sled::Error> {
-            let config = sled::Config::new()
-                .path(dir)
-                .cache_capacity(cache_bytes)
-                .flush_every_ms(None);
-            let db = config.open()?;
-            let records = db.open_tree("records")?;
-            db.flush()?;
-            Ok((db, records))
-        };
-        let (db, records) = match catch_unwind(AssertUnwindSafe(open)) {
-            Ok(Ok(opened)) => opened,
-            Ok(Err(sled::Error::Io(source))) if is_environment(&source) => return Err(at(source)),
-            Ok(Err(error)) => return Err(Broken::Corrupt(error.to_string())),
-            Err(payload) => {
-                return Err(Broken::Corrupt(format!("panic: {}", panic_text(&*payload))));
-            }
-        };
-        let (redo, unsettled) = match Redo::open(dir) {
-            Ok(opened) => opened,
-            Err(RedoError::File(source)) => return Err(at(source)),
-            Err(RedoError::Codec(error)) => return Err(Broken::Unreadable(error.into())),
-        };
-        let data = File::open(dir.join("db")).map_err(at)?;
-        data.sync_all().map_err(at)?;
-        for path in [dir, dir.parent().unwrap_or(dir)] {
-            File::open(path)
-                .and_then(|handle| handle.sync_all())
-                .map_err(at)?;
-        }
-        let blobs = Blobs::of(dir);
-        blobs.sync().map_err(at)?;
-        let disk = Arc::new(Disk {
-            rows: Rows::new(records),
-            db,
-            data,
-            blobs,
-        });
-        disk.rows.put(unsettled);
-        let database = Self {
-            disk,
+    /// Opens or creates the database in `dir`. The caller holds the lock of the data directory.
+    pub(super) fn open(dir: &Path, cache_bytes: u64) -> Result<Self, StoreError> {
+        let (disk, redo) = opening::open(dir, cache_bytes)?;
+        Ok(Self {
+            disk: Arc::new(disk),
             redo: Mutex::new(redo),
             settler: Mutex::default(),
-        };
-        database.settle().map_err(Broken::Unreadable)?;
-        Ok(database)
+            export: Mutex::default(),
+        })
     }
 
     pub(super) fn get(&self, table: Table, key: &[u8]) -> Result<Option<sled::IVec>, StoreError> {
@@ -243,8 +142,35 @@ impl Database {
         self.disk.rows.stored()
     }
 
-    /// Writes everything or nothing into a redo file. Nobody reads it before [`Database::publish`].
-    pub(super) fn write(&self, writes: &Writes) -> Result<(), StoreError> {
+    /// About `bytes` of what is settled, from `start` on.
+    pub(super) fn stored_chunk(
+        &self,
+        start: Bound<sled::IVec>,
+        bytes: usize,
+    ) -> Result<Chunk, StoreError> {
+        self.disk.rows.stored_chunk(start, bytes)
+    }
+
+    /// Copies all later commits to `changes`, until that is dropped. Returns the earlier writes
+    /// that are not settled.
+    pub(super) fn copy_commits_to(&self, changes: &Arc<Changes>) -> Result<Writes, StoreError> {
+        let mut export = self.export.lock();
+        if export.strong_count() > 0 {
+            return Err(StoreError::ExportRunning);
+        }
+        *export = Arc::downgrade(changes);
+        Ok(self.disk.rows.unsettled())
+    }
+
+    pub(super) fn copies_commits_to(&self, changes: &Arc<Changes>) -> bool {
+        self.export.lock().ptr_eq(&Arc::downgrade(changes))
+    }
+
+    /// Adds the next commit number to `writes`, and writes everything or nothing into a redo file.
+    /// Nobody reads it before [`Database::publish`].
+    pub(super) fn write(&self, writes: &mut Writes) -> Result<(), StoreError> {
+        let commit = self.disk.checkpoint.lock().checkpoint.commit.next();
+        writes.insert(Commit::key(), Some(commit.to_bytes()));
         let written = self.redo.lock().append(writes);
         written.map_err(|error| StoreError::Write(error.into()))
     }
@@ -252,8 +178,24 @@ impl Database {
     /// Makes what was written survive a power cut, and lets everybody read it.
     pub(super) fn publish(&self, writes: Writes) -> Result<(), StoreError> {
         self.redo.lock().sync().map_err(StoreError::Sync)?;
+        let mut file = self.disk.checkpoint.lock();
+        file.checkpoint.advance(&writes);
+        file.write().map_err(StoreError::Sync)?;
+        drop(file);
+        let export = self.export.lock();
+        if let Some(changes) = export.upgrade() {
+            changes.append(&writes);
+        }
         self.disk.rows.put(writes);
         Ok(())
+    }
+
+    /// Writes rows into sled durably but not atomically. Only for a database that is not in use.
+    pub(super) fn load(&self, writes: Writes) -> Result<(), StoreError> {
+        self.disk.checkpoint.lock().checkpoint.advance(&writes);
+        self.disk.rows.put(writes);
+        self.disk.rows.send();
+        self.disk.take_over()
     }
 
     /// Begins to give sled what only the redo files and the memory have, when it is so many `bytes`. Commits go on meanwhile.
@@ -329,9 +271,7 @@ mod tests {
     #[test]
     fn a_table_ends_where_the_next_begins() {
         let dir = tempfile::tempdir().expect("a directory");
-        let database = Database::open(&dir.path().join("store"), 1 << 20, 1)
-            .expect("it opens")
-            .database;
+        let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
         let mut writes = Writes::new();
         for table in [Table::Pending, Table::Judgements, Table::Runs] {
             writes.insert(table.key(&[0]), Some(vec![table as u8]));
@@ -357,11 +297,7 @@ mod tests {
     fn a_commit_spans_tables_and_survives_reopening() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
-        let open = || {
-            Database::open(&path, 1 << 20, 1)
-                .expect("it opens")
-                .database
-        };
+        let open = || Database::open(&path, 1 << 20).expect("it opens");
         let database = open();
         let mut writes = Writes::new();
         writes.insert(Table::Events.key(&[1]), Some(vec![10]));
@@ -387,27 +323,27 @@ mod tests {
     fn what_sled_never_took_over_is_there_at_the_next_start() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
-        let open = || Database::open(&path, 1 << 20, 1).expect("it opens");
-        let database = open().database;
+        let open = || Database::open(&path, 1 << 20).expect("it opens");
+        let database = open();
         let row = |value: u8| [(Table::Events.key(&[1]), Some(vec![value]))].into();
         database.commit(row(1)).expect("it commits");
         database.sync().expect("it syncs");
         for value in [2, 3] {
-            let writes = row(value);
-            database.write(&writes).expect("it writes");
+            let mut writes = row(value);
+            database.write(&mut writes).expect("it writes");
             database.publish(writes).expect("it is published");
         }
         let stored: Vec<_> = database.everything().map(Result::unwrap).collect();
         assert_eq!(stored[0].1, [1], "sled has the older row still");
         drop(database);
-        let database = open().database;
+        let database = open();
         let found = database.get(Table::Events, &[1]).expect("it reads");
         assert_eq!(found.as_deref(), Some(&[3][..]));
         // What is settled is not read from the redo file any more.
         database.commit(row(4)).expect("it commits");
         database.sync().expect("it syncs");
         drop(database);
-        let found = open().database.get(Table::Events, &[1]).expect("it reads");
+        let found = open().get(Table::Events, &[1]).expect("it reads");
         assert_eq!(found.as_deref(), Some(&[4][..]));
     }
 
@@ -415,8 +351,8 @@ mod tests {
     fn commits_go_on_while_sled_takes_over_what_was_before() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
-        let open = || Database::open(&path, 1 << 20, 1).expect("it opens");
-        let database = open().database;
+        let open = || Database::open(&path, 1 << 20).expect("it opens");
+        let database = open();
         let key = |n: u64| Table::Events.key(&n.to_be_bytes());
         for n in 0..1_000 {
             // Each is removed by the next but a few.
@@ -424,7 +360,7 @@ mod tests {
             if n % 100 > 0 {
                 writes.insert(key(n - 1), None);
             }
-            database.write(&writes).expect("it writes");
+            database.write(&mut writes).expect("it writes");
             database.publish(writes).expect("it is published");
             database
                 .settle_when_due(256 << 10)
@@ -440,7 +376,7 @@ mod tests {
             .collect();
         assert_eq!(numbers(&database), expected);
         drop(database);
-        assert_eq!(numbers(&open().database), expected);
+        assert_eq!(numbers(&open()), expected);
     }
 
     /// Once such a page could be lost with the power, and the database with it.
@@ -448,46 +384,30 @@ mod tests {
     fn pages_in_files_of_their_own_are_synced_too() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
-        let opened = Database::open(&path, 1 << 20, 1).expect("it opens");
+        let opened = Database::open(&path, 1 << 20).expect("it opens");
         let large = Some(vec![7; 300 << 10]);
         let writes = [(Table::Submissions.key(&[1]), large)];
-        opened.database.commit(writes.into()).expect("it commits");
-        opened.database.sync().expect("it syncs");
+        opened.commit(writes.into()).expect("it commits");
+        opened.sync().expect("it syncs");
         let files = std::fs::read_dir(path.join("blobs")).expect("it lists");
         let files = files.count();
         assert!(files > 0, "sled keeps such a page in its log now");
-        assert_eq!(opened.database.disk.blobs.synced(), files);
+        assert_eq!(opened.disk.blobs.synced(), files);
     }
 
     #[test]
     fn what_sled_did_not_write_to_its_end_costs_nothing() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
-        let opened = Database::open(&path, 1 << 20, 1).expect("it opens");
+        let opened = Database::open(&path, 1 << 20).expect("it opens");
         let mut writes = Writes::new();
         writes.insert(Table::Events.key(&[1]), Some(vec![10]));
-        opened.database.commit(writes).expect("it commits");
-        opened.database.sync().expect("it syncs");
+        opened.commit(writes).expect("it commits");
+        opened.sync().expect("it syncs");
         drop(opened);
         std::fs::write(path.join("snap.FFFFFFFFFFFFFFFF.generating"), b"half").expect("it writes");
-        let opened = Database::open(&path, 1 << 20, 2).expect("it opens again");
-        assert_eq!(opened.moved_aside, None);
-        let found = opened.database.get(Table::Events, &[1]).expect("it reads");
+        let opened = Database::open(&path, 1 << 20).expect("it opens again");
+        let found = opened.get(Table::Events, &[1]).expect("it reads");
         assert_eq!(found.as_deref(), Some(&[10][..]));
-    }
-
-    #[test]
-    fn a_broken_database_is_moved_aside_and_kept() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let path = dir.path().join("store");
-        drop(Database::open(&path, 1 << 20, 1).expect("it opens"));
-        std::fs::write(path.join("conf"), b"segment_size: nonsense").expect("it writes");
-        let opened = Database::open(&path, 1 << 20, 77).expect("it opens an empty one");
-        assert_eq!(
-            opened.moved_aside,
-            Some(dir.path().join("store.corrupt-77"))
-        );
-        assert!(dir.path().join("store.corrupt-77/db").exists());
-        opened.database.sync().expect("the new one works");
     }
 }

@@ -2,8 +2,11 @@
 
 use std::fs::File;
 
+use parking_lot::Mutex;
+
 use super::StoreError;
 use super::blobs::Blobs;
+use super::checkpoint::CheckpointFile;
 use super::rows::Rows;
 
 /// The rows, and the files that sled keeps them in.
@@ -12,6 +15,7 @@ pub(super) struct Disk {
     pub(super) db: sled::Db,
     pub(super) data: File,
     pub(super) blobs: Blobs,
+    pub(super) checkpoint: Mutex<CheckpointFile>,
 }
 
 impl Disk {
@@ -20,6 +24,7 @@ impl Disk {
         self.rows
             .store(|| self.db.flush().map(drop).map_err(StoreError::Write))?;
         self.sync()?;
+        self.sync_checkpoint()?;
         self.rows.forget()
     }
 
@@ -27,5 +32,17 @@ impl Disk {
         self.db.flush().map_err(StoreError::Write)?;
         self.blobs.sync().map_err(StoreError::Sync)?;
         self.data.sync_data().map_err(StoreError::Sync)
+    }
+
+    /// Makes the checkpoint durable, with the current size of sled's file.
+    pub(super) fn sync_checkpoint(&self) -> Result<(), StoreError> {
+        let write = || {
+            let mut file = self.checkpoint.lock();
+            file.checkpoint.log_bytes = self.data.metadata()?.len();
+            file.write()?;
+            file.handle()
+        };
+        let synced = write().and_then(|file| file.sync_data());
+        synced.map_err(StoreError::Sync)
     }
 }

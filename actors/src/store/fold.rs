@@ -391,7 +391,12 @@ impl PutBody for Batch<'_> {
         let hash = ContentHash::of(bytes);
         // An unreadable count reads as none: then the file is written once more, which is harmless.
         let known = self.reference(hash, 1).unwrap_or(1) > 1;
-        if !known {
+        let is_lost = || {
+            self.database
+                .get_full(&keys::lost(&hash))
+                .is_ok_and(|it| it.is_some())
+        };
+        if !known || is_lost() {
             self.artifacts.insert(hash, bytes.to_vec());
         }
         Body::Artifact {

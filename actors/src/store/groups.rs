@@ -154,7 +154,8 @@ pub(super) struct OwedRow {
     at: usize,
 }
 
-fn begun(entry: OwedEntry) -> PendingRecord {
+/// The row of a judgement that has had no attempt yet.
+pub(super) fn begun(entry: OwedEntry) -> PendingRecord {
     PendingRecord {
         attempts: 0,
         priority: entry.priority,
@@ -193,8 +194,7 @@ mod tests {
     use crate::store::codec::encode;
 
     fn database(dir: &Path) -> Database {
-        let opened = Database::open(&dir.join("store"), 1 << 20, 1).expect("it opens");
-        opened.database
+        Database::open(&dir.join("store"), 1 << 20).expect("it opens")
     }
 
     fn commit(database: &Database, seq: u64, events: &[Event]) -> u64 {

@@ -1,8 +1,10 @@
 //! The keys of each tree. Numbers are big endian, so that keys sort as the values do; texts carry their length, since they may
 //! hold any byte.
 
-use judging::ids::{JudgementId, SubmissionId, TenantId};
+use judging::ids::{ContentHash, JudgementId, SubmissionId, TenantId};
 use uuid::Uuid;
+
+use super::database::Table;
 
 pub(super) const APPLIED: &[u8] = b"applied";
 pub(super) const POSITION: &[u8] = b"position";
@@ -13,6 +15,13 @@ pub(super) const REPAIRING: &[u8] = b"repairing";
 pub(super) const UNDERSTOOD: &[u8] = b"understood";
 /// `meta/records`: the digest of all records.
 pub(super) const RECORDS: &[u8] = b"records";
+/// `meta/commit`: the number of the last commit.
+pub(super) const COMMIT: &[u8] = b"commit";
+
+/// `meta/lost/<hash>`, with its table: a recovery has found this artifact missing or changed.
+pub(super) fn lost(hash: &ContentHash) -> Vec<u8> {
+    Table::Meta.key(&[b"lost/", &hash.0[..]].concat())
+}
 
 pub(super) fn record(kind: &str, key: &str) -> Vec<u8> {
     [&text(kind), key.as_bytes()].concat()

@@ -350,6 +350,7 @@ impl Store {
     pub(crate) fn artifact_names(
         &self,
     ) -> Result<impl Iterator<Item = Found> + Send + use<>, StoreError> {
+        self.shared.artifacts.protect_for_damaged_database();
         self.shared.artifacts.names()
     }
 

@@ -79,7 +79,8 @@ impl Shared {
         &self,
         read: impl FnOnce(&Database) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        read(self.database.read().as_ref().ok_or(StoreError::NotOpen)?)
+        let result = read(self.database.read().as_ref().ok_or(StoreError::NotOpen)?);
+        result.map_err(|error| self.stop_if_damaged(error))
     }
 }
 
@@ -113,6 +114,7 @@ pub(super) fn events(
             }
             match event(database, artifacts, seq, entry) {
                 Ok(event) => found.extend(event.map(Arc::new)),
+                Err(error) if error.unreadable_page().is_some() => return Err(error),
                 Err(error) => {
                     tracing::error!(seq, %error, "an event cannot be read and is passed over")
                 }

@@ -43,6 +43,24 @@ impl From<RecordRow> for RecordSet {
     }
 }
 
+impl From<RecordSet> for RecordRow {
+    fn from(set: RecordSet) -> Self {
+        Self {
+            kind: set.kind,
+            key: set.key,
+            value: set.value,
+            revision: set.revision,
+        }
+    }
+}
+
+/// Adds a record to the digest of all records. Adding it again removes it.
+pub(super) fn add_to_digest(digest: &mut [u8; 32], record: &RecordSet) {
+    for (all, one) in digest.iter_mut().zip(record.hash().0) {
+        *all ^= one;
+    }
+}
+
 /// Folds one write. Whether it counts.
 pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {
     let key = keys::record(&set.kind, &set.key);
@@ -59,20 +77,13 @@ pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreE
         metrics::counter!("gavel_records_unknown_total").increment(1);
     }
     let mut all = digest(batch.value(Table::Meta, keys::RECORDS)?.as_deref());
-    for hash in known.iter().chain([&set]).map(RecordSet::hash) {
-        all.iter_mut()
-            .zip(hash.0)
-            .for_each(|(all, one)| *all ^= one);
+    for record in known.iter().chain([&set]) {
+        add_to_digest(&mut all, record);
     }
     batch
         .writes
         .insert(Table::Meta.key(keys::RECORDS), Some(all.to_vec()));
-    let row = RecordRow {
-        kind: set.kind,
-        key: set.key,
-        value: set.value,
-        revision: set.revision,
-    };
+    let row = RecordRow::from(set);
     batch.put(Table::Records, key, &row)?;
     batch.changes_records |=
         ![judging::records::DELIVERY, judging::records::WORKSPACE].contains(&row.kind.as_str());

@@ -10,9 +10,12 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use super::StoreError;
+use super::checkpoint::Commit;
 use super::codec::CodecError;
 use super::database::Writes;
 
+const NAMES: [&str; 2] = ["redo.0", "redo.1"];
 /// The layout of entries that is written.
 const VERSION: u8 = 1;
 /// What disks write whole or not at all, and file systems too.
@@ -29,37 +32,84 @@ pub(super) struct Redo {
     is_clear: bool,
 }
 
-/// Why a redo file cannot be read.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum RedoError {
-    #[error(transparent)]
-    File(#[from] io::Error),
-    #[error(transparent)]
-    Codec(#[from] CodecError),
+/// What the redo files of a database hold.
+#[derive(Debug, Default)]
+pub(super) struct RedoContents {
+    /// The commits of the last round of each file, oldest first.
+    pub(super) entries: Vec<Writes>,
+    /// Other readable entries: those of earlier rounds, and those after an unreadable one.
+    others: Vec<Writes>,
+    /// Whether the newest round continues after an unreadable entry, which a crash cannot cause.
+    pub(super) has_gap: bool,
+    /// The newest round that any entry has. Its number must not be used again.
+    newest_round: u64,
+}
+
+impl RedoContents {
+    /// Whether sled may lack something, because the process has not ended in an orderly way.
+    pub(super) fn has_rows(&self) -> bool {
+        self.entries.iter().any(|entry| !entry.is_empty())
+    }
+
+    /// The writes of all readable commits with numbers above `after`, even if some are missing.
+    pub(super) fn salvage(&self, after: u64) -> Writes {
+        let number = |entry: &Writes| Commit::of(entry).map(|commit| commit.number);
+        let others = self.others.iter().filter(|entry| number(entry).is_some());
+        let mut entries = Vec::from_iter(self.entries.iter().chain(others));
+        entries.retain(|entry| number(entry).is_none_or(|number| number > after));
+        entries.sort_by_key(|entry| number(entry).unwrap_or(u64::MAX));
+        entries.into_iter().flat_map(Clone::clone).collect()
+    }
+}
+
+/// Reads the redo files in `dir` without changing them. A missing file is empty.
+pub(super) fn read(dir: &Path) -> Result<RedoContents, StoreError> {
+    let mut contents = RedoContents::default();
+    let (mut rounds, mut newest_stray) = (Vec::new(), None);
+    for path in NAMES.map(|name| dir.join(name)) {
+        let bytes = match std::fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            bytes => bytes.map_err(StoreError::file(&path))?,
+        };
+        // The round that starts the file, and where its next entry would be.
+        let (mut round, mut entries, mut next) = (0, Vec::new(), 0);
+        let mut offset = 0;
+        while offset < bytes.len() {
+            let Some(entry) = Entry::parse(&bytes[offset..])? else {
+                offset += BLOCK;
+                continue;
+            };
+            round = if offset == 0 { entry.round } else { round };
+            contents.newest_round = contents.newest_round.max(entry.round);
+            let follows = offset == next && entry.round == round;
+            offset += entry.bytes.next_multiple_of(BLOCK);
+            if follows {
+                entries.push(entry.writes);
+                next = offset;
+            } else {
+                newest_stray = newest_stray.max(Some(entry.round));
+                contents.others.push(entry.writes);
+            }
+        }
+        rounds.push((round, entries));
+    }
+    // An older round can have gaps: a newer one was overwriting it.
+    contents.has_gap = newest_stray == Some(contents.newest_round);
+    rounds.sort_by_key(|(round, _)| *round);
+    contents.entries = rounds.into_iter().flat_map(|(_, it)| it).collect();
+    Ok(contents)
 }
 
 impl Redo {
-    /// Opens the files in `dir`, or makes them. Answers what they have, the newest of each row. Until [`Redo::clear`] it stays there.
-    pub(super) fn open(dir: &Path) -> Result<(Self, Writes), RedoError> {
-        let mut found = Vec::new();
-        let mut round = 0;
-        let files = ["redo.0", "redo.1"].map(|name| {
-            let (file, newest, writes) = RedoFile::open(&dir.join(name))?;
-            round = round.max(newest);
-            found.push((file.round, writes));
-            Ok(file)
-        });
-        let [first, second] = files;
-        let files: Result<_, RedoError> = first.and_then(|first| Ok([first, second?]));
-        found.sort_by_key(|(round, _)| *round);
-        let writes = found.into_iter().flat_map(|(_, writes)| writes);
-        let writes = writes.collect::<Writes>();
-        let redo = Self {
-            files: files?,
-            round,
-            is_clear: writes.is_empty(),
-        };
-        Ok((redo, writes))
+    /// Opens or creates the files in `dir`, which hold `contents`. [`Redo::clear`] must be called
+    /// before anything is appended.
+    pub(super) fn open(dir: &Path, contents: &RedoContents) -> io::Result<Self> {
+        let [first, second] = NAMES.map(|name| RedoFile::open(&dir.join(name)));
+        Ok(Self {
+            files: [first?, second?],
+            round: contents.newest_round,
+            is_clear: false,
+        })
     }
 
     fn current(&mut self) -> &mut RedoFile {
@@ -115,34 +165,18 @@ struct RedoFile {
 }
 
 impl RedoFile {
-    /// Answers also the newest round of which there is anything, and what the last whole one has.
-    fn open(path: &Path) -> Result<(Self, u64, Writes), RedoError> {
-        let file = File::options()
-            .create(true)
-            .truncate(false)
-            .read(true)
-            .write(true)
-            .open(path)?;
-        let mut redo = Self {
-            file,
+    fn open(path: &Path) -> io::Result<Self> {
+        let mut options = File::options();
+        Ok(Self {
+            file: options
+                .create(true)
+                .truncate(false)
+                .write(true)
+                .open(path)?,
             round: 0,
             number: 0,
             end: 0,
-        };
-        let length = redo.file.metadata()?.len();
-        let mut written = Writes::new();
-        while let Some(entry) = redo.entry_at(redo.end, length)? {
-            let follows = entry.number == redo.number && entry.round == redo.round;
-            if redo.number > 0 && !follows {
-                break;
-            }
-            redo.round = entry.round;
-            redo.number = entry.number + 1;
-            redo.end += entry.blocks();
-            written.extend(entry.writes()?);
-        }
-        let newest = redo.look_behind(path, length)?;
-        Ok((redo, newest, written))
+        })
     }
 
     fn begin(&mut self, round: u64) {
@@ -156,11 +190,7 @@ impl RedoFile {
         let mut bytes = Vec::with_capacity(HEADER + rows.sum::<usize>() + BLOCK);
         bytes.resize(HEADER, 0);
         for (key, value) in writes {
-            bytes.extend(length(key)?.to_le_bytes());
-            let value_length = value.as_deref().map_or(Ok(REMOVED), length)?;
-            bytes.extend(value_length.to_le_bytes());
-            bytes.extend(key);
-            bytes.extend(value.as_deref().unwrap_or_default());
+            encode_row(&mut bytes, key, value.as_deref())?;
         }
         let total = length(&bytes)?;
         bytes[4..8].copy_from_slice(&total.to_le_bytes());
@@ -175,84 +205,68 @@ impl RedoFile {
         self.end += bytes.len() as u64;
         Ok(())
     }
+}
 
-    /// The entry that begins there in a file of this length; `None` when there is no whole one.
-    fn entry_at(&self, offset: u64, length: u64) -> Result<Option<Entry>, RedoError> {
-        let left = length.saturating_sub(offset);
-        let mut header = [0; HEADER];
-        if left < HEADER as u64 {
+/// One commit as it is stored in a file.
+struct Entry {
+    round: u64,
+    /// Its size without the padding.
+    bytes: usize,
+    writes: Writes,
+}
+
+impl Entry {
+    /// The entry at the start of `bytes`, or `None` if there is no complete one.
+    fn parse(bytes: &[u8]) -> Result<Option<Self>, StoreError> {
+        let total = bytes.get(4..8).map(number).filter(|total| *total >= HEADER);
+        let Some(bytes) = total.and_then(|total| bytes.get(..total)) else {
             return Ok(None);
-        }
-        self.file.read_exact_at(&mut header, offset)?;
-        let total = number(&header[4..8]);
-        if total < HEADER || total as u64 > left {
-            return Ok(None);
-        }
-        let mut bytes = vec![0; total];
-        self.file.read_exact_at(&mut bytes, offset)?;
+        };
         if crc32fast::hash(&bytes[4..]).to_le_bytes() != bytes[..4] {
             return Ok(None);
         }
         if bytes[8] != VERSION {
             return Err(CodecError::Version(bytes[8]).into());
         }
-        let (mut round, mut number) = ([0; 8], [0; 8]);
+        let mut round = [0; 8];
         round.copy_from_slice(&bytes[9..17]);
-        number.copy_from_slice(&bytes[17..HEADER]);
-        Ok(Some(Entry {
+        let mut writes = Writes::new();
+        decode_rows(&bytes[HEADER..], |key, value| {
+            writes.insert(key.to_vec(), value.map(<[u8]>::to_vec));
+            Ok(())
+        })?;
+        Ok(Some(Self {
             round: u64::from_le_bytes(round),
-            number: u64::from_le_bytes(number),
-            bytes,
+            bytes: bytes.len(),
+            writes,
         }))
     }
-
-    /// Reads on where the last round ends, and answers the newest there is: its number must not be given again. A round that goes on behind a
-    /// gap was damaged later: commits were confirmed that cannot be read any more.
-    fn look_behind(&self, path: &Path, length: u64) -> Result<u64, RedoError> {
-        let (mut newest, mut is_damaged) = (self.round, false);
-        for offset in (self.end..length).step_by(BLOCK) {
-            if let Some(later) = self.entry_at(offset, length)? {
-                newest = newest.max(later.round);
-                is_damaged |= later.round == self.round && later.number > self.number;
-            }
-        }
-        if is_damaged {
-            let aside = path.with_extension("damaged");
-            std::fs::copy(path, &aside)?;
-            tracing::error!(copy = %aside.display(), "the redo file of the store is damaged: what was written last is lost");
-            metrics::counter!("gavel_store_corruptions_total").increment(1);
-        }
-        Ok(newest)
-    }
 }
 
-/// One commit as it lies in the file.
-struct Entry {
-    round: u64,
-    number: u64,
-    bytes: Vec<u8>,
+/// Appends a row, or its removal: the lengths of the key and the value, then both.
+pub(super) fn encode_row(out: &mut Vec<u8>, key: &[u8], value: Option<&[u8]>) -> io::Result<()> {
+    out.extend_from_slice(&length(key)?.to_le_bytes());
+    out.extend_from_slice(&value.map_or(Ok(REMOVED), length)?.to_le_bytes());
+    out.extend_from_slice(key);
+    out.extend_from_slice(value.unwrap_or_default());
+    Ok(())
 }
 
-impl Entry {
-    fn blocks(&self) -> u64 {
-        self.bytes.len().next_multiple_of(BLOCK) as u64
+/// Calls `visit` with each row that [`encode_row`] has written.
+pub(super) fn decode_rows(
+    mut rest: &[u8],
+    mut visit: impl FnMut(&[u8], Option<&[u8]>) -> Result<(), StoreError>,
+) -> Result<(), StoreError> {
+    while !rest.is_empty() {
+        let lengths = take(&mut rest, 8)?;
+        let key = take(&mut rest, number(&lengths[..4]))?;
+        let value = match number(&lengths[4..]) {
+            removed if removed == REMOVED as usize => None,
+            length => Some(take(&mut rest, length)?),
+        };
+        visit(key, value)?;
     }
-
-    fn writes(&self) -> Result<Writes, CodecError> {
-        let mut writes = Writes::new();
-        let mut rest = &self.bytes[HEADER..];
-        while !rest.is_empty() {
-            let lengths = take(&mut rest, 8)?;
-            let (key, value) = (number(&lengths[..4]), number(&lengths[4..]));
-            let key = take(&mut rest, key)?.to_vec();
-            let value = match value {
-                removed if removed == REMOVED as usize => None,
-                length => Some(take(&mut rest, length)?.to_vec()),
-            };
-            writes.insert(key, value);
-        }
-        Ok(writes)
-    }
+    Ok(())
 }
 
 fn take<'a>(rest: &mut &'a [u8], length: usize) -> Result<&'a [u8], CodecError> {
@@ -285,12 +299,17 @@ mod tests {
     }
 
     fn read(dir: &Path) -> Writes {
-        Redo::open(dir).expect("it opens").1
+        let contents = super::read(dir).expect("it reads");
+        contents.entries.into_iter().flatten().collect()
+    }
+
+    fn has_gap(dir: &Path) -> bool {
+        super::read(dir).expect("it reads").has_gap
     }
 
     /// Writes a round, and answers in which file.
     fn written(dir: &Path, all: &[Writes]) -> (Redo, PathBuf) {
-        let (mut redo, _) = Redo::open(dir).expect("it opens");
+        let mut redo = Redo::open(dir, &RedoContents::default()).expect("it opens");
         redo.clear().expect("it clears");
         for writes in all {
             redo.append(writes).expect("it writes");
@@ -342,12 +361,12 @@ mod tests {
             zeroed[end..].fill(0);
             std::fs::write(&path, &zeroed).expect("it writes");
             assert_eq!(read(dir.path()), all[0], "zeros from {end}");
+            assert!(!has_gap(dir.path()));
         }
-        assert!(!path.with_extension("damaged").exists());
     }
 
     #[test]
-    fn what_is_damaged_in_the_middle_is_told_and_kept() {
+    fn an_unreadable_entry_before_later_ones_is_damage() {
         let dir = tempfile::tempdir().expect("a directory");
         let all = [1, 2, 3].map(|key| writes(key, Some(b"value")));
         let (_, path) = written(dir.path(), &all);
@@ -355,8 +374,7 @@ mod tests {
         bytes[2 * BLOCK + HEADER] ^= 1;
         std::fs::write(&path, &bytes).expect("it writes");
         assert_eq!(read(dir.path()), all[0]);
-        let kept = std::fs::read(path.with_extension("damaged")).expect("it reads");
-        assert_eq!(kept, bytes);
+        assert!(has_gap(dir.path()));
     }
 
     #[test]
@@ -368,8 +386,7 @@ mod tests {
         let checksum = crc32fast::hash(&bytes[4..HEADER]);
         bytes[..4].copy_from_slice(&checksum.to_le_bytes());
         std::fs::write(&path, &bytes).expect("it writes");
-        let opened = Redo::open(dir.path()).map(|_| ());
-        let newer = RedoError::Codec(CodecError::Version(VERSION + 1));
-        assert_eq!(opened.unwrap_err().to_string(), newer.to_string());
+        let error = super::read(dir.path()).unwrap_err();
+        assert!(matches!(error, StoreError::Codec(CodecError::Version(2))));
     }
 }

@@ -92,7 +92,7 @@ pub(super) fn sweep(
     names: Vec<Found>,
 ) -> Result<usize, StoreError> {
     let mut removed = 0;
-    for name in names {
+    for name in names.into_iter().take_while(|_| artifacts.may_remove()) {
         match name {
             Found::Artifact(hash) if batch.names_artifact(&hash)? => continue,
             Found::Artifact(hash) => artifacts.remove(&hash)?,
@@ -163,8 +163,7 @@ impl Batch<'_> {
         }
         for (key, value) in rows(self, Table::Runs, prefix)? {
             if let Some(record) = decode_among::<RunEntry>("runs", &value) {
-                let attached = record.attachments.iter().map(|(_, body)| body);
-                self.release(run_bodies(&record.run).chain(attached))?;
+                self.release(run_entry_bodies(&record))?;
             }
             self.writes.insert(key, None);
         }
@@ -215,7 +214,7 @@ fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
         return Ok(());
     };
     if seq == last {
-        release_bodies(batch, &record.entry)?;
+        batch.release(entry_bodies(&record.entry))?;
         record.entry.submission = NIL;
     } else {
         let back = usize::try_from(last - seq).unwrap_or(usize::MAX);
@@ -231,12 +230,17 @@ fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
     batch.put(Table::Events, key, &record)
 }
 
-fn release_bodies(batch: &mut Batch<'_>, entry: &EventEntry) -> Result<(), StoreError> {
+pub(super) fn entry_bodies(entry: &EventEntry) -> Vec<&Body> {
     match &entry.event {
-        EventBody::Compiled { compile, .. } => batch.release(compile_bodies(compile)),
-        EventBody::Run { run, .. } => batch.release(run_bodies(run)),
-        EventBody::Accepted | EventBody::Started { .. } | EventBody::Judged { .. } => Ok(()),
+        EventBody::Compiled { compile, .. } => compile_bodies(compile).collect(),
+        EventBody::Run { run, .. } => run_bodies(run).collect(),
+        EventBody::Accepted | EventBody::Started { .. } | EventBody::Judged { .. } => Vec::new(),
     }
+}
+
+pub(super) fn run_entry_bodies(entry: &RunEntry) -> impl Iterator<Item = &Body> {
+    let attached = entry.attachments.iter().map(|(_, body)| body);
+    run_bodies(&entry.run).chain(attached)
 }
 
 fn compile_bodies(record: &CompileRecord) -> impl Iterator<Item = &Body> {
@@ -247,7 +251,7 @@ fn run_bodies(record: &RunRecord) -> impl Iterator<Item = &Body> {
     std::iter::once(&record.message).chain(&record.judge_message)
 }
 
-fn judgement_bodies(record: &JudgementRecord) -> impl Iterator<Item = &Body> {
+pub(super) fn judgement_bodies(record: &JudgementRecord) -> impl Iterator<Item = &Body> {
     let record = &record.body;
     let compile = record.compile.iter().flat_map(compile_bodies);
     compile
@@ -267,8 +271,7 @@ mod tests {
     #[test]
     fn who_is_judged_in_a_commit_is_not_deleted_in_the_same_one() {
         let dir = tempfile::tempdir().expect("a directory");
-        let opened = Database::open(&dir.path().join("store"), 1 << 20, 1).expect("it opens");
-        let database = opened.database;
+        let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
         let end = Timestamp(i64::MAX);
         let all = Retire {
             before: end,

@@ -8,6 +8,7 @@ use parking_lot::RwLock;
 
 use super::StoreError;
 use super::bundles::{Bundle, Write, unbundled, write_row};
+use super::checkpoint::Commit;
 use super::database::Writes;
 use super::layer::Layer;
 
@@ -16,6 +17,9 @@ const STEP: usize = 128 * 1024;
 /// Rows that a leaf of sled holds, and those that it keeps when one more splits it.
 const LEAF: usize = 16;
 const SPLIT_LEAF: usize = 9;
+
+/// Some rows of sled, and the key after which more follow.
+pub(super) type Chunk = (Vec<(sled::IVec, sled::IVec)>, Option<sled::IVec>);
 
 /// What sled does not have yet.
 #[derive(Default)]
@@ -80,6 +84,43 @@ impl Rows {
         })
     }
 
+    /// About `bytes` of the rows that sled has, from `start` on, and the last key if more follow.
+    pub(super) fn stored_chunk(
+        &self,
+        start: Bound<sled::IVec>,
+        bytes: usize,
+    ) -> Result<Chunk, StoreError> {
+        let (mut rows, mut size) = (Vec::new(), 0);
+        for row in self.stored.range((start, Bound::Unbounded)) {
+            let (key, value) = row.map_err(StoreError::Read)?;
+            size += key.len() + value.len();
+            let last = (size >= bytes).then(|| key.clone());
+            rows.extend(unbundled((key, value)));
+            if last.is_some() {
+                return Ok((rows, last));
+            }
+        }
+        Ok((rows, None))
+    }
+
+    /// The rows that sled may not have yet.
+    pub(super) fn unsettled(&self) -> Writes {
+        let fresh = self.fresh.read();
+        let mut writes = Writes::new();
+        for layer in [&*fresh.leaving, &fresh.newest] {
+            let submissions = layer
+                .submissions()
+                .map(|(key, value)| (key.to_vec(), value));
+            let others = layer
+                .others
+                .iter()
+                .map(|(key, value)| (key.clone(), value.as_ref()));
+            let rows = submissions.chain(others);
+            writes.extend(rows.map(|(key, value)| (key, value.map(|it| it.to_vec()))));
+        }
+        writes
+    }
+
     /// Lets everybody read what the redo files have.
     pub(super) fn put(&self, writes: Writes) {
         let rows = writes
@@ -124,7 +165,10 @@ impl Rows {
             bundle.write(&self.stored, writes)?;
             count(writes)?;
         }
-        for (key, value) in filling(leaving.others.iter()) {
+        // The commit number goes last: a log that has it also has all rows of that commit.
+        let commit = Commit::key();
+        let rows = filling(leaving.others.iter().filter(|(key, _)| **key != commit));
+        for (key, value) in rows.chain(leaving.others.get_key_value(&commit)) {
             let write = (&key[..], value.as_ref());
             write_row(&self.stored, write)?;
             count(&[write])?;

@@ -15,9 +15,10 @@ use sandboxes::sandbox::in_full;
 use tokio::sync::oneshot;
 
 use super::artifacts::{Artifacts, Found};
+use super::checkpoint::{Checkpoint, Commit};
 use super::database::{Database, Writes};
 use super::intake::Request;
-use super::{Position, Shared, Store, StoreError, arrivals, replica, writer};
+use super::{Loader, Position, Shared, Store, StoreError, arrivals, replica, writer};
 use crate::event_log::LogError;
 use crate::supervision::Beat;
 
@@ -158,14 +159,8 @@ fn import(
 ) -> Result<(), StoreError> {
     let dir = shared.config.dir.join("store");
     let (next, old) = (dir.with_extension("next"), dir.with_extension("old"));
-    for leftover in [&next, &old] {
-        match fs::remove_dir_all(leftover) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(at(leftover)(error));
-            }
-            _ => {}
-        }
-    }
+    Loader::discard(&next)?;
+    Loader::discard(&old)?;
     let reached = fill(shared, from, &next, beat)?.map(|at| at.offset);
     if reached <= beyond {
         return Err(StoreError::Behind);
@@ -174,10 +169,10 @@ fn import(
     drop(slot.take());
     fs::rename(&dir, &old).map_err(at(&dir))?;
     fs::rename(&next, &dir).map_err(at(&next))?;
-    let stamp = shared.clock.now().0;
-    let opened = Database::open(&dir, shared.config.cache_bytes, stamp)?;
-    let newest = writer::applied(&opened.database)?;
-    *slot = Some(opened.database);
+    fs::rename(Checkpoint::path(&next), Checkpoint::path(&dir)).map_err(at(&next))?;
+    let opened = Database::open(&dir, shared.config.cache_bytes)?;
+    let newest = writer::applied(&opened)?;
+    *slot = Some(opened);
     drop(slot);
     shared.recent.clear();
     writer::records_changed(shared);
@@ -203,7 +198,7 @@ fn fill(
     if magic != MAGIC {
         return Err(broken("it is none, or of another version"));
     }
-    let opened = Database::open(next, shared.config.cache_bytes, 0)?;
+    let opened = Database::open(next, shared.config.cache_bytes)?;
     let mut writes = Writes::new();
     loop {
         let length = number(&mut input).map_err(at(from))?;
@@ -213,16 +208,19 @@ fn fill(
         let key = bytes(&mut input, length).map_err(at(from))?;
         let length = number(&mut input).map_err(at(from))?;
         let value = bytes(&mut input, length).map_err(at(from))?;
-        writes.insert(key, Some(value));
+        // This database numbers its own commits.
+        if key != Commit::key() {
+            writes.insert(key, Some(value));
+        }
         if writes.len() >= CHUNK {
             beat.tick();
-            opened.database.commit(std::mem::take(&mut writes))?;
+            opened.commit(std::mem::take(&mut writes))?;
             // sled can hang on a deep queue of unflushed writes.
-            opened.database.sync()?;
+            opened.sync()?;
         }
     }
-    opened.database.commit(writes)?;
-    opened.database.sync()?;
+    opened.commit(writes)?;
+    opened.sync()?;
     let mut hash = [0; 32];
     while input.read_exact(&mut hash).is_ok() {
         beat.tick();
@@ -242,8 +240,8 @@ fn fill(
             .artifacts
             .write(std::iter::once((&named, &content)))?;
     }
-    arrivals::complete(&opened.database)?;
-    replica::position(&opened.database)
+    arrivals::complete(&opened)?;
+    replica::position(&opened)
 }
 
 fn number(input: &mut impl Read) -> io::Result<u32> {

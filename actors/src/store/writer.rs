@@ -132,6 +132,7 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
 /// When the database failed.
 fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
     done.unwrap_or_else(|error| {
+        let error = shared.stop_if_damaged(error);
         let is_full = error.is_disk_full();
         shared.ran_full.store(is_full, Ordering::Relaxed);
         panic!("{what} failed: {}", in_full(&error));
@@ -223,12 +224,13 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
         faults.point("store.before_artifacts");
         shared.artifacts.write(batch.artifacts.iter())?;
         faults.point("store.before_commit");
-        database.write(&batch.writes)?;
+        database.write(&mut batch.writes)?;
         faults.point("store.before_sync");
         database.publish(std::mem::take(&mut batch.writes))?;
         faults.point("store.before_publish");
         // What came lately may be named by what comes next; the janitor finds it otherwise.
-        let unwanted = |orphan: &&ContentHash| !shared.kept.has(orphan);
+        let unwanted =
+            |orphan: &&ContentHash| shared.artifacts.may_remove() && !shared.kept.has(orphan);
         for orphan in batch.orphans.iter().filter(unwanted) {
             shared.artifacts.remove(orphan)?;
         }
@@ -283,14 +285,19 @@ pub(super) fn wake(shared: &Shared) {
 }
 
 /// Opens the database again after a failure; where the disk was full, once there is room: opening writes. False when the store was
-/// closed meanwhile.
+/// closed meanwhile or is damaged.
 fn reopen_with_room(shared: &Shared, beat: &Beat) -> bool {
     let mut told = false;
     while !shared.intake.is_closed() {
         beat.tick();
+        if shared.is_damaged.load(Ordering::Relaxed) {
+            refuse_everything(shared);
+            break;
+        }
         if !shared.ran_full.load(Ordering::Relaxed) || room(shared) > Room::None {
-            match reopen(shared) {
+            match reopen(shared).map_err(|error| shared.stop_if_damaged(error)) {
                 Ok(()) => return true,
+                Err(StoreError::Damaged { .. }) => continue,
                 Err(error) if error.is_disk_full() => {
                     shared.ran_full.store(true, Ordering::Relaxed)
                 }
@@ -306,6 +313,12 @@ fn reopen_with_room(shared: &Shared, beat: &Beat) -> bool {
     false
 }
 
+/// Fails the requests that wait, and all later ones.
+fn refuse_everything(shared: &Shared) {
+    shared.intake.close();
+    while let Taken::Requests(_) = shared.intake.take(MAX_RECORDS, MAX_BYTES, Duration::ZERO) {}
+}
+
 /// Opens the database again after a failure. What it holds beyond the published end is published: it is durable now.
 fn reopen(shared: &Shared) -> Result<(), StoreError> {
     let mut slot = shared.database.write();
@@ -314,12 +327,11 @@ fn reopen(shared: &Shared) -> Result<(), StoreError> {
         tracing::error!("the failed database panicked while it was closed");
     }
     let dir = shared.config.dir.join("store");
-    let stamp = shared.clock.now().0;
-    let opened = Database::open(&dir, shared.config.cache_bytes, stamp)?;
-    arrivals::complete(&opened.database)?;
-    let newest = applied(&opened.database)?;
-    opened.database.sync()?;
-    let database = slot.insert(opened.database);
+    let opened = Database::open(&dir, shared.config.cache_bytes)?;
+    arrivals::complete(&opened)?;
+    let newest = applied(&opened)?;
+    opened.sync()?;
+    let database = slot.insert(opened);
     let published = *shared.durable.borrow();
     tracing::warn!(newest, published, "the store was opened again");
     let missed = super::reads::events(database, &shared.artifacts, published, newest, usize::MAX)?;

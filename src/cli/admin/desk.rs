@@ -31,6 +31,19 @@ pub(super) struct Place {
     pub(super) json: bool,
 }
 
+impl Place {
+    /// The configuration of that server.
+    pub(super) fn config(&self) -> anyhow::Result<Config> {
+        let mut config = layers::load(&Sources {
+            file: self.config.clone(),
+            environment: std::env::vars().collect(),
+            flags: Vec::new(),
+        })?;
+        config.paths.data = self.data.clone().unwrap_or(config.paths.data);
+        Ok(config)
+    }
+}
+
 /// Takes requests.
 pub(super) struct Desk {
     config: Config,
@@ -40,14 +53,8 @@ pub(super) struct Desk {
 
 impl Desk {
     pub(super) fn new(place: &Place) -> anyhow::Result<Self> {
-        let mut config = layers::load(&Sources {
-            file: place.config.clone(),
-            environment: std::env::vars().collect(),
-            flags: Vec::new(),
-        })?;
-        config.paths.data = place.data.clone().unwrap_or(config.paths.data);
         Ok(Self {
-            config,
+            config: place.config()?,
             runtime: actix::System::new(),
             opened: None,
         })

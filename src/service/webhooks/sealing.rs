@@ -1,8 +1,9 @@
 //! Signing secrets: their spelling, and their encryption (ChaCha20-Poly1305) under a key that is not in the store.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
+use actors::checksummed;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::bytes::from_base64;
@@ -12,6 +13,8 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use crate::service::Refusal;
 use crate::service::access::{Secret, random_bytes};
 
+/// The file of the key, in the data directory.
+pub(crate) const KEY_FILE: &str = "webhooks.key";
 const PREFIX: &str = "whsec_";
 
 /// Where the key is.
@@ -27,6 +30,9 @@ pub(super) struct Sealer(Mutex<KeySource>);
 
 impl Sealer {
     pub(super) fn new(source: KeySource) -> Self {
+        if let KeySource::Directory(dir) = &source {
+            checksummed::verify(&dir.join(KEY_FILE));
+        }
         Self(Mutex::new(source))
     }
 
@@ -98,14 +104,9 @@ pub(super) fn spelled(bytes: &[u8]) -> Secret {
 }
 
 fn kept_in(dir: &Path) -> io::Result<[u8; 32]> {
-    let path = dir.join("webhooks.key");
+    let path = dir.join(KEY_FILE);
     if !path.try_exists()? {
-        // Only its owner may read it.
-        let mut file = tempfile::NamedTempFile::new_in(dir)?;
-        file.write_all(&random_bytes::<32>())?;
-        file.as_file().sync_all()?;
-        file.persist(&path)?;
-        std::fs::File::open(dir)?.sync_all()?;
+        checksummed::write(&path, &random_bytes::<32>())?;
     }
     std::fs::read(path)?
         .try_into()

@@ -59,7 +59,6 @@ fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
     let _host = stand.judgehost("j1");
     let load = Load::start(&stand.directory, Duration::from_millis(50));
     let store = first.start.data.join("store");
-    // What is no database to sled, and what is an empty one to it.
     for broken in ["conf", "db"] {
         load.take(10);
         first.kill();
@@ -67,7 +66,7 @@ fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
         first.start_again();
         first.ready();
         let found = first.metric("gavel_store_corruptions_total");
-        assert_eq!(found, f64::from(u8::from(broken == "conf")), "{broken}");
+        assert_eq!(found, 1.0, "{broken}");
     }
     load.take(5);
     stand.nothing_lost(&[&first, &second], &load.stop());
@@ -75,8 +74,8 @@ fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
     let names = aside.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert_eq!(
         names.filter(|name| name.contains("corrupt")).count(),
-        1,
-        "the broken database is kept for whoever wants to know"
+        2,
+        "the damaged databases are kept"
     );
 }
 

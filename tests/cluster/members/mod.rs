@@ -2,6 +2,7 @@
 
 mod access;
 mod admission;
+mod backups;
 mod cancelling;
 mod doctor;
 mod draining;

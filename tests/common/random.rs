@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 /// The numbers.
-pub(super) struct Random(u64);
+pub(crate) struct Random(u64);
 
 impl Random {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self(seed)
     }
 
@@ -19,27 +19,27 @@ impl Random {
     }
 
     /// Another seed.
-    pub(super) fn split(&mut self) -> Self {
+    pub(crate) fn split(&mut self) -> Self {
         Self(self.next())
     }
 
     /// 0 to 1.
-    pub(super) fn share(&mut self) -> f64 {
+    pub(crate) fn share(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1u64 << 53) as f64
     }
 
     /// One of `0..below`.
-    pub(super) fn below(&mut self, below: usize) -> usize {
+    pub(crate) fn below(&mut self, below: usize) -> usize {
         (self.share() * below as f64) as usize
     }
 
     /// Time until the next of events that come independently of each other, `mean` apart.
-    pub(super) fn pause(&mut self, mean: f64) -> Duration {
+    pub(crate) fn pause(&mut self, mean: f64) -> Duration {
         Duration::from_secs_f64(-mean * (1.0 - self.share()).ln())
     }
 
     /// Evenly between two times, in seconds.
-    pub(super) fn between(&mut self, from: f64, to: f64) -> Duration {
+    pub(crate) fn between(&mut self, from: f64, to: f64) -> Duration {
         Duration::from_secs_f64(from + (to - from) * self.share())
     }
 }

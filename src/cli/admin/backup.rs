@@ -1,0 +1,150 @@
+//! `gavel admin backup` and `gavel admin restore`.
+
+use std::io::{IsTerminal, Write};
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context, ensure};
+use indicatif::HumanBytes;
+use serde_json::json;
+
+use super::archive_file::{ArchiveFile, prune};
+use super::check::DAMAGE_FOUND;
+use super::desk::Place;
+use super::ownership::give_to_owner;
+use super::progress::ProgressDisplay;
+use crate::config::model::Paths;
+use crate::http::admin_socket::streaming::{self, LongRequest};
+use crate::service::backup::{self, Source, Summary};
+
+#[derive(clap::Args)]
+pub(super) struct Backup {
+    /// The archive to write, a directory for an archive named by the time, or - for standard output
+    file: PathBuf,
+    /// In a directory, delete older backups after a successful one, so that N remain
+    #[arg(long, value_name = "N")]
+    keep: Option<NonZeroUsize>,
+    /// Leave out the directories of paths.problems and paths.contests
+    #[arg(long)]
+    data_only: bool,
+    #[command(flatten)]
+    place: Place,
+}
+
+#[derive(clap::Args)]
+pub(super) struct Restore {
+    /// An archive that `gavel admin backup` has written
+    file: PathBuf,
+    #[command(flatten)]
+    place: Place,
+}
+
+impl Backup {
+    pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
+        let paths = self.place.config()?.paths;
+        ensure!(
+            self.keep.is_none() || self.file.is_dir(),
+            "--keep needs an existing directory in place of a file"
+        );
+        let (summary, path) = if self.file == Path::new("-") {
+            let mut out = std::io::stdout().lock();
+            ensure!(
+                !out.is_terminal(),
+                "an archive is not written to a terminal"
+            );
+            ensure!(
+                !self.place.json,
+                "--json needs standard output: name a file"
+            );
+            let summary = self.write(paths, &mut out)?;
+            out.flush().context("failed to write the archive")?;
+            (summary, None)
+        } else {
+            let mut file = ArchiveFile::create(&self.file, &paths.data)?;
+            let summary = self.write(paths, &mut file)?;
+            (
+                summary,
+                Some(file.finish().context("failed to write the archive")?),
+            )
+        };
+        self.show(&summary, path.as_deref())?;
+        if !summary.damage.is_empty() {
+            return Ok(ExitCode::from(DAMAGE_FOUND));
+        }
+        if let Some((path, keep)) = path.zip(self.keep) {
+            prune(&path, keep.get()).context("failed to delete older backups")?;
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+
+    fn write(&self, paths: Paths, out: &mut dyn Write) -> anyhow::Result<Summary> {
+        let (progress, data_only) = (ProgressDisplay::new(), self.data_only);
+        let request = LongRequest::Backup { data_only };
+        match streaming::ask(&paths.data, request, out, &progress)? {
+            Some(summary) => Ok(summary),
+            None => Ok(Source::stopped(paths)?.backup(out, data_only, &progress)?),
+        }
+    }
+
+    fn show(&self, summary: &Summary, path: Option<&Path>) -> anyhow::Result<()> {
+        for damage in &summary.damage {
+            anstream::eprintln!("warning: the backup has a damaged file: {damage}");
+        }
+        let size = HumanBytes(summary.bytes);
+        let Some(path) = path else {
+            anstream::eprintln!("Wrote {size}.");
+            return Ok(());
+        };
+        if self.place.json {
+            let mut shown = serde_json::to_value(summary)?;
+            shown["file"] = json!(path.to_string_lossy());
+            anstream::println!("{shown}");
+            return Ok(());
+        }
+        anstream::println!("Wrote {} ({size}).", path.display());
+        let manifest = &summary.manifest;
+        for dir in manifest.problems.iter().chain(&manifest.contests) {
+            anstream::println!("It includes {}.", dir.display());
+        }
+        Ok(())
+    }
+}
+
+impl Restore {
+    pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
+        let data = self.place.config()?.paths.data;
+        let progress = ProgressDisplay::new();
+        let manifest = backup::restore(&self.file, &data, &progress, || give_to_owner(&data))?;
+        drop(progress);
+        let restored = |kind: &str, originals: &[PathBuf]| {
+            let numbers = 0..originals.len();
+            Vec::from_iter(numbers.map(|index| data.join(kind).join(index.to_string())))
+        };
+        let problems = restored("problems", &manifest.problems);
+        let contests = restored("contests", &manifest.contests);
+        if self.place.json {
+            let shown = json!({
+                "createdAt": manifest.created_at, "problems": problems, "contests": contests,
+            });
+            anstream::println!("{shown}");
+        } else {
+            let (time, shown) = (&manifest.created_at, data.display());
+            anstream::println!("Restored the backup of {time} into {shown}.");
+            for (flag, copies, originals) in [
+                ("--problems", &problems, &manifest.problems),
+                ("--contests", &contests, &manifest.contests),
+            ] {
+                for (copy, original) in copies.iter().zip(originals) {
+                    let (copy, original) = (copy.display(), original.display());
+                    anstream::println!("To serve the copy of {original}, use {flag} {copy}");
+                }
+            }
+        }
+        anstream::eprintln!(
+            "warning: keys that were revoked and passwords that were changed after the backup work \
+             again, and webhooks may be sent again"
+        );
+        Ok(ExitCode::SUCCESS)
+    }
+}

@@ -1,0 +1,25 @@
+//! Invalidates stored credentials when a recovery cannot show that they are current.
+
+use judging::records::{ACCOUNT, KEY, PASSWORD, RecordSet, SESSION};
+use serde_json::Value;
+
+/// In place of a password hash. No password matches it.
+const NO_PASSWORD: &str = "!";
+
+/// The value with which a record no longer lets anybody in, or `None` if it never did. Keys and
+/// sessions are deleted. Accounts stay and need a new password.
+pub(crate) fn revoked_value(record: &RecordSet) -> Option<String> {
+    if record.value.is_empty() {
+        return None;
+    }
+    match record.kind.as_str() {
+        KEY | SESSION => Some(String::new()),
+        PASSWORD => Some(Value::from(NO_PASSWORD).to_string()),
+        ACCOUNT => {
+            let mut account: Value = serde_json::from_str(&record.value).ok()?;
+            *account.get_mut("password")? = NO_PASSWORD.into();
+            Some(account.to_string())
+        }
+        _ => None,
+    }
+}
