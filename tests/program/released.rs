@@ -1,13 +1,12 @@
-//! A data directory that the first released version wrote opens whole, and every answer is what that version gave.
-//! `testdata/released/make` makes the archive.
+//! The data directories that released versions wrote open whole, and every response is what that
+//! version gave. `testdata/released/make` makes the archives.
 
 use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Map, Value};
 
-use crate::common::feed::Feed;
-use crate::common::http::{get, post};
+use crate::common::people::{Who, admin};
 use crate::common::server::{Options, Server};
 
 /// Whether `new` has all that `old` has.
@@ -24,45 +23,71 @@ fn keeps(old: &Value, new: &Value) -> bool {
 }
 
 #[test]
-fn its_store_opens_whole() {
+fn the_store_of_the_first_release_opens_whole() {
+    opens_whole("b6c2cbd");
+}
+
+#[test]
+fn the_store_of_version_0_1_0_opens_whole() {
+    opens_whole("d1dcec2");
+}
+
+/// Also after a backup that is taken before the new version has opened it.
+fn opens_whole(commit: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released/b6c2cbd.tar.gz");
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released");
     let unpacked = Command::new("tar")
         .arg("-xzf")
-        .arg(archive)
+        .arg(released.join(format!("{commit}.tar.gz")))
         .current_dir(&dir)
         .status();
     assert!(unpacked.unwrap().success());
+    let [data, restored, file] = ["data", "restored", "backup"].map(|it| dir.path().join(it));
+    admin(&data, "check");
+    admin(&data, &format!("backup {} --data-only", file.display()));
+    admin(&restored, &format!("restore {}", file.display()));
+    for data in [data, restored] {
+        responds_as_noted(dir.path(), &data);
+        admin(&data, "check");
+    }
+}
+
+fn responds_as_noted(dir: &Path, data: &Path) {
     let options = Options {
-        data: Some(dir.path().join("data")),
-        contests: vec![dir.path().join("contests")],
+        data: Some(data.to_owned()),
+        contests: vec![dir.join("contests")],
         ..Options::default()
     };
     let server = Server::start(
         options
             .with("retention.keep_days=0")
-            .with("retention.keep_contest_days=0"),
+            .with("retention.keep_contest_days=0")
+            .with("retention.keep_output_seconds=0"),
     );
-    let noted = std::fs::read(dir.path().join("noted.json")).unwrap();
-    let noted: Value = serde_json::from_slice(&noted).unwrap();
+    let noted = std::fs::read(dir.join("noted.json")).unwrap();
+    let (url, noted) = (
+        server.url(),
+        serde_json::from_slice::<Value>(&noted).unwrap(),
+    );
+    let mut who = Who::default();
+    if noted["key"].is_object() {
+        who = Who::of(&noted["key"]);
+        assert_eq!(Who::of(&noted["account"]).role(url), "operator");
+        assert_eq!(Who::of(&noted["revoked"]).role(url), "unauthorized");
+    }
     let answers: &Map<_, _> = noted["answers"].as_object().unwrap();
     assert!(answers.len() > 10);
     for (path, old) in answers {
-        let new = get(server.url(), path).json();
+        let new = who.send(url, &format!("GET {path}"), &Value::Null).json();
         assert!(keeps(old, &new), "{path}\n{old}\n{new}");
     }
-    let headers = [("x-gavel-user", "late"), ("idempotency-key", "once")];
-    let again = post(
-        server.url(),
-        "/api/v1/submissions",
-        &noted["waiting"]["body"],
-        &headers,
-    );
-    assert_eq!(again.json()["id"], noted["waiting"]["id"]);
-    let mut feed = Feed::connect(server.url());
-    feed.follow_submission(noted["waiting"]["id"].as_str().unwrap(), 0);
+    let late = who
+        .with("x-gavel-user", "late")
+        .with("idempotency-key", "once");
+    let id = late.submit(url, &noted["waiting"]["body"]);
+    assert_eq!(id, noted["waiting"]["id"]);
     assert_eq!(
-        feed.until("verdict").pop().unwrap()["payload"]["verdict"],
+        who.follow(url, &id).pop().unwrap()["payload"]["verdict"],
         "AC"
     );
 }
