@@ -28,6 +28,7 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("siege", siege::run),
     ("sessions", sessions::run),
     ("workspaces", crate::workspaces::run),
+    ("backup", crate::backup::run),
     ("idle", idle::run),
     ("compare", compare::run),
     ("cluster", cluster::run),

@@ -7,6 +7,7 @@
 
 mod accept;
 mod admission;
+mod backup;
 mod bare;
 mod children;
 mod cluster;
