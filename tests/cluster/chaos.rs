@@ -6,13 +6,13 @@
 mod crew;
 mod crowd;
 mod faults;
+mod random;
 mod watcher;
 
 use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
-use crate::common::random::Random;
 use crate::stand::Stand;
 use crate::stand::client;
 use crate::stand::load::Submitted;
@@ -20,6 +20,7 @@ use crate::stand::member::Member;
 use crew::Crew;
 use crowd::Crowd;
 use faults::Chaos;
+use random::Random;
 use watcher::Watcher;
 
 /// What kills a judgehost that begins with it.

@@ -1,7 +1,5 @@
 //! Numbers from a seed: SplitMix64, so that a seed says the same on every machine and in every year.
 
-use std::time::Duration;
-
 /// The numbers.
 pub(crate) struct Random(u64);
 
@@ -10,17 +8,12 @@ impl Random {
         Self(seed)
     }
 
-    fn next(&mut self) -> u64 {
+    pub(crate) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         mixed ^ (mixed >> 31)
-    }
-
-    /// Another seed.
-    pub(crate) fn split(&mut self) -> Self {
-        Self(self.next())
     }
 
     /// 0 to 1.
@@ -31,15 +24,5 @@ impl Random {
     /// One of `0..below`.
     pub(crate) fn below(&mut self, below: usize) -> usize {
         (self.share() * below as f64) as usize
-    }
-
-    /// Time until the next of events that come independently of each other, `mean` apart.
-    pub(crate) fn pause(&mut self, mean: f64) -> Duration {
-        Duration::from_secs_f64(-mean * (1.0 - self.share()).ln())
-    }
-
-    /// Evenly between two times, in seconds.
-    pub(crate) fn between(&mut self, from: f64, to: f64) -> Duration {
-        Duration::from_secs_f64(from + (to - from) * self.share())
     }
 }

@@ -3,7 +3,7 @@
 //! The response is a series of frames: one byte for the kind, the length as four bytes in little
 //! endian, and the content. The last frame is the result.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
 use std::os::unix::net::UnixStream;
@@ -38,7 +38,7 @@ pub(super) fn answer(stream: &UnixStream, request: LongRequest, source: &Source)
     stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
     let frames = Frames {
         stream,
-        reported: Cell::new(None),
+        reported: RefCell::new((String::new(), Instant::now())),
     };
     let result = match request {
         LongRequest::Backup { data_only } => source
@@ -106,8 +106,8 @@ pub(crate) fn ask<T: DeserializeOwned>(
 
 struct Frames<'a> {
     stream: &'a UnixStream,
-    /// When progress was last sent.
-    reported: Cell<Option<Instant>>,
+    /// The step whose progress was last sent, and when.
+    reported: RefCell<(String, Instant)>,
 }
 
 impl Frames<'_> {
@@ -131,14 +131,11 @@ impl Write for &Frames<'_> {
 
 impl Progress for Frames<'_> {
     fn report(&self, step: &str, bytes: u64, total: Option<u64>) {
-        if self
-            .reported
-            .get()
-            .is_some_and(|at| at.elapsed() < PROGRESS_INTERVAL)
-        {
+        let mut reported = self.reported.borrow_mut();
+        if reported.0 == step && reported.1.elapsed() < PROGRESS_INTERVAL {
             return;
         }
-        self.reported.set(Some(Instant::now()));
+        *reported = (step.to_owned(), Instant::now());
         if let Ok(json) = serde_json::to_vec(&(step, bytes, total)) {
             // A client that is gone is noticed with the next frame of another kind.
             let _ = self.send(PROGRESS, &json);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use super::POISON;
-use crate::common::random::Random;
+use super::random::Random;
 use crate::stand::client::{Acknowledged, Program, Reply, impatient, random, submit_by};
 use crate::stand::load::Submitted;
 use crate::stand::member::Directory;

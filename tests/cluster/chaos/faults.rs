@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::crew::Crew;
-use crate::common::random::Random;
+use super::random::Random;
 use crate::stand::broker::Broker;
 
 /// How long a node stays down, and how long it stays alone: longer than a connection takes to notice.
