@@ -2,10 +2,9 @@
 
 use std::io::{Cursor, Read};
 
-use zip::ZipArchive;
-
 use crate::packages::ProblemPackage;
 use crate::submissions::{SourceFile, is_file_name};
+use crate::zips::{self, OpenError};
 
 /// More files than any problem has testcases.
 const MOST_FILES: usize = 10_000;
@@ -27,23 +26,23 @@ pub fn unpack(
     most_bytes: u64,
 ) -> Result<Vec<SourceFile>, String> {
     let broken = |error| format!("the archive of answers cannot be read: {error}");
-    let mut archive = ZipArchive::new(Cursor::new(content)).map_err(broken)?;
-    if archive.len() > MOST_FILES {
-        return Err(format!("the archive has more than {MOST_FILES} files"));
-    }
+    let mut archive =
+        zips::open(Cursor::new(content), MOST_FILES).map_err(|error| match error {
+            OpenError::TooManyEntries => format!("the archive has more than {MOST_FILES} files"),
+            OpenError::Invalid(error) => broken(error),
+        })?;
     let mut left = most_bytes;
-    let mut files: Vec<(Vec<String>, Vec<u8>)> = Vec::new();
+    let mut files: Vec<(String, Vec<u8>)> = Vec::new();
     for index in 0..archive.len() {
         let entry = archive.by_index(index).map_err(broken)?;
         let name = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
-        let parts: Vec<String> = name
+        let parts: Vec<&str> = name
             .split('/')
             .filter(|part| !part.is_empty() && *part != ".")
-            .map(str::to_owned)
             .collect();
         let is_hidden = parts
             .iter()
-            .any(|part| part.starts_with('.') || part == "__MACOSX");
+            .any(|part| part.starts_with('.') || *part == "__MACOSX");
         if entry.is_dir() || parts.is_empty() || is_hidden {
             continue;
         }
@@ -53,32 +52,29 @@ pub fn unpack(
         left = left
             .checked_sub(bytes.len() as u64)
             .ok_or_else(|| format!("the answers have more than {most_bytes} bytes"))?;
-        files.push((parts, bytes));
+        files.push((parts.join("/"), bytes));
     }
     while let Some(top) = common_directory(&files)
         && !is_group(package, &top)
     {
         files
             .iter_mut()
-            .for_each(|(parts, _)| drop(parts.remove(0)));
+            .for_each(|(path, _)| drop(path.drain(..=top.len())));
     }
-    let named = files.into_iter().map(|(parts, content)| SourceFile {
-        name: parts.join("-"),
+    let named = files.into_iter().map(|(path, content)| SourceFile {
+        name: path.replace('/', "-"),
         content,
     });
     Ok(named.filter(|file| is_file_name(&file.name)).collect())
 }
 
 /// The directory that all files are in.
-fn common_directory(files: &[(Vec<String>, Vec<u8>)]) -> Option<String> {
-    let mut directories = files.iter().map(|(parts, _)| match &parts[..] {
-        [directory, _, ..] => Some(directory),
-        _ => None,
-    });
+fn common_directory(files: &[(String, Vec<u8>)]) -> Option<String> {
+    let mut directories = files.iter().map(|(path, _)| Some(path.split_once('/')?.0));
     let first = directories.next()??;
     directories
         .all(|other| other == Some(first))
-        .then(|| first.clone())
+        .then(|| first.to_owned())
 }
 
 fn is_group(package: &ProblemPackage, name: &str) -> bool {

@@ -14,8 +14,25 @@ use serde_saphyr::Spanned;
 /// # Errors
 /// Where and why the text is no YAML, or no map.
 pub(crate) fn parse(text: &str) -> Result<Map<String, Value>, String> {
+    parse_with(text, options())
+}
+
+/// Like [`parse`], for a file of a problem package, which a client may have uploaded. A node takes
+/// hundreds of bytes and an alias copies its anchor, so both are limited more tightly.
+pub(crate) fn parse_untrusted(text: &str) -> Result<Map<String, Value>, String> {
+    let mut options = options();
+    options.budget = serde_saphyr::budget! {
+        max_nodes: 50_000,
+        max_recorded_anchor_events: 100_000,
+        max_total_scalar_bytes: 8 << 20,
+        max_recorded_anchor_bytes: 8 << 20,
+    };
+    parse_with(text, options)
+}
+
+fn parse_with(text: &str, options: serde_saphyr::Options) -> Result<Map<String, Value>, String> {
     let node: Spanned<Node> =
-        serde_saphyr::from_str_with_options(text, options()).map_err(|error| error.to_string())?;
+        serde_saphyr::from_str_with_options(text, options).map_err(|error| error.to_string())?;
     map(as_typed(node, text))
 }
 
@@ -266,6 +283,16 @@ mod tests {
             aliases.push_str(&format!("a{level}: &a{level} [{items}]\n"));
         }
         assert!(parse(&aliases).is_err());
+    }
+
+    #[test]
+    fn files_of_packages_have_few_nodes_also_through_aliases() {
+        let list = |item: &str, count| format!("[{}]", vec![item; count].join(", "));
+        let copies = |anchor: &str, count| format!("a: &a {anchor}\nb: {}", list("*a", count));
+        assert!(parse_untrusted(&copies(&list("0", 1000), 9)).is_ok());
+        assert!(parse_untrusted(&copies(&list("0", 1000), 90)).is_err());
+        assert!(parse_untrusted(&copies(&"x".repeat(100_000), 90)).is_err());
+        assert!(parse_untrusted(&format!("a: {}", list("0", 50_000))).is_err());
     }
 
     proptest! {

@@ -11,6 +11,9 @@ use super::{Code, FileDraft, Refusal, Source};
 use crate::ids::{ContestId, ProblemId, TeamId};
 use crate::submissions::Priority;
 
+/// How many unknown fields are named, and with how many characters each.
+const MOST_UNREAD: (usize, usize) = (16, 80);
+
 /// What a body hands in. Whether the things that it names exist is asked later.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
@@ -84,14 +87,22 @@ impl Fields {
         })
     }
 
-    /// The fields that were not read, as JSON pointers.
+    /// The first fields that were not read, as JSON pointers. Long names are cut.
     #[must_use]
     pub fn unread(self) -> Vec<String> {
+        let (fields, characters) = MOST_UNREAD;
         let own = self
             .unread
             .iter()
-            .map(|(name, _)| format!("{}/{name}", self.at));
-        own.chain(self.unread_below).collect()
+            .map(|(name, _)| format!("{}/{name:.characters$}", self.at));
+        own.chain(self.unread_below).take(fields).collect()
+    }
+
+    /// Notes the fields of a file that were not read.
+    fn note_unread(&mut self, file: Self) {
+        if self.unread_below.len() < MOST_UNREAD.0 {
+            self.unread_below.extend(file.unread());
+        }
     }
 
     /// A text that may be absent.
@@ -119,7 +130,7 @@ impl Fields {
             .iter()
             .find_map(|field| Some((field, self.take(field).filter(|it| !it.is_null())?)));
         let read = |(field, value): (&&str, _)| {
-            serde_json::from_value(value)
+            crate::json::from_value(value)
                 .map_err(|_| self.invalid(field, format!("{field} should be {should}")))
         };
         found.map(read).transpose()
@@ -186,7 +197,7 @@ impl Fields {
                 let read = |(index, file)| {
                     let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
                     let file = fields.file();
-                    self.unread_below.extend(fields.unread());
+                    self.note_unread(fields);
                     file
                 };
                 let files = files.into_iter().enumerate().map(read);

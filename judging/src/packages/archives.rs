@@ -15,6 +15,7 @@ use zip::CompressionMethod;
 use zip::read::{ZipArchive, ZipFile};
 
 use super::hash::DOT_TIMELIMIT;
+use crate::zips::{self, OpenError};
 
 /// What an archive may hold.
 #[derive(Clone, Copy, Debug)]
@@ -136,13 +137,13 @@ pub fn unpack(
             path: "the archive".into(),
             source,
         })?;
-    let mut archive = ZipArchive::new(archive).map_err(ArchiveError::Invalid)?;
-    if archive.len() > bounds.entries {
-        return Err(ArchiveError::TooMuch {
+    let mut archive = zips::open(archive, bounds.entries).map_err(|error| match error {
+        OpenError::TooManyEntries => ArchiveError::TooMuch {
             what: "entries",
             limit: bounds.entries as u64,
-        });
-    }
+        },
+        OpenError::Invalid(error) => ArchiveError::Invalid(error),
+    })?;
     if archive.has_duplicate_names() {
         return Err(ArchiveError::Deceitful("two entries of one name"));
     }

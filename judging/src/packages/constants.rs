@@ -4,6 +4,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+/// How much longer constants may make a text. References beyond that stay as they are: a long value
+/// that is used very often would otherwise take gigabytes.
+const MOST_GROWTH: usize = 8 << 20;
+
 /// `text` with every `{{name}}` of a known constant replaced; what names no constant stays as it is, and so does text that
 /// is not UTF-8. Values are put in as they are: a constant in a value is not replaced again.
 #[must_use]
@@ -22,7 +26,8 @@ pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> C
         let value = std::str::from_utf8(&text[at + 2..end])
             .ok()
             .filter(|_| text[end..].starts_with(b"}}"))
-            .and_then(|name| constants.get(name));
+            .and_then(|name| constants.get(name))
+            .filter(|value| replaced.len() + value.len() <= copied + MOST_GROWTH);
         match value {
             Some(value) => {
                 replaced.extend_from_slice(&text[copied..at]);
@@ -97,5 +102,13 @@ mod tests {
         ] {
             assert_eq!(is_name(name), expected, "{name}");
         }
+    }
+
+    #[test]
+    fn a_text_grows_by_a_bounded_amount() {
+        let constants = BTreeMap::from([("n".to_owned(), "x".repeat(1 << 20))]);
+        let text = "{{n}}".repeat(100);
+        let grown = substitute(text.as_bytes(), &constants).len() - text.len();
+        assert!((MOST_GROWTH / 2..=MOST_GROWTH).contains(&grown), "{grown}");
     }
 }

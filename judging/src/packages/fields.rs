@@ -40,7 +40,7 @@ impl<'a> Fields<'a> {
             Cow::Borrowed(_) => text,
             Cow::Owned(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         };
-        let map = yaml::parse(&text).map_err(|reason| PackageError::Yaml {
+        let map = yaml::parse_untrusted(&text).map_err(|reason| PackageError::Yaml {
             path: tree.shown(&file.path),
             reason,
         })?;

@@ -21,7 +21,7 @@ pub(super) fn read(
     let Some(file) = beside.or(inside) else {
         return Ok(details);
     };
-    let entries = match serde_json::from_str(&tree.text(&file)?) {
+    let entries = match crate::json::parse(tree.text(&file)?.as_bytes()) {
         Ok(Value::Object(entries)) => entries,
         Ok(_) => {
             tree.warn(&file.path, "is not a JSON object; it is ignored");

@@ -4,10 +4,10 @@ use std::collections::HashSet;
 use std::io::{Cursor, Read};
 
 use serde::{Deserialize, Serialize};
-use zip::ZipArchive;
 
 use super::Snippet;
 use crate::drafts::{Code, Refusal};
+use crate::zips::{self, OpenError};
 
 /// All files together, unpacked.
 pub const MOST_FILE_BYTES: u64 = 10 << 20;
@@ -49,7 +49,13 @@ impl File {
 /// A path as Linux writes it, without `./`.
 #[must_use]
 pub fn plain_path(path: &str) -> String {
-    Vec::from_iter(path.split(['/', '\\']).filter(|part| *part != ".")).join("/")
+    let mut plain = String::new();
+    for part in path.split(['/', '\\']).filter(|part| *part != ".") {
+        plain.push_str(part);
+        plain.push('/');
+    }
+    plain.pop();
+    plain
 }
 
 /// Refuses a path that could lead out of a directory.
@@ -158,10 +164,12 @@ impl Snippet {
         if self.archive.is_empty() {
             return Ok(());
         }
-        let mut archive = ZipArchive::new(Cursor::new(&self.archive)).map_err(broken)?;
-        if archive.len() + self.files.len() > 4 * MOST_FILES {
-            return Err(too_large());
-        }
+        let most = (4 * MOST_FILES).saturating_sub(self.files.len());
+        let mut archive = match zips::open(Cursor::new(&self.archive), most) {
+            Ok(archive) => archive,
+            Err(OpenError::TooManyEntries) => return Err(too_large()),
+            Err(OpenError::Invalid(error)) => return Err(broken(error)),
+        };
         for index in 0..archive.len() {
             let mut entry = archive.by_index(index).map_err(broken)?;
             let path = plain_path(&String::from_utf8_lossy(entry.name_raw()));

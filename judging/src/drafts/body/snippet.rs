@@ -72,14 +72,18 @@ impl Fields {
     }
 
     fn any_files(&mut self, is_source: bool) -> Result<Vec<File>, Refusal> {
-        let listed: Vec<Value> = self.value(&["files"], "a list")?.unwrap_or_default();
+        let listed = match self.take("files") {
+            None | Some(Value::Null) => Vec::new(),
+            Some(Value::Array(files)) => files,
+            Some(_) => return Err(self.invalid("files", "files should be a list")),
+        };
         let read = |(index, file)| {
             let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
             let (name, content) = (fields.needed(&["name"])?, fields.bytes("content")?);
             let content = content.ok_or_else(|| {
                 fields.invalid("content", "a file needs content or contentBase64")
             })?;
-            self.unread_below.extend(fields.unread());
+            self.note_unread(fields);
             Ok(File {
                 is_source,
                 ..File::beside(&name, content)

@@ -200,7 +200,7 @@ fn scoring_keys(lint: &mut Lint<'_>) {
         let Ok(text) = crate::text::read(&lint.package.root.join(&path)) else {
             continue;
         };
-        let map = yaml::parse(&text).unwrap_or_default();
+        let map = yaml::parse_untrusted(&text).unwrap_or_default();
         for key in ["accept_score", "reject_score", "range"] {
             if map.contains_key(key) {
                 lint.add(
