@@ -172,7 +172,7 @@ impl WayOut {
             .await
             .map(|it| it.to_bytes())
             .unwrap_or_default();
-        match serde_json::from_slice(&body) {
+        match judging::json::parse(&body) {
             Ok(report @ Value::Object(_)) => {
                 (self.progress)(&report);
                 said(StatusCode::NO_CONTENT, "")

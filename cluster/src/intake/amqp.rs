@@ -4,7 +4,7 @@ use judging::ids::Timestamp;
 use judging::judgements::VerdictReport;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
-use lapin::types::{AMQPValue, ShortString};
+use lapin::types::{AMQPValue, FieldTable, ShortString};
 
 use super::opened::TRACEPARENT;
 use super::{HeaderValue, Incoming, Reply, judged};
@@ -40,6 +40,31 @@ pub fn incoming(delivery: &mut Delivery, arrived_at: Timestamp) -> Incoming {
         body: std::mem::take(&mut delivery.data),
         arrived_at,
     }
+}
+
+/// Estimates the memory of decoded headers, which can be thirty times their size on the wire.
+pub(super) fn header_bytes(properties: &BasicProperties) -> usize {
+    properties.headers().as_ref().map_or(0, table_bytes)
+}
+
+fn table_bytes(table: &FieldTable) -> usize {
+    // A node of the B-tree, which has at least five entries unless it is the only one.
+    let nodes = 640 * table.inner().len().div_ceil(5);
+    let entries = table.inner().iter();
+    let contents = entries.map(|(name, value)| name.as_str().len() + value_bytes(value));
+    nodes + contents.sum::<usize>()
+}
+
+fn value_bytes(value: &AMQPValue) -> usize {
+    let content = match value {
+        AMQPValue::ShortString(text) => text.as_str().len(),
+        AMQPValue::LongString(text) => text.as_bytes().len(),
+        AMQPValue::ByteArray(bytes) => bytes.as_slice().len(),
+        AMQPValue::FieldArray(all) => all.as_slice().iter().map(value_bytes).sum(),
+        AMQPValue::FieldTable(table) => table_bytes(table),
+        _ => 0,
+    };
+    size_of::<AMQPValue>() + content
 }
 
 fn text(property: &Option<ShortString>) -> Option<String> {
@@ -101,4 +126,17 @@ pub fn traced(message: Message, traceparent: Option<&str>) -> Message {
 
 fn short(text: String) -> Option<ShortString> {
     ShortString::try_new(text).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nested_headers_count_with_their_decoded_size() {
+        let list = AMQPValue::FieldArray(vec![AMQPValue::Void; 1000].into());
+        let properties = with_header(BasicProperties::default(), "list", list);
+        assert!(header_bytes(&properties) > 1000 * size_of::<AMQPValue>());
+        assert_eq!(header_bytes(&BasicProperties::default()), 0);
+    }
 }

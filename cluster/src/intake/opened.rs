@@ -1,7 +1,7 @@
 //! What a message of a producer holds once its wrapping is off, and what every wrapping is read with.
 
 use judging::ids::Timestamp;
-use judging::text::without_mark;
+use judging::json::JsonError;
 use serde_json::{Map, Value};
 
 use super::{Code, Incoming, Problem};
@@ -86,11 +86,15 @@ pub(super) fn is_media_type(kind: &str, wanted: &str) -> bool {
 
 /// Reads bytes as JSON.
 pub(super) fn json(bytes: &[u8]) -> Result<Value, Problem> {
-    serde_json::from_slice(without_mark(bytes)).map_err(|error| {
-        Problem::new(
+    judging::json::parse(bytes).map_err(|error| match error {
+        JsonError::Malformed(_) => Problem::new(
             Code::MalformedJson,
             format!("the body is not JSON: {error}"),
-        )
+        ),
+        JsonError::TooManyValues => Problem::new(
+            Code::BodyTooLarge,
+            format!("the body is too large: {error}"),
+        ),
     })
 }
 

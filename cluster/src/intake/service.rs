@@ -32,7 +32,7 @@ use crate::topology::{INTAKE_LIMIT, Topology};
 
 /// Messages a gateway holds at once: enough to have several publishes under way, few enough to leave the rest to its neighbours.
 const PREFETCH: u16 = 16;
-/// Messages that are here at most while others wait for a better time, and the bytes of their bodies. Urgent ones lie behind those that
+/// Messages that are here at most while others wait for a better time, and the bytes that they take. Urgent ones lie behind those that
 /// are told to come later.
 const WAITING: (usize, usize) = (1000, 64 << 20);
 /// What is under way at the end gets this long.
@@ -299,7 +299,8 @@ impl Shared {
     /// From one delivery to its acknowledgement.
     async fn settle(self: Arc<Self>, mut delivery: Delivery, waiting: Arc<Waiting>) {
         let incoming = amqp::incoming(&mut delivery, wall_now());
-        let _weight = Weight::of(&incoming.body, &self.bytes);
+        let bytes = incoming.body.len() + amqp::header_bytes(&delivery.properties);
+        let _weight = Weight::of(bytes, &self.bytes);
         let mut until = Instant::now() + self.bounds.hold;
         let returned = number(&delivery.properties, "x-delivery-count").unwrap_or(0);
         let settled = match read(&incoming, &self.bounds) {

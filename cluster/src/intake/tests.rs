@@ -176,6 +176,10 @@ fn properties_that_are_wrong_have_stable_codes() {
     check(|m| m.body = vec![0xff, 0xfe], "malformed_json");
     check(|m| m.body = b"[".repeat(100_000), "malformed_json");
     check(|m| m.body = vec![b' '; 256 * 1024 + 1], "body_too_large");
+    check(
+        |m| m.body = format!("[{}0]", r#"{"":0},"#.repeat(30_000)).into(),
+        "body_too_large",
+    );
     let large = json!({"problem": "p", "language": "c", "source": "x".repeat(128 * 1024 + 1)});
     check(
         |m| m.body = large.to_string().into_bytes(),

@@ -48,9 +48,9 @@ pub(super) struct Weight(usize, Arc<AtomicUsize>);
 
 impl Weight {
     /// Adds it to the bytes of all that are here.
-    pub(super) fn of(body: &[u8], all: &Arc<AtomicUsize>) -> Self {
-        all.fetch_add(body.len(), Ordering::Relaxed);
-        Self(body.len(), Arc::clone(all))
+    pub(super) fn of(bytes: usize, all: &Arc<AtomicUsize>) -> Self {
+        all.fetch_add(bytes, Ordering::Relaxed);
+        Self(bytes, Arc::clone(all))
     }
 }
 

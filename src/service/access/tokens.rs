@@ -107,7 +107,7 @@ impl Issuer {
 }
 
 fn object(part: &str) -> Option<Value> {
-    serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).ok()?).ok()
+    judging::json::parse(&URL_SAFE_NO_PAD.decode(part).ok()?).ok()
 }
 
 fn bearer(claims: &Value, tenant: &str, now: Timestamp) -> Result<Bearer, &'static str> {
