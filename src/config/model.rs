@@ -117,6 +117,8 @@ pub(crate) struct Http {
     pub(crate) max_connections: usize,
     /// Largest request body, packages excepted.
     pub(crate) max_body: Size,
+    /// [Bytes that concurrent request bodies share](admission.md#request-memory).
+    pub(crate) body_budget: Size,
     /// Largest archive that may be uploaded as a problem package.
     pub(crate) max_package: Size,
     /// Largest source, all files of a submission together.
@@ -154,6 +156,8 @@ impl Default for Http {
             max_connections: 10_000,
             // base64 grows a source by a third, JSON escapes may double it
             max_body: Size(1 << 20),
+            // six of the largest bodies at once, and a quarter for small ones
+            body_budget: Size(128 << 20),
             // juries' largest have some hundred megabytes of testcases
             max_package: Size(1 << 30),
             max_source: Size(256 << 10),

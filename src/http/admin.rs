@@ -4,6 +4,7 @@ use actix_web::{HttpResponse, web};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::bodies::Json;
 use super::error::{ApiError, ErrorBody};
 use crate::service::Caller;
 use crate::service::access::accounts::{NewRights, NewUser, UserView};
@@ -62,7 +63,7 @@ pub(super) async fn list_tenants(access: web::Data<Access>, caller: Caller) -> A
 pub(super) async fn add_tenant(
     access: web::Data<Access>,
     caller: Caller,
-    body: web::Json<TenantView>,
+    body: Json<TenantView>,
 ) -> Answer {
     let answer = access.add_tenant(&caller, body.0).await?;
     Ok(HttpResponse::Created().json(answer))
@@ -75,7 +76,7 @@ pub(super) async fn set_tenant(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<String>,
-    body: web::Json<Producers>,
+    body: Json<Producers>,
 ) -> Answer {
     let answer = access
         .set_tenant(
@@ -129,7 +130,7 @@ pub(super) async fn list_users(access: web::Data<Access>, caller: Caller) -> Ans
 pub(super) async fn add_user(
     access: web::Data<Access>,
     caller: Caller,
-    body: web::Json<NewUser>,
+    body: Json<NewUser>,
 ) -> Answer {
     let answer = access.add_user(&caller, body.0).await?;
     Ok(HttpResponse::Created().json(answer))
@@ -142,7 +143,7 @@ pub(super) async fn set_user(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<(String, String)>,
-    body: web::Json<NewRights>,
+    body: Json<NewRights>,
 ) -> Answer {
     let answer = access.set_user(&caller, &login(&path), body.0).await?;
     Ok(HttpResponse::Ok().json(answer))
@@ -167,7 +168,7 @@ pub(super) async fn set_password(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<(String, String)>,
-    body: web::Json<NewPassword>,
+    body: Json<NewPassword>,
 ) -> Answer {
     let answer = access
         .set_password(&caller, &login(&path), body.0.password)
@@ -191,7 +192,7 @@ pub(super) async fn list_keys(access: web::Data<Access>, caller: Caller) -> Answ
 pub(super) async fn add_key(
     access: web::Data<Access>,
     caller: Caller,
-    body: web::Json<NewKey>,
+    body: Json<NewKey>,
 ) -> Answer {
     let answer = access.add_key(&caller, body.0).await?;
     Ok(HttpResponse::Created().json(answer))

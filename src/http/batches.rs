@@ -26,6 +26,9 @@ use crate::service::{Caller, Draft, Refusal, Role, Scope, Service, SnippetDraft,
 use crate::system::System;
 
 const MOST: usize = 1000;
+/// Archives of answers are unpacked when their items are submitted. The items of a batch are
+/// submitted in groups whose archives unpack to at most this many bytes.
+const GROUP_BYTES: usize = 16 << 20;
 
 /// Declares the schema `{"items": [...]}`.
 macro_rules! items {
@@ -136,7 +139,16 @@ pub(super) async fn create_submissions(
             .await?
             .receipt)
     };
-    take_all(&system, &request, payload, intake::draft, take).await
+    let unpacked_bytes = |draft: &Draft| system.service().unpacked_bytes(draft);
+    take_all(
+        &system,
+        &request,
+        payload,
+        intake::draft,
+        unpacked_bytes,
+        take,
+    )
+    .await
 }
 
 /// Takes in many runs; each is taken or refused by itself.
@@ -164,6 +176,7 @@ pub(super) async fn create_runs(
         &request,
         payload,
         |json| runs::draft(system.service(), json),
+        |_| 0,
         take,
     )
     .await
@@ -202,22 +215,20 @@ async fn take_all<D>(
     request: &HttpRequest,
     payload: web::Payload,
     read: impl Fn(Value) -> Result<(D, Vec<String>), ApiError>,
+    unpacked_bytes: impl Fn(&D) -> usize,
     take: impl AsyncFn(&Caller, D, Option<String>) -> Result<Receipt, Refusal>,
 ) -> Result<HttpResponse, ApiError> {
-    let (mut caller, mut json) = handed_in(system, request, payload, system.max_run_body).await?;
+    let (mut caller, body) = handed_in(system, request, payload, system.max_run_body).await?;
     if caller.rights.role >= Role::Service {
         caller.count_as_service();
     }
-    let items = json
-        .get_mut("items")
-        .and_then(Value::as_array_mut)
-        .map(std::mem::take);
-    drop(json);
-    let drafts = Vec::from_iter(
-        bounded(items.unwrap_or_default(), "items")?
-            .into_iter()
-            .map(read),
-    );
+    let (drafts, mut reservation) = body.parse(|it| judging::json::parse_batch(it, MOST, read))?;
+    let drafts = bounded(drafts, "items")?;
+    let sizes = drafts
+        .iter()
+        .map(|it| it.as_ref().map_or(0, |(draft, _)| unpacked_bytes(draft)));
+    let groups = groups(sizes);
+    reservation.grow(groups.iter().map(|(_, bytes)| *bytes).max().unwrap_or(0))?;
     let key = idempotency_key(request.headers())?;
     let one = async |(index, draft): (usize, Result<(D, Vec<String>), ApiError>)| {
         let (draft, unknown) = draft?;
@@ -230,10 +241,11 @@ async fn take_all<D>(
         .await?;
         Ok::<_, ApiError>((receipt, warnings))
     };
-    let all = system
-        .service()
-        .together(drafts.into_iter().enumerate().map(one))
-        .await;
+    let (mut drafts, mut all) = (drafts.into_iter().enumerate(), Vec::new());
+    for (items, _) in groups {
+        let group = drafts.by_ref().take(items).map(&one);
+        all.extend(system.service().together(group).await);
+    }
     rate_limits::note(request, system.service().allowances(&caller));
     let offset = all
         .iter()
@@ -261,6 +273,20 @@ async fn take_all<D>(
     Ok(HttpResponse::Accepted()
         .insert_header((OFFSET, offset))
         .json(serde_json::json!({"items": items})))
+}
+
+/// Splits items of these sizes into consecutive groups: the number of items and the bytes of each.
+fn groups(sizes: impl Iterator<Item = usize>) -> Vec<(usize, usize)> {
+    let mut groups: Vec<(usize, usize)> = Vec::new();
+    for size in sizes {
+        match groups.last_mut() {
+            Some((items, bytes)) if *bytes + size <= GROUP_BYTES => {
+                (*items, *bytes) = (*items + 1, *bytes + size);
+            }
+            _ => groups.push((1, size)),
+        }
+    }
+    groups
 }
 
 /// Each item may have megabytes, so one is read when the one before is sent.
@@ -306,4 +332,18 @@ fn bounded<T>(list: Vec<T>, name: &str) -> Result<Vec<T>, ApiError> {
             format!("{name} is a list of 1 to {MOST}"),
         )
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_archives_split_a_batch() {
+        assert_eq!(groups([0; MOST].into_iter()), [(MOST, 0)]);
+        let half = GROUP_BYTES / 2;
+        let sizes = [half, 0, half, 1, 2 * GROUP_BYTES];
+        let expected = [(3, GROUP_BYTES), (1, 1), (1, 2 * GROUP_BYTES)];
+        assert_eq!(groups(sizes.into_iter()), expected);
+    }
 }

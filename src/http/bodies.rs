@@ -1,13 +1,81 @@
-//! Reading the body of a request, up to a bound.
+//! Reads and parses request bodies with bounded memory. Every route reads its body here, except
+//! package uploads, which are streamed to disk.
+//!
+//! **Invariant:** each piece of a body is checked against the route's limit and charged to the
+//! shared budget before it is stored. actix's own extractors and its `Decompress` are not used:
+//! they inflate all that one read of the socket returns, up to a thousandfold, before any check.
 
-use actix_web::dev::Decompress;
-use actix_web::error::PayloadError;
-use actix_web::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
-use actix_web::{HttpRequest, web};
+mod budget;
+
+use std::io::{self, Write};
+use std::time::Duration;
+
+use actix_web::dev::Payload;
+use actix_web::error::{JsonPayloadError, PayloadError};
+use actix_web::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ContentEncoding};
+use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
+use flate2::write::{GzDecoder, ZlibDecoder};
+use futures_util::future::LocalBoxFuture;
 use futures_util::{Stream, StreamExt};
-use judging::text::without_mark;
+use judging::json::{self, JsonError, Parsed};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tokio::time::timeout;
 
+pub(super) use self::budget::{BUDGET, Reservation};
 use super::error::{ApiError, Code};
+
+/// The limit for bodies that carry no programs.
+const SMALL_BODY: usize = 4 << 10;
+/// How long the rest of a refused body is read, and the pause in it that ends this sooner.
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(3);
+const DISCARD_PAUSE: Duration = Duration::from_millis(250);
+
+/// A decompressed body and its share of the budget.
+pub(super) struct Body {
+    pub(super) bytes: Vec<u8>,
+    pub(super) reservation: Reservation,
+}
+
+impl Body {
+    /// Parses it as JSON.
+    pub(super) fn json(self) -> Result<(Value, Reservation), ApiError> {
+        self.parse(|bytes| json::parse_within(bytes, json::ALLOWANCE))
+    }
+
+    /// Parses it and frees its bytes. From then on the reservation stands for the result.
+    pub(super) fn parse<T>(
+        mut self,
+        parse: impl FnOnce(&[u8]) -> Result<Parsed<T>, JsonError>,
+    ) -> Result<(T, Reservation), ApiError> {
+        let parsed = parse(&self.bytes)?;
+        self.reservation.grow(parsed.overhead_bytes)?;
+        Ok((parsed.value, self.reservation))
+    }
+}
+
+/// Extracts a JSON body of at most [`SMALL_BODY`] bytes.
+pub(crate) struct Json<T>(pub(crate) T);
+
+impl<T: DeserializeOwned> FromRequest for Json<T> {
+    type Error = ApiError;
+    type Future = LocalBoxFuture<'static, Result<Self, ApiError>>;
+
+    fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
+        let (request, payload) = (request.clone(), payload.take());
+        Box::pin(async move {
+            let kind = request.mime_type().ok().flatten();
+            if !kind.is_some_and(|it| {
+                it.subtype() == "json" || it.suffix().is_some_and(|it| it == "json")
+            }) {
+                return Err(ApiError::wrong_media_type());
+            }
+            let body = read(&request, payload, SMALL_BODY).await?;
+            let value = serde_json::from_slice(&body.bytes).map_err(JsonPayloadError::Deserialize);
+            value.map(Self).map_err(|error| ApiError::from(&error))
+        })
+    }
+}
 
 /// How long it says that it is.
 pub(super) fn length(request: &HttpRequest) -> Option<usize> {
@@ -29,50 +97,171 @@ pub(super) fn is_of_type(request: &HttpRequest, wanted: &str) -> bool {
     kind.is_some_and(|it| it.trim().eq_ignore_ascii_case(wanted))
 }
 
-/// Reads it, if it has `most` bytes at most, packed and unpacked.
+/// Reads a body of at most `most` bytes, both as it is sent and decompressed.
 pub(super) async fn read(
     request: &HttpRequest,
-    payload: web::Payload,
+    mut payload: impl Stream<Item = Result<web::Bytes, PayloadError>> + Unpin,
     most: usize,
-) -> Result<web::BytesMut, ApiError> {
-    if length(request).is_some_and(|length| length > most) {
-        return Err(too_large());
+) -> Result<Body, ApiError> {
+    let body = gather(request, &mut payload, most).await;
+    if body
+        .as_ref()
+        .is_err_and(|error| error.seconds_to_wait().is_some())
+    {
+        // Boxed: it is rare, and its timers are large.
+        Box::pin(discard(payload)).await;
     }
-    if request.headers().contains_key(CONTENT_ENCODING) {
-        // Boxed: it is rare, and large.
-        return Box::pin(gather(
-            Decompress::from_headers(payload, request.headers()),
-            most,
-        ))
-        .await;
-    }
-    gather(payload, most).await
+    body
+}
+
+/// Discards the rest of a body while it keeps arriving. Many clients read the response only after
+/// they have sent everything, and would see a broken connection in place of `Retry-After`.
+async fn discard(mut payload: impl Stream<Item = Result<web::Bytes, PayloadError>> + Unpin) {
+    let all = async { while let Ok(Some(Ok(_))) = timeout(DISCARD_PAUSE, payload.next()).await {} };
+    timeout(DISCARD_TIMEOUT, all).await.ok();
 }
 
 async fn gather(
-    mut stream: impl Stream<Item = Result<web::Bytes, PayloadError>> + Unpin,
+    request: &HttpRequest,
+    payload: &mut (impl Stream<Item = Result<web::Bytes, PayloadError>> + Unpin),
     most: usize,
-) -> Result<web::BytesMut, ApiError> {
-    let mut body = web::BytesMut::new();
-    while let Some(chunk) = stream.next().await {
+) -> Result<Body, ApiError> {
+    let announced = length(request).unwrap_or(0);
+    if announced > most {
+        return Err(too_large());
+    }
+    let body = Body {
+        bytes: Vec::new(),
+        reservation: BUDGET.reserve(announced)?,
+    };
+    let (mut decoder, mut received) = (Decoder::new(request, Sink { body, most }), 0);
+    while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| ApiError::from(&error))?;
-        if body.len() + chunk.len() > most {
+        received += chunk.len();
+        if received > most {
             return Err(too_large());
         }
-        body.extend_from_slice(&chunk);
+        decoder.write(&chunk).map_err(not_decoded)?;
     }
-    Ok(body)
+    Ok(decoder.finish().map_err(not_decoded)?.body)
 }
 
-fn too_large() -> ApiError {
+pub(super) fn too_large() -> ApiError {
     ApiError::from(&PayloadError::Overflow)
 }
 
-pub(super) fn json(body: &[u8]) -> Result<serde_json::Value, ApiError> {
-    serde_json::from_slice(without_mark(body)).map_err(|error| {
-        ApiError::new(
-            Code::MalformedJson,
-            format!("the body is not JSON: {error}"),
-        )
-    })
+/// A refusal of the [`Sink`], or damaged compressed data.
+fn not_decoded(error: io::Error) -> ApiError {
+    let refusal = error.downcast::<ApiError>();
+    refusal.unwrap_or_else(|error| ApiError::from(&PayloadError::from(error)))
+}
+
+/// Stores decompressed bytes. Its errors wrap an [`ApiError`].
+struct Sink {
+    body: Body,
+    most: usize,
+}
+
+impl Write for Sink {
+    fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
+        let Body { bytes, reservation } = &mut self.body;
+        if bytes.len() + piece.len() > self.most {
+            return Err(io::Error::other(too_large()));
+        }
+        reservation.grow(piece.len()).map_err(io::Error::other)?;
+        bytes.extend_from_slice(piece);
+        Ok(piece.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Decodes the `Content-Encoding`, at most 32 KiB of output at a time.
+enum Decoder {
+    Identity(Sink),
+    Gzip(Box<GzDecoder<Sink>>),
+    Deflate(Box<ZlibDecoder<Sink>>),
+}
+
+impl Decoder {
+    fn new(request: &HttpRequest, sink: Sink) -> Self {
+        let encoding = request.headers().get(CONTENT_ENCODING);
+        match encoding.and_then(|it| it.to_str().ok()?.parse().ok()) {
+            Some(ContentEncoding::Gzip) => Self::Gzip(Box::new(GzDecoder::new(sink))),
+            Some(ContentEncoding::Deflate) => Self::Deflate(Box::new(ZlibDecoder::new(sink))),
+            _ => Self::Identity(sink),
+        }
+    }
+
+    fn write(&mut self, chunk: &[u8]) -> io::Result<()> {
+        match self {
+            Self::Identity(sink) => sink.write_all(chunk),
+            Self::Gzip(decoder) => decoder.write_all(chunk),
+            Self::Deflate(decoder) => decoder.write_all(chunk),
+        }
+    }
+
+    fn finish(self) -> io::Result<Sink> {
+        match self {
+            Self::Identity(sink) => Ok(sink),
+            Self::Gzip(decoder) => decoder.finish(),
+            Self::Deflate(decoder) => decoder.finish(),
+        }
+    }
+}
+
+impl From<JsonError> for ApiError {
+    fn from(error: JsonError) -> Self {
+        match error {
+            JsonError::Malformed(_) => Self::new(
+                Code::MalformedJson,
+                format!("the body is not JSON: {error}"),
+            ),
+            JsonError::TooManyValues => Self::new(
+                Code::BodyTooLarge,
+                format!("the body is too large: {error}"),
+            ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use actix_web::test::TestRequest;
+    use flate2::Compression;
+    use flate2::write::{GzEncoder, ZlibEncoder};
+
+    use super::*;
+
+    /// Reads `sent` in pieces of seven bytes with a limit of 1000.
+    async fn check(encoding: &str, sent: &[u8]) -> Result<Vec<u8>, &'static str> {
+        let request = TestRequest::post().insert_header((CONTENT_ENCODING, encoding));
+        let pieces = sent.chunks(7).map(web::Bytes::copy_from_slice).map(Ok);
+        let pieces = futures_util::stream::iter(pieces);
+        let body = read(&request.to_http_request(), pieces, 1000).await;
+        body.map(|body| body.bytes).map_err(|error| error.code())
+    }
+
+    #[actix_web::test]
+    async fn the_limit_applies_to_the_decompressed_size() {
+        for size in [1000, 1001, 100_000] {
+            let plain = vec![b'x'; size];
+            let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
+            let mut zlib = ZlibEncoder::new(Vec::new(), Compression::default());
+            gzip.write_all(&plain).unwrap();
+            zlib.write_all(&plain).unwrap();
+            let expected = (size == 1000)
+                .then(|| plain.clone())
+                .ok_or("body_too_large");
+            assert_eq!(check("gzip", &gzip.finish().unwrap()).await, expected);
+            assert_eq!(check("deflate", &zlib.finish().unwrap()).await, expected);
+            assert_eq!(check("identity", &plain).await, expected);
+        }
+        assert_eq!(
+            check("gzip", b"this is not gzip").await,
+            Err("invalid_request")
+        );
+    }
 }

@@ -61,8 +61,10 @@ pub(crate) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let (caller, json) = handed_in(&system, &request, payload, longest(&system, &request)).await?;
+    let (caller, body) = handed_in(&system, &request, payload, longest(&system, &request)).await?;
+    let (json, mut reservation) = body.json()?;
     let (mut draft, unknown) = intake::draft(json)?;
+    reservation.grow(system.service().unpacked_bytes(&draft))?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
     draft.idempotency_key = idempotency_key(request.headers())?;
 
@@ -71,13 +73,13 @@ pub(crate) async fn create(
     Ok(answer(taken?, warnings))
 }
 
-/// Who hands something in, and its JSON of `most` bytes.
+/// Who hands something in, and the body, which has at most `most` bytes.
 pub(super) async fn handed_in(
     system: &System,
     request: &HttpRequest,
     payload: web::Payload,
     most: usize,
-) -> Result<(Caller, serde_json::Value), ApiError> {
+) -> Result<(Caller, bodies::Body), ApiError> {
     let (caller, _) = identity::identify(system, request).await?;
     // Before a byte of the body is read.
     caller.needs(Scope::Submit)?;
@@ -88,10 +90,7 @@ pub(super) async fn handed_in(
         return Err(ApiError::new(Code::Draining, "the server is stopping")
             .retry_after(Duration::from_secs(5)));
     }
-    Ok((
-        caller,
-        bodies::json(&bodies::read(request, payload, most).await?)?,
-    ))
+    Ok((caller, bodies::read(request, payload, most).await?))
 }
 
 pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {

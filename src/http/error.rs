@@ -36,6 +36,7 @@ pub(crate) enum Code {
     UnsupportedMediaType,
     TooManySessions,
     TooManyMessages,
+    TooManyBodies,
     Busy,
     Draining,
     /// This process has no part that could.
@@ -65,6 +66,7 @@ impl Code {
             Self::UnsupportedMediaType => (S::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
             Self::TooManySessions => (S::SERVICE_UNAVAILABLE, "too_many_sessions"),
             Self::TooManyMessages => (S::TOO_MANY_REQUESTS, "too_many_messages"),
+            Self::TooManyBodies => (S::SERVICE_UNAVAILABLE, "too_many_bodies"),
             Self::Busy => (S::SERVICE_UNAVAILABLE, "busy"),
             Self::Draining => (S::SERVICE_UNAVAILABLE, "draining"),
             Self::NotHere => (S::NOT_IMPLEMENTED, "not_here"),
@@ -275,11 +277,6 @@ fn status_of(refusal: &Refusal) -> StatusCode {
 impl From<&JsonPayloadError> for ApiError {
     fn from(error: &JsonPayloadError) -> Self {
         match error {
-            JsonPayloadError::OverflowKnownLength { .. } | JsonPayloadError::Overflow { .. } => {
-                (&PayloadError::Overflow).into()
-            }
-            JsonPayloadError::Payload(error) => error.into(),
-            JsonPayloadError::ContentType => Self::wrong_media_type(),
             JsonPayloadError::Deserialize(error) if error.is_data() => {
                 // What stands there instead may be a secret.
                 let said = error.to_string();

@@ -214,13 +214,13 @@ impl Foreign {
         Ok(caller)
     }
 
-    /// Who calls, and the JSON of the request.
+    /// Who calls, the JSON of the request, and its share of the body budget.
     async fn handed_in(
         &self,
         api: Api,
         request: &HttpRequest,
         payload: web::Payload,
-    ) -> Result<(Caller, Value), Failure> {
+    ) -> Result<(Caller, Value, bodies::Reservation), Failure> {
         let caller = self.caller(api, request).await?;
         let mut most = self.system.max_run_body;
         if api == Api::Piston {
@@ -229,10 +229,11 @@ impl Foreign {
             }
             most = most.min(self.config.piston.max_body.bytes());
         }
-        let json = bodies::read(request, payload, most)
+        let (json, reservation) = bodies::read(request, payload, most)
             .await
-            .and_then(|body| bodies::json(&body));
-        Ok((caller, json.map_err(|error| api.failure(error))?))
+            .and_then(bodies::Body::json)
+            .map_err(|error| api.failure(error))?;
+        Ok((caller, json, reservation))
     }
 }
 

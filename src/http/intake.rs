@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     fn parse(body: &[u8]) -> Result<(judging::drafts::Body, Vec<String>), ApiError> {
-        draft(crate::http::bodies::json(body)?).map(|(draft, unknown)| (draft.body, unknown))
+        draft(judging::json::parse(body)?).map(|(draft, unknown)| (draft.body, unknown))
     }
 
     const BOUNDS: Bounds = Bounds {

@@ -51,7 +51,7 @@ pub(super) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let new: NewJob = body(&request, payload, 8 << 10).await?;
+    let (new, _reservation): (NewJob, _) = body(&request, payload, 8 << 10).await?;
     let wish = Wish {
         repository: Some(new.repository_url.trim().to_owned()),
         ttl: duration(new.timeout)?,

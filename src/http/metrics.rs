@@ -6,6 +6,7 @@ use std::time::Duration;
 use actix_web::{HttpResponse, web};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 
+use super::bodies::BUDGET;
 use super::error::ApiError;
 use crate::service::{Caller, Scope};
 use crate::system::System;
@@ -53,6 +54,7 @@ pub(crate) async fn metrics(
     if let Some(lag) = system.gateway().and_then(|gateway| gateway.log.lag()) {
         metrics::gauge!("gavel_replica_lag_seconds").set(lag.as_secs_f64());
     }
+    metrics::gauge!("gavel_http_body_bytes").set(BUDGET.used_bytes() as f64);
     Ok(render(handle).await)
 }
 

@@ -87,7 +87,9 @@ pub(super) struct Payload {
 /// [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
 pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Request, ApiError> {
     let malformed = |error| ApiError::new(Code::MalformedJson, format!("not a message: {error}"));
-    let Message { r#type, payload } = serde_json::from_str(text).map_err(malformed)?;
+    let json = judging::json::parse(text.as_bytes())
+        .map_err(|error| ApiError::new(Code::MalformedJson, format!("not a message: {error}")))?;
+    let Message { r#type, payload } = judging::json::from_value(json).map_err(malformed)?;
     if ["terminal_input", "terminal_resize"].contains(&&*r#type) {
         let mut to = Typed::deserialize(payload).map_err(malformed)?;
         let input = to.data.take().map(Input::Text).or(to

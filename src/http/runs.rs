@@ -90,7 +90,8 @@ pub(super) async fn create(
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     let (service, wait) = (system.service(), query.time()?);
-    let (caller, json) = handed_in(&system, &request, payload, system.max_run_body).await?;
+    let (caller, body) = handed_in(&system, &request, payload, system.max_run_body).await?;
+    let (json, reservation) = body.json()?;
     caller.needs(Scope::Read)?;
     let (draft, unknown) = draft(service, json)?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
@@ -100,6 +101,7 @@ pub(super) async fn create(
         ..draft
     };
     let receipt = service.run(&caller, draft).await;
+    drop(reservation);
     rate_limits::note(&request, service.allowances(&caller));
     let receipt = receipt?;
     let mut view = SnippetView::from(&waited(&system, &caller, receipt.submission, wait).await?);

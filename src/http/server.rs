@@ -16,12 +16,9 @@ use super::cors::ForPages;
 use super::crowding::Crowd;
 use super::error::{ApiError, Code};
 use super::foreign::{Api, Foreign};
-use super::{guard, routes};
+use super::{bodies, guard, routes};
 use crate::config::model::Config;
 use crate::system::System;
-
-/// Bodies of requests that are no submissions.
-const SMALL_BODY: usize = 4 << 10;
 
 /// A server that listens.
 pub(crate) struct Running {
@@ -71,7 +68,7 @@ pub(crate) fn start(
     };
     let foreign =
         web::Data::new(Foreign::new(config, system.clone()).map_err(std::io::Error::other)?);
-    let max_body = http.max_body.bytes();
+    bodies::BUDGET.set_limit(http.body_budget.bytes());
     let patience = Patience {
         request: http.request_timeout.0,
         idle: http.keep_alive.0,
@@ -82,16 +79,10 @@ pub(crate) fn start(
         App::new()
             .wrap(ForPages::new(system.clone(), only))
             .wrap(from_fn(guard::guard))
-            .app_data(web::PayloadConfig::new(max_body))
             .app_data(system.clone())
             .app_data(web::Data::from(system.service().clone()))
             .app_data(web::Data::from(system.service().access().clone()))
             .app_data(counters.clone())
-            .app_data(
-                web::JsonConfig::default()
-                    .limit(SMALL_BODY)
-                    .error_handler(|error, _| ApiError::from(&error).into()),
-            )
             .app_data(
                 web::QueryConfig::default().error_handler(|error, _| bad_query(&error).into()),
             )

@@ -4,6 +4,7 @@
 //! and queued events are bounded by the hub. A client that does not read freezes this actor with its timers (its future is
 //! polled by the socket), so the socket itself evicts it: see `server.rs`.
 
+pub(super) mod frames;
 mod terminals;
 
 use std::collections::HashMap;
@@ -299,7 +300,7 @@ impl StreamHandler<Result<Message, ProtocolError>> for Session {
                 ctx.close(reason);
                 ctx.stop();
             }
-            Err(ProtocolError::Overflow) => {
+            Err(error) if frames::is_overflow(&error) => {
                 Self::end(ctx, CloseCode::Size, "the message is too large")
             }
             Err(_) => Self::end(ctx, CloseCode::Protocol, "that is no WebSocket frame"),

@@ -9,6 +9,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::bodies::Json;
 use super::error::{ApiError, ErrorBody};
 use super::identity::identify;
 use super::{proxies, unknown_fields};
@@ -58,7 +59,7 @@ pub(super) async fn sign_in(
     system: web::Data<System>,
     request: HttpRequest,
     before: Caller,
-    login: web::Json<Login>,
+    login: Json<Login>,
 ) -> Result<HttpResponse, ApiError> {
     let (access, login) = (system.service().access(), login.0);
     let unknown = Vec::from_iter(login.unknown.keys().map(|name| format!("/{name}")));

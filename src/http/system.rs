@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::atomic::Ordering;
 use utoipa::ToSchema;
 
+use super::bodies::Json;
 use super::error::{ApiError, Code};
 use crate::amqp::Gateway;
 use crate::service::views::times;
@@ -267,7 +268,7 @@ pub(crate) struct Planted {
 pub(crate) async fn plant(
     system: web::Data<System>,
     caller: Caller,
-    fault: web::Json<Fault>,
+    fault: Json<Fault>,
 ) -> Result<web::Json<Planted>, ApiError> {
     if !system.supervision.faults().is_on() {
         return Err(ApiError::new(
@@ -276,7 +277,7 @@ pub(crate) async fn plant(
         ));
     }
     caller.operates(Scope::Admin)?;
-    let hit = match &*fault {
+    let hit = match &fault.0 {
         Fault::Panic { actor, place } => {
             let place = match place {
                 Place::Handler => PanicPlace::Handler,

@@ -4,6 +4,7 @@ use actix_web::{HttpResponse, web};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::bodies::Json;
 use super::error::{ApiError, ErrorBody};
 use crate::service::access::Secret;
 use crate::service::webhooks::dead_letters::{DeadLetter, Resent};
@@ -43,9 +44,9 @@ pub(super) async fn list(
 pub(super) async fn add(
     service: web::Data<Service>,
     caller: Caller,
-    asked: web::Json<Asked>,
+    asked: Json<Asked>,
 ) -> Result<HttpResponse, ApiError> {
-    Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.into_inner()).await?))
+    Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.0).await?))
 }
 
 /// Removes a webhook; what waits for it is dropped.

@@ -6,7 +6,7 @@ use actix_web_actors::ws::WsResponseBuilder;
 
 use super::error::{ApiError, Code};
 use super::identity;
-use super::session::{Place, Session};
+use super::session::{Place, Session, frames};
 
 use crate::system::System;
 
@@ -35,6 +35,7 @@ pub(crate) async fn open(
             .retry_after(limits.ping_interval.0)
     })?;
     let frame = limits.max_frame.bytes();
+    let stream = frames::limited(stream, frame);
     WsResponseBuilder::new(Session::new(system, caller, grant, place), &request, stream)
         .frame_size(frame)
         .start()

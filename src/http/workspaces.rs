@@ -95,6 +95,8 @@ pub(super) fn duration(given: Option<Lifetime>) -> Result<Option<Duration>, ApiE
     let read = match given {
         None => return Ok(None),
         Some(Lifetime::Seconds(seconds)) => Duration::try_from_secs_f64(seconds).ok(),
+        // The error of `parse_span` would quote all of it.
+        Some(Lifetime::Text(text)) if text.len() > 256 => None,
         Some(Lifetime::Text(text)) => parse_span(&text).ok().map(|it| it.0),
     };
     read.filter(|it| it.as_secs() > 0).map(Some).ok_or_else(|| {
@@ -110,14 +112,16 @@ pub(super) async fn body<T: DeserializeOwned>(
     request: &HttpRequest,
     payload: web::Payload,
     most: usize,
-) -> Result<T, ApiError> {
-    let json = match &bodies::read(request, payload, most).await?[..] {
-        [] => serde_json::json!({}),
-        bytes if bodies::is_of_type(request, "application/json") => bodies::json(bytes)?,
+) -> Result<(T, bodies::Reservation), ApiError> {
+    let body = bodies::read(request, payload, most).await?;
+    let (json, reservation) = match body.bytes[..] {
+        [] => (serde_json::json!({}), body.reservation),
+        _ if bodies::is_of_type(request, "application/json") => body.json()?,
         _ => return Err(ApiError::wrong_media_type()),
     };
-    serde_json::from_value(json)
-        .map_err(|error| ApiError::from(&JsonPayloadError::Deserialize(error)))
+    let value = judging::json::from_value(json)
+        .map_err(|error| ApiError::from(&JsonPayloadError::Deserialize(error)))?;
+    Ok((value, reservation))
 }
 
 /// Starts a workspace.
@@ -130,7 +134,7 @@ pub(super) async fn create(
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     service.may_make_workspaces(&caller)?;
-    let new: NewWorkspace = body(&request, payload, MOST_BODY).await?;
+    let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MOST_BODY).await?;
     let file = |it: WorkspaceFile| {
         let content = it
             .content
@@ -255,7 +259,7 @@ pub(super) async fn extend(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
-    let Extension { ttl } = body(&request, payload, 1024).await?;
+    let (Extension { ttl }, _) = body(&request, payload, 1024).await?;
     Ok(web::Json(
         service
             .extend_workspace(&caller, *id, duration(ttl)?)

@@ -50,6 +50,20 @@ impl Service {
         Ok(Box::new(submission))
     }
 
+    /// The most bytes that unpacking a draft's archive of answers adds to it; 0 if it has none.
+    pub(crate) fn unpacked_bytes(&self, draft: &Draft) -> usize {
+        let content = match &draft.body.source {
+            drafts::Source::Lone(content) => content,
+            drafts::Source::Files(files) if files.len() == 1 => &files[0].content,
+            drafts::Source::Files(_) => return 0,
+        };
+        if !answers::is_packed(content) {
+            return 0;
+        }
+        let package = self.parts.problems.get(&draft.body.problem);
+        source_bytes(package.as_deref(), self.parts.usual)
+    }
+
     /// The package of a problem that a caller may know of.
     pub(super) fn package(
         &self,
@@ -116,6 +130,13 @@ impl Draft {
     }
 }
 
+/// The most bytes that all files of a submission may have.
+fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> usize {
+    let own = package.and_then(ProblemPackage::handed_in_bytes);
+    let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
+    usual.source_bytes.max(own)
+}
+
 /// Files as they are kept. The package's own limit holds where it is larger than the usual one, and answers are taken out of an archive,
 /// unless there are too many of them for single files.
 fn sound(
@@ -123,10 +144,8 @@ fn sound(
     package: Option<&ProblemPackage>,
     usual: Bounds,
 ) -> Result<Vec<SourceFile>, drafts::Refusal> {
-    let own = package.and_then(ProblemPackage::handed_in_bytes);
-    let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
     let bounds = Bounds {
-        source_bytes: usual.source_bytes.max(own),
+        source_bytes: source_bytes(package, usual),
         ..usual
     };
     let answered = package.filter(|package| package.kind.submit_answer);

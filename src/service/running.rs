@@ -100,10 +100,12 @@ impl Service {
     }
 
     /// Runs it for a client that has no way to ask again. `None` if it has not begun within `patience`; then it never will.
+    /// `reservation` accounts for the draft's memory, and is dropped as soon as the draft is.
     pub(crate) async fn run_held(
         &self,
         caller: &Caller,
         draft: SnippetDraft,
+        reservation: impl Sized,
         patience: Duration,
     ) -> Result<Option<Ran>, Refusal> {
         caller.needs(Scope::Read)?;
@@ -112,6 +114,7 @@ impl Service {
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
             taken => taken?.submission,
         };
+        drop(reservation);
         let mut ran = self
             .ran(
                 caller,

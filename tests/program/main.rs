@@ -14,6 +14,8 @@ mod bad_input;
 #[cfg(test)]
 mod bad_packages;
 #[cfg(test)]
+mod body_memory;
+#[cfg(test)]
 mod built_in;
 #[cfg(test)]
 mod cancelling;

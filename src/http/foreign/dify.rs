@@ -39,7 +39,7 @@ fn refused(code: u16, message: &str) -> Failure {
 }
 
 async fn run(foreign: web::Data<Foreign>, request: HttpRequest, payload: web::Payload) -> Answer {
-    let (caller, json) = foreign.handed_in(Api::Dify, &request, payload).await?;
+    let (caller, json, reservation) = foreign.handed_in(Api::Dify, &request, payload).await?;
     let language = match json["language"].as_str() {
         Some("python3") => "python3",
         Some("nodejs") => "javascript",
@@ -52,6 +52,7 @@ async fn run(foreign: web::Data<Foreign>, request: HttpRequest, payload: web::Pa
         None | Some("") => code.to_owned(),
         Some(preload) => format!("{preload}\n{code}"),
     };
+    drop(json);
     let time = foreign.config.dify.timeout.0;
     let mut snippet = Snippet {
         inputs: vec![Input::default()],
@@ -71,7 +72,7 @@ async fn run(foreign: web::Data<Foreign>, request: HttpRequest, payload: web::Pa
     });
     let ran = foreign
         .service()
-        .run_held(&caller, draft, PATIENCE)
+        .run_held(&caller, draft, reservation, PATIENCE)
         .await
         .map_err(|it| Api::Dify.failure(it))?;
     let ran = ran.ok_or_else(|| refused(503, "Too many requests"))?;

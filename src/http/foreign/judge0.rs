@@ -19,6 +19,7 @@ pub(crate) use self::fields::callback;
 use self::params::Params;
 pub(super) use self::statistics::Statistics;
 use super::{Answer, Api, ApiError, Failure, Foreign, Routes, header};
+use crate::http::bodies::Reservation;
 use crate::service::{Caller, Refusal, Scope};
 
 pub(super) fn routes(all: &mut Routes) {
@@ -54,6 +55,8 @@ struct Call {
     request: HttpRequest,
     caller: Caller,
     params: Params,
+    /// The share of the body budget for `params` and what is made of them.
+    reservation: Option<Reservation>,
 }
 
 impl FromRequest for Call {
@@ -68,14 +71,15 @@ impl FromRequest for Call {
         Box::pin(async move {
             let foreign = web::Data::<Foreign>::extract(&request).await?;
             let caller = foreign.caller(Api::Judge0, &request).await?;
-            let params = Params::read(&request, payload.await?, foreign.system.max_run_body)
+            let (params, reservation) = Params::read(&foreign, &request, payload.await?)
                 .await
-                .map_err(|it| failure(&it))?;
+                .map_err(|it| Api::Judge0.failure(it))?;
             Ok(Self {
                 foreign,
                 request,
                 caller,
                 params,
+                reservation,
             })
         })
     }

@@ -66,8 +66,9 @@ async fn execute(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Answer {
-    let (caller, json) = foreign.handed_in(Api::Piston, &request, payload).await?;
+    let (caller, json, reservation) = foreign.handed_in(Api::Piston, &request, payload).await?;
     let (runtime, mut body) = request::read(&foreign, &json)?;
+    drop(json);
     super::assertions::enable(Api::Piston, &mut body);
     let draft = SnippetDraft {
         awaited: true,
@@ -75,7 +76,7 @@ async fn execute(
     };
     let ran = foreign
         .service()
-        .run_held(&caller, draft, PATIENCE)
+        .run_held(&caller, draft, reservation, PATIENCE)
         .await
         .map_err(|it| Api::Piston.failure(it))?;
     let ran =

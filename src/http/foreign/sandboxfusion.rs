@@ -51,20 +51,16 @@ async fn run_code(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Answer {
-    let (caller, mut json) = foreign.handed_in(API, &request, payload).await?;
-    let fetch: Vec<String> = field(&mut json, "fetch_files")?.unwrap_or_default();
+    let (caller, mut json, reservation) = foreign.handed_in(API, &request, payload).await?;
+    let fetch = fetch_files(&mut json)?;
     let mut body = body(json)?;
     assertions::enable(API, &mut body);
-    body.snippet.fetch = fetch
-        .iter()
-        .map(|it| plain_path(it))
-        .filter(|it| !it.starts_with('/'))
-        .collect();
+    body.snippet.fetch = fetch.iter().map(|it| plain_path(it)).collect();
     body.snippet.lower_to(foreign.service().ceilings());
     let patience = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
     let ran = foreign
         .service()
-        .run_held(&caller, SnippetDraft::new(body), patience)
+        .run_held(&caller, SnippetDraft::new(body), reservation, patience)
         .await
         .map_err(|it| API.failure(it))?;
     let ran =
@@ -80,8 +76,21 @@ fn invalid(name: &str, message: impl ToString, kind: &str) -> Failure {
 }
 
 fn field<T: DeserializeOwned>(json: &mut Value, name: &str) -> Result<Option<T>, Failure> {
-    serde_json::from_value(json.get_mut(name).map(Value::take).unwrap_or_default())
+    judging::json::from_value(json.get_mut(name).map(Value::take).unwrap_or_default())
         .map_err(|error| invalid(name, error, "value_error"))
+}
+
+/// The paths to fetch, as the client spells them. They are kept until the run ends, so those that
+/// are never found are left out, and the others are short.
+fn fetch_files(json: &mut Value) -> Result<Vec<String>, Failure> {
+    const FIELD: &str = "fetch_files";
+    let mut paths: Vec<String> = field(json, FIELD)?.unwrap_or_default();
+    paths.retain(|path| !plain_path(path).starts_with('/'));
+    paths.shrink_to_fit();
+    if paths.iter().any(|path| path.len() > 1024) {
+        return Err(invalid(FIELD, "a path is too long", "value_error"));
+    }
+    Ok(paths)
 }
 
 fn body(mut json: Value) -> Result<SnippetBody, Failure> {

@@ -39,6 +39,7 @@ pub(super) async fn one(mut call: Call) -> Answer {
         .run_patiently(&call.caller, draft, Instant::now())
         .await
         .map_err(refused)?;
+    call.reservation = None;
     if !awaited {
         return Ok(HttpResponse::Created().json(json!({"token": token})));
     }
@@ -57,13 +58,14 @@ pub(super) async fn batch(mut call: Call) -> Answer {
     let all = call.params.list("submissions", most).unwrap_or_default();
     call.check_batch(all.len())?;
     check_room(&call, all.len())?;
+    let is_base64 = call.is_base64();
     let take = async |params| {
         let taken = call
             .foreign
             .service()
             .run_patiently(
                 &call.caller,
-                draft(&call.foreign, params, call.is_base64())?,
+                draft(&call.foreign, params, is_base64)?,
                 Instant::now() + FOR_THE_REST,
             )
             .await;

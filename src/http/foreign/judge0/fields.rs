@@ -25,6 +25,9 @@ const OF_REQUEST: &str = "source_code language_id language stdin expected_output
 const OF_TEST_CASE: &str =
     "stdout stderr time wall_time memory exit_code exit_signal message status";
 
+/// How many unknown fields a refusal names.
+const MOST_NAMED: usize = 64;
+
 /// What a request wants to be shown.
 pub(super) struct Wanted {
     names: Vec<&'static str>,
@@ -42,11 +45,11 @@ impl Wanted {
             .params
             .present("fields")
             .unwrap_or_else(|| USUAL.replace(' ', ","));
-        let asked: Vec<_> = asked.split_terminator(',').collect();
-        let unknown: Vec<_> = asked
-            .iter()
-            .copied()
+        let asked = || asked.split_terminator(',');
+        let unknown: Vec<_> = asked()
             .filter(|name| *name != "*" && !all().any(|it| it == *name))
+            .take(MOST_NAMED)
+            .map(|name| format!("{name:.80}"))
             .collect();
         if !unknown.is_empty() {
             return Err(error(
@@ -56,7 +59,7 @@ impl Wanted {
         }
         Ok(Self {
             names: all()
-                .filter(|it| asked.contains(it) || asked.contains(&"*"))
+                .filter(|it| asked().any(|name| name == *it || name == "*"))
                 .collect(),
             is_base64: call.is_base64(),
         })

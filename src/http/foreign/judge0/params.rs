@@ -1,13 +1,23 @@
 //! Parameters as Rails reads them: of the body and the query together, and any value may be a text. Also base64 as Ruby has it.
 
+use actix_multipart::{Multipart, MultipartError};
 use actix_web::{HttpRequest, web};
 use base64::engine::general_purpose::{NO_PAD, STANDARD};
 use base64::engine::{Engine, GeneralPurpose};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use judging::json;
 use serde_json::{Map, Value};
 
-use crate::http::bodies;
+use super::Foreign;
+use crate::http::bodies::{self, Body, Reservation};
 use crate::http::error::{ApiError, Code};
+
+/// Fields of a form or a query. Judge0 knows about thirty.
+const MOST_FIELDS: usize = 1000;
+/// The memory of a field besides its name and value.
+const FIELD_BYTES: usize = 160;
+/// The JSON overhead of a submission with the largest number of testcases.
+const SUBMISSION_BYTES: usize = 96 << 10;
 
 #[derive(Default)]
 pub(super) struct Params(pub(super) Map<String, Value>);
@@ -22,59 +32,41 @@ impl From<Value> for Params {
 }
 
 impl Params {
+    /// Reads the body and the query. The reservation accounts for the body.
     pub(super) async fn read(
+        foreign: &Foreign,
         request: &HttpRequest,
         payload: web::Payload,
-        most: usize,
-    ) -> Result<Self, ApiError> {
+    ) -> Result<(Self, Option<Reservation>), ApiError> {
         // Nothing watches over the body of a GET.
         if request.method().is_safe() {
-            return Ok(Self::of_query(request));
+            return Ok((Self::of_query(request), None));
         }
-        let body = bodies::read(request, payload, most).await?.freeze();
-        let mut all = if body.is_empty()
+        let most = foreign.system.max_run_body;
+        let body = bodies::read(request, payload, most).await?;
+        let (mut all, reservation) = if body.bytes.is_empty()
             || bodies::is_of_type(request, "application/x-www-form-urlencoded")
         {
-            Self::of_form(&body)
+            Form::new(body, most).urlencoded()?
         } else if bodies::is_of_type(request, "multipart/form-data") {
-            Self::of_parts(request, body)
-                .await
-                .map_err(|it| ApiError::new(Code::InvalidRequest, it.to_string()))?
+            Form::new(body, most).multipart(request).await?
         } else {
-            bodies::json(&body)?.into()
+            let allowance = json_allowance(foreign, request);
+            let (json, reservation) = body.parse(|it| json::parse_within(it, allowance))?;
+            (json.into(), reservation)
         };
         all.0.extend(Self::of_query(request).0);
-        Ok(all)
+        Ok((all, Some(reservation)))
     }
 
     pub(super) fn of_query(request: &HttpRequest) -> Self {
-        Self::of_form(request.query_string().as_bytes())
-    }
-
-    fn of_form(text: &[u8]) -> Self {
+        let fields = url::form_urlencoded::parse(request.query_string().as_bytes());
+        let fields = fields.take(MOST_FIELDS);
         Self(
-            url::form_urlencoded::parse(text)
+            fields
                 .map(|(name, value)| (name.into(), value.into()))
                 .collect(),
         )
-    }
-
-    async fn of_parts(
-        request: &HttpRequest,
-        body: web::Bytes,
-    ) -> Result<Self, actix_multipart::MultipartError> {
-        let (mut parts, mut all) = (
-            actix_multipart::Multipart::new(request.headers(), stream::iter([body]).map(Ok)),
-            Map::new(),
-        );
-        while let Some(part) = parts.try_next().await? {
-            let name = part.name().unwrap_or_default().to_owned();
-            all.insert(
-                name,
-                String::from_utf8_lossy(&part.try_collect::<Vec<_>>().await?.concat()).into(),
-            );
-        }
-        Ok(Self(all))
     }
 
     /// Any value but null, a list and an object.
@@ -111,6 +103,84 @@ impl Params {
             return None;
         };
         Some(all.into_iter().take(most + 1).map(Into::into).collect())
+    }
+}
+
+/// A batch may have as many values as the configured number of submissions needs.
+fn json_allowance(foreign: &Foreign, request: &HttpRequest) -> usize {
+    if !request.path().ends_with("/batch") {
+        return json::ALLOWANCE;
+    }
+    let submissions = foreign.settings.number("max_submission_batch_size") as usize;
+    json::ALLOWANCE.max(submissions.saturating_mul(SUBMISSION_BYTES))
+}
+
+/// Decodes a form. Its fields count against the limit of the body too: a byte that is not UTF-8
+/// becomes three.
+struct Form {
+    body: Body,
+    most: usize,
+    fields: Map<String, Value>,
+    count: usize,
+    decoded_bytes: usize,
+}
+
+impl Form {
+    fn new(body: Body, most: usize) -> Self {
+        Self {
+            body,
+            most,
+            fields: Map::new(),
+            count: 0,
+            decoded_bytes: 0,
+        }
+    }
+
+    fn urlencoded(mut self) -> Result<(Params, Reservation), ApiError> {
+        let bytes = std::mem::take(&mut self.body.bytes);
+        for (name, value) in url::form_urlencoded::parse(&bytes) {
+            self.add(name.into(), value.into())?;
+        }
+        self.finish(bytes.len())
+    }
+
+    async fn multipart(mut self, request: &HttpRequest) -> Result<(Params, Reservation), ApiError> {
+        let invalid =
+            |error: MultipartError| ApiError::new(Code::InvalidRequest, error.to_string());
+        let bytes = web::Bytes::from(std::mem::take(&mut self.body.bytes));
+        let length = bytes.len();
+        let mut parts = Multipart::new(request.headers(), stream::iter([bytes]).map(Ok));
+        while let Some(mut part) = parts.try_next().await.map_err(invalid)? {
+            let mut content = Vec::new();
+            while let Some(piece) = part.try_next().await.map_err(invalid)? {
+                content.extend_from_slice(&piece);
+            }
+            let name = part.name().unwrap_or_default().to_owned();
+            self.add(name, String::from_utf8_lossy(&content).into())?;
+        }
+        self.finish(length)
+    }
+
+    fn add(&mut self, name: String, value: String) -> Result<(), ApiError> {
+        self.count += 1;
+        self.decoded_bytes += name.len() + value.len();
+        if self.count > MOST_FIELDS {
+            let message = format!("a form has at most {MOST_FIELDS} fields");
+            return Err(ApiError::new(Code::BodyTooLarge, message));
+        }
+        if self.decoded_bytes > self.most {
+            return Err(bodies::too_large());
+        }
+        self.fields.insert(name, value.into());
+        Ok(())
+    }
+
+    fn finish(mut self, body_bytes: usize) -> Result<(Params, Reservation), ApiError> {
+        let bytes = self.decoded_bytes + self.count * FIELD_BYTES;
+        self.body
+            .reservation
+            .grow(bytes.saturating_sub(body_bytes))?;
+        Ok((Params(self.fields), self.body.reservation))
     }
 }
 

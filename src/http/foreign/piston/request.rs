@@ -29,7 +29,7 @@ pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetB
         .map(file)
         .collect::<Result<Vec<_>, _>>()?;
     let runtime = Runtime::find(foreign.service(), name, version)
-        .ok_or_else(|| invalid(format!("{name}-{version} runtime is unknown")))?;
+        .ok_or_else(|| invalid(format!("{name:.256}-{version:.256} runtime is unknown")))?;
     name_sources(&mut files, &runtime.ours.language)?;
     let mut stdin = json["stdin"].as_str().unwrap_or_default().to_owned();
     if !stdin.ends_with('\n') {
