@@ -1,5 +1,5 @@
 //! `gavel bench`: measured numbers, floor and figure in one run, alternating. A file per bench; `command.rs` lists them, and
-//! docs/benchmarks.md says what each floor is.
+//! docs/reference/benchmarks.md says what each floor is.
 //!
 //! The program that calls [`run`] is `gavel` itself: servers that are measured are further processes of the same program.
 

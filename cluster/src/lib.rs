@@ -1,6 +1,6 @@
 //! One judge over many machines: facts in a RabbitMQ stream, jobs in quorum queues, packages over HTTP.
 //!
-//! docs/cluster.md has the rules that it keeps, docs/decisions/cluster.md the reasons for its design. Nothing here judges, and nothing
+//! docs/guides/cluster.md has the rules that it keeps, docs/internals/cluster.md the reasons for its design. Nothing here judges, and nothing
 //! here decides what a verdict means.
 
 #![forbid(unsafe_code)]

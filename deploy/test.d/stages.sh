@@ -258,7 +258,7 @@ tests_cgroup-v2() {
 }
 
 # Each bench once, quickly, in a debug build, the longest ones only with --full: they run, and every line says what it should. The figures
-# themselves are for a quiet machine and a release build (docs/benchmarks.md).
+# themselves are for a quiet machine and a release build (docs/reference/benchmarks.md).
 check_benches() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel broker='' name
   build_gavel

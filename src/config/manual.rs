@@ -1,4 +1,4 @@
-//! The tables of `docs/configuration.md`, made of the program: the comments beside the keys, their defaults, the names of their
+//! The tables of `docs/reference/configuration.md`, made of the program: the comments beside the keys, their defaults, the names of their
 //! variables. The test here fails when the page says anything else, and writes the tables anew when it is asked to.
 
 use std::collections::{BTreeMap, BTreeSet};

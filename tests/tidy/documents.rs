@@ -269,7 +269,7 @@ fn pages_that_the_code_names_exist() {
 
 #[test]
 fn the_manual_names_every_bundled_package_and_no_other() {
-    const PAGE: &str = "docs/problem-packages.md";
+    const PAGE: &str = "docs/reference/problem-packages.md";
     let text = fs::read_to_string(root().join(PAGE)).expect("the page on packages is there");
     let table = text
         .split("\n## ")

@@ -38,11 +38,11 @@ fn debian(language: &Language) -> String {
 
 #[test]
 fn the_manual_lists_every_language() {
-    let page = fs::read_to_string(root().join("docs/languages.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/reference/languages.md")).unwrap();
     let table = table();
     assert!(
         page.contains(&table),
-        "docs/languages.md needs this table of languages:\n{table}"
+        "docs/reference/languages.md needs this table of languages:\n{table}"
     );
 }
 

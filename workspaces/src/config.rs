@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What a host is started with; `docs/workspaces.md` explains the keys behind it.
+/// What a host is started with; `docs/guides/workspaces.md` explains the keys behind it.
 #[derive(Clone)]
 pub struct HostConfig {
     /// Unique in its cluster.

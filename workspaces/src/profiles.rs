@@ -1,4 +1,4 @@
-//! Profiles: what workspaces are made of, a TOML file each. `docs/workspaces.md#profiles` has their keys.
+//! Profiles: what workspaces are made of, a TOML file each. `docs/guides/workspaces.md#profiles` has their keys.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,5 +1,5 @@
 //! The cluster in one process under a seeded clock: gateways, judgehosts, clients and a modelled broker, with faults at seeded moments,
-//! held at every step to the rules in docs/cluster.md (`check.rs`, `rest.rs`). The decisions are made by the same code as in real processes.
+//! held at every step to the rules in docs/guides/cluster.md (`check.rs`, `rest.rs`). The decisions are made by the same code as in real processes.
 //!
 //! `GAVEL_SIMULATION_SEED=n` replays one seed, `GAVEL_SIMULATION_SEEDS=n` tries so many.
 

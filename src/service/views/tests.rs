@@ -64,7 +64,7 @@ fn each_field_has_a_line_and_each_line_a_field() {
 /// It names a field with all that is in it, unless another row says otherwise.
 #[test]
 fn the_manual_has_the_table() {
-    let manual = include_str!("../../../docs/usage.md");
+    let manual = include_str!("../../../docs/reference/http-api.md");
     for (audience, name) in Audience::ALL.into_iter().zip(["public", "owner", "staff"]) {
         let is_implied = |path: &str| {
             path.rsplit_once('.')
@@ -75,7 +75,7 @@ fn the_manual_has_the_table() {
             .filter(|(path, first)| *first == audience && !is_implied(path));
         let own: Vec<_> = own.map(|(path, _)| format!("`{path}`")).collect();
         let row = format!("| {name} | {} |", own.join(", "));
-        assert!(manual.contains(&row), "docs/usage.md lacks\n{row}");
+        assert!(manual.contains(&row), "docs/reference/http-api.md lacks\n{row}");
     }
 }
 
