@@ -1,4 +1,4 @@
-//! The cluster side of a process: its wire to RabbitMQ, and which parts of the `cluster` crate run on it in which role.
+//! A process's RabbitMQ connection, and the parts of the `cluster` crate that each role runs on it.
 
 mod acceptor;
 mod announcing;

@@ -1,7 +1,9 @@
-//! Contests from files: `*.yaml` in the configured directories, `contest.yaml` in theirs. What looks like one and is not read is named.
+//! Loads contests from `*.yaml` in the configured directories and `contest.yaml` in their
+//! subdirectories. Files that look like contests but are not loaded are reported.
 //!
-//! A start relative to `now` means the moment this server first saw a contest with this id and start; that moment is remembered in
-//! the data directory, so that neither a restart nor another change of the file moves the contest.
+//! A start time relative to `now` refers to the moment when this server first saw a contest with
+//! that id and start. That moment is stored in the data directory, so that restarts and other edits
+//! do not move the contest.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,22 +13,23 @@ use actors::checksummed;
 use judging::contests::Contest;
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 
-/// Where first sights are remembered.
+/// The file that stores when each contest was first seen.
 pub(crate) const FIRST_SEEN: &str = "contests-first-seen.json";
 
-/// What was found.
+/// The loaded contests and any errors.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Contests {
-    /// By id.
+    /// The contests by id.
     pub(crate) by_id: BTreeMap<ContestId, Arc<Contest>>,
-    /// Files that describe no contest, and why.
+    /// Files that could not be loaded, each with the reason.
     pub(crate) broken: Vec<(PathBuf, String)>,
-    /// What is odd about files that describe one.
+    /// Warnings about files that were loaded.
     remarks: Vec<(ContestId, String)>,
 }
 
 impl Contests {
-    /// What somebody should know about contests that are read: their problems may come later, or never.
+    /// Returns warnings about the loaded contests. A missing problem is only a warning, because it
+    /// may be uploaded later.
     pub(crate) fn warnings(
         &self,
         is_here: impl Fn(&ProblemId) -> bool,
@@ -46,7 +49,7 @@ impl Contests {
     }
 }
 
-/// Reads every contest. A broken file is reported and stops no other one.
+/// Loads all contests. An invalid file is reported and does not affect the others.
 pub(crate) fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Contests {
     let memory = data.join(FIRST_SEEN);
     checksummed::verify(&memory);
@@ -69,10 +72,11 @@ pub(crate) fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Cont
                     let parsed = Contest::parse(&text, Timestamp(now));
                     parsed.map_err(|mistakes| mistakes.to_string())
                 };
-                // Read at 0, a relative start is its offset: only another id or start begins the contest anew.
+                // Parsing at time 0 yields the offset of a relative start. Only a different id or
+                // start restarts the contest.
                 let plain = parse(0)?;
                 let name = format!("{} {}", plain.id, plain.start.0);
-                // What it was called before: the hash of the whole file.
+                // Older versions used the hash of the whole file as the key.
                 let hash = ContentHash::of(text.as_bytes()).to_string();
                 let known = seen.get(&hash).copied().unwrap_or(now.0);
                 parse(*seen.entry(name).or_insert(known))
@@ -100,7 +104,7 @@ pub(crate) fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Cont
     contests
 }
 
-/// The contest files of a directory; what somebody may take for one is added to `passed_over`.
+/// Lists the contest files in a directory. Files that only resemble one are added to `passed_over`.
 fn files(directory: &Path, passed_over: &mut Vec<(PathBuf, String)>) -> Vec<PathBuf> {
     let Some(paths) = listed(directory) else {
         tracing::warn!(directory = %directory.display(), "no contests: the directory cannot be read");
@@ -120,7 +124,7 @@ fn files(directory: &Path, passed_over: &mut Vec<(PathBuf, String)>) -> Vec<Path
         } else if is_yaml(&path) {
             files.push(path);
         } else if looks_like_one(&path) {
-            let reason = "is not read: the name of a contest file ends in .yaml".to_owned();
+            let reason = "is not read: the name of a contest file must end in .yaml".to_owned();
             passed_over.push((path, reason));
         }
     }
@@ -141,7 +145,8 @@ fn is_yaml(path: &Path) -> bool {
         .any(|yaml| extension.eq_ignore_ascii_case(yaml))
 }
 
-/// `final.yaml.txt`, which some systems show as `final.yaml`; contests in other forms.
+/// Detects probable contest files with the wrong name or format, such as `final.yaml.txt`, which
+/// some systems display as `final.yaml`.
 fn looks_like_one(path: &Path) -> bool {
     let name = path
         .file_name()
@@ -163,7 +168,7 @@ fn remember(path: &Path, seen: &BTreeMap<String, i64>) {
         .map_err(std::io::Error::other)
         .and_then(|text| checksummed::write(path, &text));
     if let Err(error) = written {
-        tracing::error!(file = %path.display(), %error, "contests will start anew after a restart");
+        tracing::error!(file = %path.display(), %error, "failed to store contest start times; relative starts will reset after a restart");
     }
 }
 
@@ -188,7 +193,7 @@ mod tests {
         std::fs::write(contests.join("twice.yaml"), format!("# again\n{DEMO}")).unwrap();
         std::fs::write(contests.join("wrong.yaml"), "id: [").unwrap();
         for now in [1_000_000, 2_000_000] {
-            // Any other change moves nothing.
+            // Other edits do not move the start.
             let text = format!("{DEMO}name: at {now}\n");
             std::fs::write(contests.join("demo.yaml"), text).unwrap();
             let found = load(std::slice::from_ref(&contests), &data, Timestamp(now));
@@ -249,7 +254,7 @@ mod tests {
         assert_eq!(
             broken,
             [
-                "final.yaml.txt: is not read: the name of a contest file ends in .yaml",
+                "final.yaml.txt: is not read: the name of a contest file must end in .yaml",
                 "latin.yaml: the file is not UTF-8 in line 2: save it as UTF-8",
             ]
         );

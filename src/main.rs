@@ -1,4 +1,4 @@
-//! The `gavel` program: parse, run, exit code.
+//! The entry point of the `gavel` program.
 #![forbid(unsafe_code)]
 mod amqp;
 mod cli;

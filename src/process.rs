@@ -1,4 +1,5 @@
-//! What any long-lived process has: an allocator, log lines, signals, enough open files, and a service manager to talk to.
+//! Process-wide setup: the allocator, logging, signals, the open file limit and systemd
+//! notifications.
 
 #[cfg(feature = "jemalloc")]
 pub(crate) mod allocator;

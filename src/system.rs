@@ -1,4 +1,5 @@
-//! The only place that wires actors together: what is started in which order, and stopped in which.
+//! Wires the actors together and defines their startup and shutdown order. No other module does
+//! this.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -36,27 +37,27 @@ pub(crate) use judging::Judging;
 use keeping::Keeping;
 pub(crate) use settings::{catalogue, linking_to, name, problems, supervision};
 
-/// What actors have to end in when not everything could be started.
+/// Time for actors to stop after a failed startup.
 const LAST_MOMENT: Duration = Duration::from_millis(100);
 
-/// Which halves of the system a process has.
+/// The role of a process, which determines whether it stores submissions, judges them, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// Both; alone, or as one of a cluster when a broker is configured.
+    /// Stores and judges. Runs standalone, or in a cluster if a broker is configured.
     Serve,
-    /// Takes submissions and shows verdicts; others judge.
+    /// Accepts submissions and serves verdicts, but does not judge.
     Gateway,
-    /// Judges for a cluster; no store, no API.
+    /// Judges for a cluster. Has no store and no API.
     Judgehost,
 }
 
 impl Role {
-    /// Whether it has a store, and the service before it.
+    /// Whether this role has a store and a service layer.
     pub(crate) fn keeps(self) -> bool {
         self != Self::Judgehost
     }
 
-    /// Whether it has pools and a scheduler.
+    /// Whether this role has pools and a scheduler.
     fn judges(self) -> bool {
         self != Self::Gateway
     }
@@ -70,52 +71,53 @@ impl Role {
     }
 }
 
-/// How a system is started, besides its configuration.
+/// Startup options that are not part of the configuration.
 pub(crate) struct Launch {
-    /// Which halves it has.
+    /// The role of the process.
     pub(crate) role: Role,
-    /// Where measured time limits are kept.
+    /// The directory for measured time limits.
     pub(crate) cache: PathBuf,
-    /// Where compiled programs are kept, and what toolchains are prepared with.
+    /// The directory for compiled programs and precompiled toolchain files.
     pub(crate) compiled: PathBuf,
-    /// A CPU limit instead of the problems' own.
+    /// A CPU time limit that overrides the problems' limits.
     pub(crate) time_limit: Option<Duration>,
-    /// Whether languages are tested and time limits measured before somebody needs them.
+    /// Whether languages are tested and time limits are measured in the background, before they are
+    /// needed.
     pub(crate) in_background: bool,
 }
 
-/// Everything that runs, as the edges see it.
+/// The running system, as used by the API and the commands.
 pub(crate) struct System {
     /// Limits of the HTTP server.
     pub(crate) http: Http,
-    /// Whose word on a client's address counts.
+    /// Proxies that are trusted to report a client's address.
     pub(crate) proxies: Vec<IpNet>,
     /// Limits of WebSocket sessions.
     pub(crate) websocket: WebSocket,
     /// Largest request for a run or a batch.
     pub(crate) max_run_body: usize,
-    /// The name of the cookie.
+    /// The name of the session cookie.
     pub(crate) session_cookie: &'static str,
 
     /// The problems.
     pub(crate) problems: ProblemLibrary,
     /// The definitions of all languages.
     pub(crate) catalogue: Catalogue,
-    /// Where testlib's header is said to be.
+    /// The configured location of `testlib.h`.
     pub(crate) testlib: Option<PathBuf>,
 
-    /// WebSocket sessions that are open.
+    /// The number of open WebSocket sessions.
     pub(crate) open_sessions: Arc<AtomicUsize>,
-    /// Who lives and who was restarted.
+    /// Tracks the liveness and restarts of actors.
     pub(crate) supervision: Supervision,
-    /// When it was started.
+    /// The start time.
     pub(crate) since: Instant,
-    /// The half that judges; a gateway has none.
+    /// The judging subsystem. A gateway has none.
     judging: Option<Judging>,
-    /// The half that keeps facts, and the door to it; a judgehost has neither.
+    /// The storage subsystem. A judgehost has neither this nor `service`.
     keeping: Option<Keeping>,
     service: Option<Arc<Service>>,
-    /// The way to its cluster.
+    /// The connection to the cluster.
     wire: Option<Arc<Wire>>,
     workspaces: workspaces::Workspaces,
     stopping: watch::Sender<bool>,
@@ -123,15 +125,18 @@ pub(crate) struct System {
 }
 
 impl System {
-    /// Starts everything on the current arbiter; ready when it returns. Languages are tested in the background.
+    /// Starts the system on the current arbiter and returns when it is ready. Languages are tested
+    /// in the background.
     ///
     /// # Errors
-    /// When the store, the back end or a directory cannot be used; the message says which and why.
+    /// Fails if the store, a sandbox backend or a directory cannot be used. The message says which
+    /// and why.
     pub(crate) async fn start(config: &Config, launch: Launch) -> anyhow::Result<Self> {
         install_panic_hook();
         let started = Self::start_all(config, launch).await;
         if started.is_err() {
-            // Actors that nobody holds any more end by themselves, for which they need an arbiter that still runs.
+            // Actors stop when their addresses are dropped, but only while the arbiter is still
+            // running.
             tokio::time::sleep(LAST_MOMENT).await;
         }
         started
@@ -145,12 +150,13 @@ impl System {
         let role = launch.role;
         anyhow::ensure!(
             role == Role::Serve || config.amqp.is_on(),
-            "a {} needs a broker: --amqp amqp://user:password@host:5672/",
+            "a {} needs a broker: pass --amqp amqp://user:password@host:5672/",
             role.name()
         );
         settings::data(config)?;
         let catalogue = catalogue(config)?;
-        // What is refused most often comes before anything runs that would have to be ended.
+        // Backends fail most often, so create them before starting anything that would need to be
+        // stopped.
         let walls = role
             .judges()
             .then(|| pools::walls(config, &catalogue, &launch));
@@ -203,26 +209,27 @@ impl System {
         system
             .supervision
             .start_root(RootConfig::default(), service_manager::watchdog())
-            .context("failed to start the watch over the actors")?;
+            .context("failed to start the root supervisor")?;
         tracing::info!(after = ?since.elapsed(), problems = system.problems.list().len(), "ready");
         Ok(system)
     }
 
-    /// The door for everything that callers ask.
+    /// Returns the service layer, which handles all requests.
     ///
     /// # Panics
-    /// In a judgehost.
+    /// Panics in a judgehost.
     pub(crate) fn service(&self) -> &Arc<Service> {
         let service = self.service.as_ref();
         service.expect("only a judgehost has no service, and it has no edge that would ask")
     }
 
-    /// Its part in a cluster as a gateway.
+    /// Returns the gateway, if this process is one in a cluster.
     pub(crate) fn gateway(&self) -> Option<&Gateway> {
         self.keeping.as_ref()?.cluster.as_ref()
     }
 
-    /// What a gateway serves to the other members, who prove themselves by `secret`.
+    /// Returns the state of the endpoints that a gateway serves to other members, who authenticate
+    /// with `secret`.
     pub(crate) fn for_members(&self, secret: Secret) -> Option<ClusterState> {
         let store = self.keeping.as_ref()?.store.clone();
         let snapshots = Arc::new(store.clone());
@@ -234,76 +241,79 @@ impl System {
         ))
     }
 
-    /// Why it is not worth asking, or takes no work, if so.
+    /// Returns the reason why this process is not ready, if any.
     pub(crate) fn trouble(&self) -> Option<String> {
         if self.is_draining() {
-            return Some("it is stopping".to_owned());
+            return Some("the server is stopping".to_owned());
         }
         if self.judging().is_some_and(|half| all_off(&half.pools)) {
-            return Some("no language works here; gavel doctor says why".to_owned());
+            return Some("no language works here; run gavel doctor for details".to_owned());
         }
         if let Some(gateway) = self.gateway() {
             let sentence = "this gateway is behind the others: it cannot read the stream";
             return (!gateway.is_current()).then(|| sentence.to_owned());
         }
         if let BrokerState::Down { reason } = &*self.wire.as_ref()?.broker.state().borrow() {
-            return Some(format!("the broker is away: {reason}"));
+            return Some(format!("the broker is unreachable: {reason}"));
         }
         self.judging()?.jobs.as_ref()?.unfit()
     }
 
-    /// Notes that this process is asked to end: the attempts that end with it are no submission's fault.
+    /// Records that shutdown was requested, so that interrupted attempts do not count against their
+    /// submissions.
     pub(crate) fn excuse(&self) {
         if let Some(keeping) = &self.keeping {
             keeping.store.excuse();
         }
     }
 
-    /// The half that judges; a gateway of a cluster has none.
+    /// Returns the judging subsystem. A gateway has none.
     pub(crate) fn judging(&self) -> Option<&Judging> {
         self.judging.as_ref()
     }
 
-    /// The half that judges, for commands that were started with one.
+    /// Returns the judging subsystem, for commands that always start one.
     ///
     /// # Panics
-    /// In a gateway.
+    /// Panics in a gateway.
     pub(crate) fn judges(&self) -> &Judging {
         self.judging
             .as_ref()
             .expect("only a gateway has no half that judges, and no such command starts one")
     }
 
-    /// Whether it takes no more work.
+    /// Whether the system has stopped accepting work.
     pub(crate) fn is_draining(&self) -> bool {
         *self.stopping.borrow()
     }
 
-    /// Problems were added or removed: time limits that nobody knows yet are measured in the background.
+    /// Measures unknown time limits in the background. Call this after problems are added or
+    /// removed.
     pub(crate) fn problems_changed(&self) {
         judging::measure(self.judging())();
     }
 
-    /// Takes no more work from now on.
+    /// Stops accepting work.
     pub(crate) fn begin_draining(&self) {
         self.stopping.send_replace(true);
     }
 
-    /// Waits until it takes no more work.
+    /// Waits until the system stops accepting work.
     pub(crate) fn stopping(&self) -> impl Future<Output = ()> + 'static + use<> {
         let mut stopping = self.stopping.subscribe();
         async move {
-            // Without a system there is nothing to wait for.
+            // If the system was dropped, there is nothing to wait for.
             let _ = stopping.wait_for(|stopping| *stopping).await;
         }
     }
 
-    /// Waits until supervision gives up: something that must live does not.
+    /// Waits until supervision gives up on an essential actor.
     pub(crate) async fn gave_up(&self) {
         self.given_up.notified().await;
     }
 
-    /// Lets running judgements end, gives the rest back, closes the store. What was accepted and has no verdict is on disk.
+    /// Lets running judgements finish, requeues the rest and closes the store. Accepted submissions
+    /// without a verdict remain on disk.
     pub(crate) async fn stop(&self, deadline: Duration) {
         self.begin_draining();
         if let Some(gateway) = self.gateway() {
@@ -330,7 +340,7 @@ impl System {
     }
 }
 
-/// The wire to the cluster, where one is configured.
+/// Connects to the cluster, if one is configured.
 async fn wire(
     config: &Config,
     launch: &Launch,
@@ -346,7 +356,7 @@ async fn wire(
     Ok(Some(Arc::new(wire)))
 }
 
-/// Whether no language works behind any wall of this machine.
+/// Whether every language is disabled in every pool of this machine.
 fn all_off(pools: &Pools) -> bool {
     let languages = pools.all().iter().flat_map(|pool| pool.toolchains().list());
     languages

@@ -1,4 +1,4 @@
-//! Orders of other services on their way through admission: the same path as an HTTP request takes.
+//! Passes submission requests from RabbitMQ through the same admission path as HTTP requests.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,13 +17,13 @@ use judging::ids::{SubmissionId, Timestamp};
 
 use crate::service::{Draft, Refusal, Service};
 
-/// When to offer an order again that was refused without a time.
+/// The retry delay for a rejected request if the refusal specifies none.
 const AGAIN: Duration = Duration::from_secs(1);
-/// For so long an order may wait for a problem that nobody knows here: it may have just been uploaded to another gateway, and the order
-/// have been faster than the news.
+/// How long a request for an unknown problem is retried. The problem may just have been uploaded to
+/// another gateway and not been announced yet.
 const NEWS: Duration = Duration::from_secs(2);
 
-/// What takes orders; cheap to clone.
+/// Accepts submission requests. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Orders {
     pub(super) service: Arc<Service>,
@@ -42,12 +42,12 @@ impl Acceptor for Orders {
     }
 
     fn knows(&self, order: &SubmissionRequest) -> bool {
-        // Of one that cannot be looked for, accepting says more.
+        // If the lookup fails, `accept` reports the error.
         !self.service.is_new(order.id)
     }
 }
 
-/// What its submission takes along; taken back when it was not appended.
+/// Removes a submission's note from the log on drop, in case the submission was not appended.
 struct Noted<'a>(&'a StreamLog, SubmissionId);
 
 impl Drop for Noted<'_> {
@@ -67,7 +67,7 @@ impl Orders {
         };
         self.log.note(id, note);
         let _noted = Noted(&self.log, id);
-        // Producers are services: what they may send is bounded by their queue and by shedding.
+        // Producers are services, so they are limited by their queue and by load shedding.
         let caller = self
             .service
             .access()
@@ -76,7 +76,7 @@ impl Orders {
         let caller = caller.map_err(|refusal| refused(refusal, arrived_at, at))?;
         let receipt = self.service.submit_by_id(&caller, draft(order)).await;
         let receipt = receipt.map_err(|refusal| refused(refusal, arrived_at, at))?;
-        // Its producer may have been started anew, and then waits elsewhere.
+        // The producer may have restarted and now be waiting on a different reply queue.
         let again = reply.filter(|_| receipt.repeated);
         Ok(Accepted {
             seq: receipt.seq,
@@ -86,7 +86,8 @@ impl Orders {
     }
 }
 
-/// What is refused now may be taken later; a mistake or a contradiction never. `at` is where the fields of the order lie in its message.
+/// Classifies a refusal as temporary or permanent. Invalid and conflicting requests are permanent.
+/// `at` is the path of the request's fields within the message.
 fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
     let age = u128::try_from(wall_now().0 - arrived_at.0);
     let is_news = age.is_ok_and(|age| age < NEWS.as_millis());
@@ -106,7 +107,7 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
     }
 }
 
-/// What an order hands in.
+/// Converts a request into a draft.
 fn draft(order: SubmissionRequest) -> Draft {
     Draft {
         id: order.id,
@@ -119,7 +120,7 @@ fn draft(order: SubmissionRequest) -> Draft {
             priority: Some(order.priority),
         },
         received_at: order.received_at,
-        // The id already is the same for each copy.
+        // The id is already the same for every copy of the message.
         idempotency_key: None,
         webhook: None,
     }

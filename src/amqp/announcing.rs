@@ -1,4 +1,4 @@
-//! What a process says of itself to the others.
+//! Builds the announcements that describe this process to the other cluster members.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use super::gateway::Gateway;
 
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 
-/// Makes an announcement as things are now, given whether the process ends.
+/// Builds a current announcement. The argument is true if the process is draining.
 pub(crate) type Says = Box<dyn Fn(bool) -> Announcement + Send + Sync>;
 
 fn nobody(role: Role, name: &str) -> Announcement {
@@ -46,12 +46,12 @@ fn nobody(role: Role, name: &str) -> Announcement {
     }
 }
 
-/// A gateway.
+/// Returns the announcement builder of a gateway.
 pub(crate) fn gateway_says(gateway: &Gateway, store: Store, problems: &ProblemLibrary) -> Says {
     let (name, url) = (gateway.wire.name.clone(), Arc::clone(&gateway.url));
     let (leads, inventory) = (gateway.leads_now(), problems.inventory().ok());
     Box::new(move |draining| Announcement {
-        // Who is about to end is not asked any more.
+        // A draining gateway withholds its URL so that it receives no more requests.
         url: url.lock().clone().filter(|_| !draining),
         seq: Some(store.log().last_seq()),
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
@@ -63,7 +63,7 @@ pub(crate) fn gateway_says(gateway: &Gateway, store: Store, problems: &ProblemLi
     })
 }
 
-/// A judgehost.
+/// Returns the announcement builder of a judgehost.
 pub(crate) fn host_says(name: String, pools: Pools, jobs: AmqpJobs) -> Says {
     Box::new(move |draining| {
         let walls = pools.all().iter();
@@ -92,7 +92,8 @@ pub(crate) fn host_says(name: String, pools: Pools, jobs: AmqpJobs) -> Says {
     })
 }
 
-/// The kinds of work that may be served here: those whose chain leads to a pool that is there.
+/// Returns the pool kinds that this host can serve: those whose fallback chain reaches an enabled
+/// pool.
 pub(crate) fn served_kinds(pools: &Pools) -> Vec<PoolKind> {
     let served = |kind: &PoolKind| {
         let mut path = pools.path(*kind).into_iter();
@@ -101,22 +102,22 @@ pub(crate) fn served_kinds(pools: &Pools) -> Vec<PoolKind> {
     KINDS.into_iter().filter(served).collect()
 }
 
-/// What is missing here to judge something, asked anew for each job.
+/// Returns a function that reports what this host lacks to judge a job. It is called for each job.
 pub(crate) fn lacks(pools: &Pools) -> Lacks {
     let pools = pools.clone();
     Arc::new(move |user, language, package| {
-        // Answers are judged without their language.
+        // Submit-answer problems do not need the submission's language.
         if !package.is_some_and(|package| package.kind.submit_answer) {
             let memory = package.and_then(ProblemPackage::memory_given);
             if !pools.can_judge(user, language.as_str(), memory) {
-                return Some(format!("{language}, or memory for a run of it"));
+                return Some(format!("{language}, or enough memory to run it"));
             }
         }
         misses_language(&pools, package?)
     })
 }
 
-/// Whether more languages may come.
+/// Whether any language self-test is still running.
 fn is_testing(pools: &Pools) -> bool {
     let mut all = pools.catalogue().languages();
     all.any(|language| matches!(pools.language(&language.id), Some(ToolchainState::Testing)))

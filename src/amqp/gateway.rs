@@ -1,4 +1,5 @@
-//! A gateway's half of the cluster: its log is the stream, other services submit through the broker, and lost jobs and facts are repaired.
+//! The gateway's part of the cluster. It uses the stream as its event log, accepts submissions from
+//! the broker, and recovers lost jobs and events.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,10 +26,10 @@ use super::wire::Wire;
 use crate::config::model::Config;
 use crate::service::Service;
 
-/// How far behind the stream a gateway may be and still be asked.
+/// The maximum lag behind the stream at which a gateway is still ready.
 const MAX_LAG: Duration = Duration::from_secs(5);
 
-/// The half.
+/// The cluster components of a gateway.
 pub(crate) struct Gateway {
     pub(crate) wire: Arc<Wire>,
     pub(crate) log: StreamLog,
@@ -36,23 +37,23 @@ pub(crate) struct Gateway {
     clock: Arc<dyn Clock>,
     answering: Answering,
     stop_intake: tokio::sync::watch::Sender<bool>,
-    /// Where packages are served to judgehosts.
+    /// The URL at which packages are served to judgehosts.
     pub(crate) url: Arc<Mutex<Option<String>>>,
 }
 
-/// What its parts need of the rest of the process.
+/// The gateway's dependencies on the rest of the process.
 pub(crate) struct GatewayParts<'a> {
     pub(crate) config: &'a Config,
     pub(crate) service: Arc<Service>,
     pub(crate) problems: &'a ProblemLibrary,
     pub(crate) records: &'a Records,
     pub(crate) gate: Arc<AdmissionGate>,
-    /// Called after packages came from another gateway, or were deleted there.
+    /// Called after packages are received from another gateway or deleted there.
     pub(crate) problems_changed: Arc<dyn Fn() + Send + Sync>,
 }
 
 impl Gateway {
-    /// Makes the log. Nothing runs yet.
+    /// Creates the gateway and its log without starting them.
     pub(crate) fn new(
         wire: Arc<Wire>,
         store: &Store,
@@ -92,10 +93,10 @@ impl Gateway {
         }
     }
 
-    /// Starts everything that keeps the replica at the end of the stream, and the housekeeping of the cluster.
+    /// Starts stream replication and cluster housekeeping.
     ///
     /// # Errors
-    /// When a thread cannot be started, or the cache of fetched files not be used.
+    /// Fails if a thread cannot be started or the download cache cannot be used.
     pub(crate) fn start(&self, parts: GatewayParts<'_>) -> anyhow::Result<()> {
         let wire = &self.wire;
         let (log, peers) = (self.log.clone(), wire.transfer(parts.config)?);
@@ -135,7 +136,7 @@ impl Gateway {
         self.start_intake(&parts)
     }
 
-    /// Lets what is uploaded to one gateway come to all.
+    /// Replicates uploaded packages between gateways.
     fn share_packages(
         &self,
         parts: &GatewayParts<'_>,
@@ -143,13 +144,13 @@ impl Gateway {
     ) -> anyhow::Result<()> {
         let Some(transfer) = peers else {
             tracing::warn!(
-                "cluster.secret_file is not set: packages uploaded to other gateways do not come here"
+                "cluster.secret_file is not set: packages uploaded to other gateways are not replicated here"
             );
             return Ok(());
         };
         if parts.config.cluster.listen.is_none() {
             tracing::warn!(
-                "cluster.listen is not set: packages uploaded here do not come to other gateways"
+                "cluster.listen is not set: packages uploaded here are not replicated to other gateways"
             );
         }
         let wire = &self.wire;
@@ -168,7 +169,7 @@ impl Gateway {
         })
     }
 
-    /// While the broker takes nothing, admission says so at once.
+    /// Makes admission reject submissions immediately while the broker is unreachable or blocked.
     fn watch_broker(&self, gate: Arc<AdmissionGate>) -> anyhow::Result<()> {
         let broker = self.wire.broker.clone();
         self.wire.part("broker-watch", move || {
@@ -180,9 +181,9 @@ impl Gateway {
                     gate.hold(match &now {
                         BrokerState::Up => None,
                         BrokerState::Blocked { reason } => {
-                            Some(format!("the broker takes no messages ({reason})"))
+                            Some(format!("the broker is not accepting messages ({reason})"))
                         }
-                        BrokerState::Down { .. } => Some("the broker is away".to_owned()),
+                        BrokerState::Down { .. } => Some("the broker is unreachable".to_owned()),
                     });
                     if now != BrokerState::Up {
                         tracing::warn!(?now, "submissions are refused until the broker is back");
@@ -215,19 +216,19 @@ impl Gateway {
         })
     }
 
-    /// Whether what is read here is what was known when the broker was last there. While that is away nobody knows more; who is behind a
-    /// broker that works is.
+    /// Whether this replica is up to date. Time during which the broker was unreachable does not
+    /// count as lag, because no gateway received newer events then.
     pub(crate) fn is_current(&self) -> bool {
         let behind = |lag: Duration| lag.saturating_sub(self.wire.broker.away_within(lag));
         self.log.lag().is_some_and(|lag| behind(lag) <= MAX_LAG)
     }
 
-    /// Takes no more submissions from other services.
+    /// Stops accepting submissions from the broker.
     pub(crate) fn stop_intake(&self) {
         self.stop_intake.send_replace(true);
     }
 
-    /// Tells whether this gateway leads, whenever it is asked.
+    /// Returns a function that reports whether this gateway is currently the leader.
     pub(crate) fn leads_now(&self) -> impl Fn() -> bool + Send + Sync + use<> {
         let (clock, leading) = (Arc::clone(&self.clock), self.leading.clone());
         move || {
@@ -237,7 +238,8 @@ impl Gateway {
     }
 }
 
-/// Where a submission goes, as far as can be told before its package is opened for judging.
+/// Returns a function that routes a submission using what is known before its package is opened for
+/// judging.
 fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
@@ -254,7 +256,7 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
 fn bounds(config: &Config) -> IntakeBounds {
     let most = usize::try_from(MOST_HANDED_IN).unwrap_or(usize::MAX);
     let mut bounds = IntakeBounds {
-        // How much a problem takes is asked when the message is read.
+        // The problem's own size limit is checked when the message is processed.
         source_bytes: config.http.max_source.bytes().max(most),
         files: config.http.max_files,
         ..IntakeBounds::default()

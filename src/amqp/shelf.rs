@@ -1,5 +1,7 @@
-//! What of problems is on a judgehost: its own packages, and those it fetched for jobs that name them. The library shows what it did
-//! before: in a process that is a gateway too, a job of another version is no reason to judge others with that one.
+//! The problem packages available to a judgehost: its own, and those fetched for jobs.
+//!
+//! Fetched packages are not added to the library. In a process that is also a gateway, a job for
+//! another version of a problem must not change the version used for other submissions.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -12,19 +14,20 @@ use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{self, Leniency, ProblemPackage};
 use parking_lot::Mutex;
 
-/// Fetched packages that stay open: more than the problems of any contest. The others stay in the cache and are opened again.
+/// The maximum number of fetched packages kept open, which is more than any contest has. Others
+/// stay in the cache and are reopened on demand.
 const MAX_OPEN: usize = 256;
 
-/// The shelf.
+/// A judgehost's own and fetched packages.
 pub(crate) struct LocalShelf {
     problems: ProblemLibrary,
     store: Option<Store>,
-    /// What was fetched, the latest last, with what keeps its files in the cache.
+    /// Fetched packages, newest last, each with the pin that keeps its files in the cache.
     open: Mutex<VecDeque<(Arc<ProblemPackage>, PinnedPackage)>>,
 }
 
 impl LocalShelf {
-    /// A shelf over a library, and over a store where this process has one.
+    /// Creates a shelf from the library and this process's store, if it has one.
     pub(crate) fn new(problems: ProblemLibrary, store: Option<Store>) -> Self {
         Self {
             problems,
@@ -33,7 +36,7 @@ impl LocalShelf {
         }
     }
 
-    /// A package that is open: of this version, or the latest.
+    /// Returns the open package with the given version, or the latest if `version` is `None`.
     fn at_hand(
         &self,
         problem: &ProblemId,
@@ -64,7 +67,7 @@ impl Shelf for LocalShelf {
         let open = self.at_hand(problem, package);
         match (open, package) {
             (None, Some(hash)) => {
-                // An upload may have taken its place.
+                // An upload may have replaced this version.
                 let found = self.problems.with_hash(hash);
                 found.map_err(|error| format!("package {hash}: {error}"))
             }
@@ -77,7 +80,7 @@ impl Shelf for LocalShelf {
         let loaded = loaded.map_err(|error| format!("package {}: {error}", package.hash()))?;
         if loaded.id != *problem {
             return Err(format!(
-                "package {} is of problem {}",
+                "package {} belongs to problem {}",
                 package.hash(),
                 loaded.id
             ));
@@ -88,7 +91,7 @@ impl Shelf for LocalShelf {
         let mut open = self.open.lock();
         open.push_back((Arc::new(loaded), package));
         if open.len() > MAX_OPEN {
-            // Files must stay as long as somebody judges with them.
+            // Only close a package that no judgement is using.
             let idle = |(package, _): &(Arc<ProblemPackage>, _)| Arc::strong_count(package) == 1;
             if let Some(oldest) = open.iter().take(MAX_OPEN).position(idle) {
                 open.remove(oldest);

@@ -1,4 +1,5 @@
-//! A process's wire: the broker, the names on it, what publishes, and the threads of everything else.
+//! A process's connection to the cluster: the broker, the topology, the publisher and the
+//! background threads.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,34 +22,36 @@ use tokio::sync::Notify;
 
 use crate::config::model::Config;
 
-/// How long replies that are on their way may take at the end.
+/// How long shutdown waits for pending replies to be published.
 const TELLING: Duration = Duration::from_secs(1);
-/// How long the threads may take to end.
+/// How long shutdown waits for the threads to stop.
 const ENDING: Duration = Duration::from_secs(2);
 
-/// The wire.
+/// The connection to the cluster.
 pub(crate) struct Wire {
     pub(crate) broker: Broker,
     pub(crate) topology: Topology,
     pub(crate) publisher: Publisher,
     pub(crate) members: Arc<Members>,
-    /// Lets the others hear at once what is new here.
+    /// Triggers an immediate announcement to the other members.
     pub(crate) speak: Arc<Notify>,
     pub(crate) name: String,
     pub(crate) closing: Closing,
-    /// What publishes and acknowledges lives here, apart from who judges and answers.
+    /// The runtime for publishing and acknowledging, separate from judging and request handling.
     runtime: Mutex<Option<Runtime>>,
     threads: Mutex<Vec<JoinHandle<()>>>,
-    /// Its cache belongs to one.
+    /// Created only once, because its cache directory must have a single owner.
     transfer: Mutex<Option<Transfer>>,
     pub(super) supervision: Supervision,
 }
 
 impl Wire {
-    /// Looks at the broker and begins to connect. A broker that is away only makes noise: it may come.
+    /// Checks the broker and starts connecting. An unreachable broker is only logged, because it
+    /// may become available later.
     ///
     /// # Errors
-    /// What will not mend itself: wrong URLs, credentials, certificates, another topology, a broker without streams.
+    /// Fails on permanent errors: invalid URLs, credentials or certificates, a conflicting
+    /// topology, or a broker without streams.
     pub(crate) async fn open(
         config: &Config,
         role: &str,
@@ -63,11 +66,11 @@ impl Wire {
                 version = facts.version,
                 node = facts.node,
                 queues = facts.queues,
-                "the broker is there"
+                "connected to the broker"
             ),
             Err(error) if may_pass(&error) => tracing::error!(
                 error = %format!("{:#}", anyhow::Error::from(error)),
-                "the broker cannot be used yet; what is here can be read, and the rest waits for it"
+                "the broker cannot be used yet; local data can be read, and other work waits for the broker"
             ),
             Err(error) => return Err(error).context("the broker cannot be used (amqp.urls)"),
         }
@@ -76,7 +79,7 @@ impl Wire {
             .thread_name("amqp")
             .enable_all()
             .build()
-            .context("failed to start the threads that publish")?;
+            .context("failed to start the publisher threads")?;
         let publisher = {
             let _entered = runtime.enter();
             runtime.spawn(broker.clone().keep_watch(topology.clone()));
@@ -98,10 +101,10 @@ impl Wire {
         })
     }
 
-    /// Starts a part on a thread of its own.
+    /// Starts a task on its own supervised thread.
     ///
     /// # Errors
-    /// When the operating system refuses it.
+    /// Fails if the thread cannot be created.
     pub(crate) fn part<F>(
         &self,
         name: &'static str,
@@ -116,17 +119,17 @@ impl Wire {
         Ok(())
     }
 
-    /// Runs `make` where what publishes lives.
+    /// Runs `make` in the context of the publisher's runtime.
     pub(crate) fn enter<T>(&self, make: impl FnOnce() -> T) -> T {
         let runtime = self.runtime.lock();
         let _entered = runtime.as_ref().map(Runtime::enter);
         make()
     }
 
-    /// Begins to say who one is and to listen to the others.
+    /// Starts announcing this process and listening to the other members.
     ///
     /// # Errors
-    /// As [`Wire::part`].
+    /// See [`Wire::part`].
     pub(crate) fn be_heard(
         &self,
         announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
@@ -146,10 +149,10 @@ impl Wire {
         self.part("live", move || announce_and_listen(parts.clone()))
     }
 
-    /// What fetches from gateways, where a secret is configured.
+    /// Returns the client that downloads from gateways, if a cluster secret is configured.
     ///
     /// # Errors
-    /// When the secret or the cache cannot be used.
+    /// Fails if the secret or the cache cannot be used.
     pub(crate) fn transfer(&self, config: &Config) -> anyhow::Result<Option<Transfer>> {
         let Some(secret) = secret(config)? else {
             return Ok(None);
@@ -167,7 +170,7 @@ impl Wire {
         Ok(made.clone())
     }
 
-    /// Ends all parts and the connections. Blocks for a moment.
+    /// Stops all tasks and closes the connections. Blocks briefly.
     pub(crate) fn close(&self) {
         self.closing.close();
         let began = std::time::Instant::now();
@@ -176,10 +179,10 @@ impl Wire {
             std::thread::sleep(Duration::from_millis(10));
         }
         if let Some(runtime) = self.runtime.lock().take() {
-            // Whoever waits for a reply is told it before this process is gone.
+            // Publish pending replies before the process exits.
             let told = async { tokio::time::timeout(TELLING, self.publisher.told()).await };
             if runtime.block_on(told).is_err() {
-                tracing::warn!("the broker did not take every reply in time");
+                tracing::warn!("the broker did not confirm all replies in time");
             }
             runtime.shutdown_background();
         }
@@ -195,10 +198,10 @@ impl Drop for Wire {
     }
 }
 
-/// The secret of the cluster, where one is configured, with the one that only gateways have.
+/// Loads the cluster secret, if configured, together with the gateway-only secret.
 ///
 /// # Errors
-/// When a file cannot be used.
+/// Fails if a secret file cannot be used.
 pub(crate) fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
     let cluster = &config.cluster;
     let read = |file: &Path, key: &'static str| {
@@ -214,10 +217,10 @@ pub(crate) fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>
     })
 }
 
-/// Whose password and which certificates.
+/// Builds the broker configuration, including credentials and certificates.
 ///
 /// # Errors
-/// When a URL or a file cannot be used.
+/// Fails if a URL or a file cannot be used.
 pub(crate) fn broker_config(
     config: &Config,
     role: &str,
@@ -241,7 +244,7 @@ pub(crate) fn broker_config(
     Ok(broker)
 }
 
-/// Whether it may be better in a moment without anybody doing anything about the configuration.
+/// Whether an error may be transient, so that it can clear without a configuration change.
 fn may_pass(error: &BrokerError) -> bool {
     matches!(
         error,

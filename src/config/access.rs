@@ -1,4 +1,4 @@
-//! The keys that say how callers prove who they are, and what can be wrong with them.
+//! Authentication and TLS settings, and their validation.
 
 use std::collections::BTreeMap;
 
@@ -9,15 +9,15 @@ use serde::{Deserialize, Serialize};
 
 use super::units::Span;
 
-/// Who may what, once there are accounts.
+/// Access control settings. They apply once accounts exist.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Access {
-    /// Whether the public may read problems that are in no contest.
+    /// Whether anonymous users may read problems that belong to no contest.
     pub(crate) public_problems: bool,
-    /// How long a browser stays signed in.
+    /// Lifetime of a browser session.
     pub(crate) session_lifetime: Span,
-    /// [Whose tokens are believed](access.md#tokens).
+    /// [Trusted JWT issuers](../guides/access.md#tokens).
     pub(crate) issuers: Vec<Issuer>,
 }
 
@@ -31,32 +31,32 @@ impl Default for Access {
     }
 }
 
-/// Somebody who signs tokens for the users of one tenant.
+/// An issuer of JWTs for the users of one tenant.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Issuer {
-    /// The claim `iss`.
+    /// The required `iss` claim.
     pub(crate) issuer: String,
-    /// What the claim `aud` must name.
+    /// The audience that the `aud` claim must contain.
     pub(crate) audience: String,
-    /// Whose users they are.
+    /// The tenant of the issuer's users.
     pub(crate) tenant: String,
-    /// A file with a set of keys (RFC 7517).
+    /// A file with a JSON Web Key Set (RFC 7517).
     pub(crate) jwks_file: Option<PathBuf>,
     /// A file with the secret for HS256.
     pub(crate) secret_file: Option<PathBuf>,
-    /// Public keys, with the members that they have in such a set.
+    /// Inline public keys, in JSON Web Key format.
     #[serde(default)]
     pub(crate) keys: Vec<BTreeMap<String, String>>,
 }
 
-/// The certificate of the listener.
+/// The TLS certificate of the HTTP server.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Tls {
-    /// PEM file with the chain; empty: plain HTTP.
+    /// PEM file with the certificate chain. Empty: plain HTTP.
     pub(crate) certificate: PathBuf,
-    /// PEM file with its private key.
+    /// PEM file with the private key.
     pub(crate) key: PathBuf,
 }
 
@@ -75,6 +75,6 @@ impl Issuer {
         self.keys
             .iter()
             .any(is_secret)
-            .then_some("only public keys may stand here; a secret belongs into secret_file")
+            .then_some("only public keys are allowed in keys; put a secret in secret_file")
     }
 }

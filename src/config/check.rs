@@ -1,4 +1,4 @@
-//! Values that have the right form and still cannot be meant.
+//! Validates values that have the right type but are out of range or inconsistent.
 
 use super::access::{Issuer, network};
 use super::check_pools;
@@ -6,7 +6,7 @@ use super::cluster;
 use super::machine::Machine;
 use super::model::{Config, is_factor};
 
-/// Every such value: its key, and what is wrong.
+/// Returns the key and error message of every invalid value.
 pub(crate) fn problems(config: &Config, machine: &Machine) -> Vec<(String, String)> {
     let mut found = Found::default();
     http(config, &mut found);
@@ -18,41 +18,41 @@ pub(crate) fn problems(config: &Config, machine: &Machine) -> Vec<(String, Strin
     found.must(
         is_factor(config.judging.time_factor),
         "judging.time_factor",
-        "between 0.01 and 1000",
+        "must be between 0.01 and 1000",
     );
     found.must(
         config.judging.factors().is_some(),
         "judging.language_factors",
-        "LANGUAGE=FACTOR, the factor between 0.01 and 1000",
+        "expected LANGUAGE=FACTOR, with FACTOR between 0.01 and 1000",
     );
     check_pools::pools(&config.pools, machine, &mut found);
     cluster::problems(&config.amqp, &config.cluster, &mut found);
     found.must(
         config.store.cache.0 >= 1 << 20,
         "store.cache",
-        "at least 1MiB",
+        "must be at least 1MiB",
     );
     found.must(
         config.retention.every_seconds >= 1,
         "retention.every_seconds",
-        "at least 1",
+        "must be at least 1",
     );
     found.0
 }
 
-/// What was found so far.
+/// The errors found so far.
 #[derive(Default)]
 pub(super) struct Found(pub(super) Vec<(String, String)>);
 
 impl Found {
-    /// Notes `problem` of `key` unless something holds.
+    /// Records `problem` for `key` unless `holds` is true.
     pub(super) fn must(&mut self, holds: bool, key: &str, problem: &str) {
         if !holds {
             self.0.push((key.to_owned(), problem.to_owned()));
         }
     }
 
-    /// Notes a problem.
+    /// Records an error.
     pub(super) fn add(&mut self, key: String, problem: String) {
         self.0.push((key, problem));
     }
@@ -61,23 +61,23 @@ impl Found {
 fn http(config: &Config, found: &mut Found) {
     let http = &config.http;
 
-    found.must(http.workers <= 256, "http.workers", "at most 256");
+    found.must(http.workers <= 256, "http.workers", "must be at most 256");
     found.must(
         http.max_connections >= 1,
         "http.max_connections",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         !http.request_timeout.0.is_zero(),
         "http.request_timeout",
-        "more than zero",
+        "must be more than zero",
     );
     let files = (1..=64).contains(&http.max_files);
-    found.must(files, "http.max_files", "between 1 and 64");
+    found.must(files, "http.max_files", "must be between 1 and 64");
     found.must(
         http.max_source.0 >= 1,
         "http.max_source",
-        "at least one byte",
+        "must be at least one byte",
     );
     let room = http.max_body >= http.max_source;
     found.must(
@@ -89,7 +89,7 @@ fn http(config: &Config, found: &mut Found) {
     found.must(
         origins,
         "http.allowed_origins",
-        "an origin is scheme://host[:port], nothing after it",
+        "expected origins of the form scheme://host[:port], without a path",
     );
 }
 
@@ -99,22 +99,22 @@ fn access(config: &Config, found: &mut Found) {
     found.must(
         url.is_empty() || url.starts_with("http") && is_origin(url),
         "http.public_url",
-        "https://host[:port], nothing after it",
+        "expected https://host[:port], without a path",
     );
     found.must(
         http.trusted_proxies.iter().all(|it| network(it).is_some()),
         "http.trusted_proxies",
-        "addresses or networks: 127.0.0.1, 10.0.0.0/8",
+        "expected addresses or networks, such as 127.0.0.1, 10.0.0.0/8",
     );
     found.must(
         http.tls.is_on() != http.tls.key.as_os_str().is_empty(),
         "http.tls.key",
-        "it and http.tls.certificate come together",
+        "must be set together with http.tls.certificate",
     );
     found.must(
         !access.session_lifetime.0.is_zero(),
         "access.session_lifetime",
-        "more than zero",
+        "must be more than zero",
     );
     for mistake in access.issuers.iter().filter_map(Issuer::mistake) {
         found.must(false, "access.issuers", mistake);
@@ -126,32 +126,32 @@ fn websocket(config: &Config, found: &mut Found) {
     found.must(
         websocket.max_sessions >= 1,
         "websocket.max_sessions",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         websocket.max_frame.0 >= 256,
         "websocket.max_frame",
-        "at least 256 bytes",
+        "must be at least 256 bytes",
     );
     found.must(
         websocket.inbound_burst >= 1,
         "websocket.inbound_burst",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         websocket.inbound_per_second >= 1,
         "websocket.inbound_per_second",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         !websocket.ping_interval.0.is_zero(),
         "websocket.ping_interval",
-        "more than zero",
+        "must be more than zero",
     );
     found.must(
         !websocket.user_timeout.0.is_zero(),
         "websocket.user_timeout",
-        "more than zero",
+        "must be more than zero",
     );
 }
 
@@ -169,9 +169,9 @@ fn admission(config: &Config, found: &mut Found) {
             "admission.address_bucket.refill_per_second",
         ),
     ] {
-        found.must(bucket.burst >= 1, burst, "at least 1");
+        found.must(bucket.burst >= 1, burst, "must be at least 1");
         let refills = bucket.refill_per_second.is_finite() && bucket.refill_per_second > 0.0;
-        found.must(refills, refill, "more than zero");
+        found.must(refills, refill, "must be more than zero");
     }
     let ordered = admission.shedding.low_water < admission.shedding.high_water;
     found.must(
@@ -182,22 +182,22 @@ fn admission(config: &Config, found: &mut Found) {
     found.must(
         admission.breaker.failures >= 1,
         "admission.breaker.failures",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         admission.breaker.open_seconds >= 1,
         "admission.breaker.open_seconds",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         admission.store_timeout_seconds >= 1,
         "admission.store_timeout_seconds",
-        "at least 1",
+        "must be at least 1",
     );
     found.must(
         admission.remembered_clients >= 1,
         "admission.remembered_clients",
-        "at least 1",
+        "must be at least 1",
     );
 }
 

@@ -1,4 +1,5 @@
-//! Pools that cannot be: back ends without what they are made of, budgets beyond the machine, chains that lead nowhere.
+//! Validates the pools: required backend settings, budgets that exceed the machine, and invalid
+//! fallback chains.
 
 use std::path::Path;
 
@@ -9,18 +10,18 @@ use super::machine::Machine;
 use super::pools::{KINDS, Pool, Pools, WallKind};
 use super::units::Size;
 
-/// More slots than anybody has CPUs.
+/// Upper bound on slots, chosen to exceed any realistic CPU count.
 const MOST_SLOTS: u32 = 1_024;
-/// Less than any program starts with.
+/// Lower bound on memory limits. No program starts with less.
 const LEAST_MEMORY: u64 = 4 << 20;
 
-/// Notes everything that is wrong with the pools on `machine`.
+/// Records every error in the pool settings, given the resources of `machine`.
 pub(super) fn pools(pools: &Pools, machine: &Machine, found: &mut Found) {
     for kind in KINDS {
         one(kind, pools.of(kind), machine, found);
     }
     if pools.on().next().is_none() {
-        let walls = "every pool is off: nothing would ever be judged; set a wall, usually native";
+        let walls = "every pool is off, so nothing can be judged; set a sandbox backend, usually native";
         found.must(false, "pools.container.wall", walls);
     }
     sums(pools, machine, found);
@@ -33,22 +34,22 @@ pub(super) fn pools(pools: &Pools, machine: &Machine, found: &mut Found) {
     found.must(
         pools.demands().is_some(),
         "pools.cpu_demand",
-        "LANGUAGE=CPUS, the CPUs between 0.001 and 1024",
+        "expected LANGUAGE=CPUS, with CPUS between 0.001 and 1024",
     );
     found.must(
         pools.health_check.0.as_secs() >= 1,
         "pools.health_check",
-        "at least 1s",
+        "must be at least 1s",
     );
     found.must(
         pools.autoscale.every.0.as_millis() >= 100,
         "pools.autoscale.every",
-        "at least 100ms",
+        "must be at least 100ms",
     );
     found.must(
         !pools.autoscale.slo.0.is_zero(),
         "pools.autoscale.slo",
-        "more than zero",
+        "must be more than zero",
     );
 }
 
@@ -66,7 +67,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
             false,
             "wall",
             &format!(
-                "the {} wall makes no {} pool: {} or off",
+                "the {} backend cannot be used for the {} pool: use {} or off",
                 pool.wall.name(),
                 kind.name(),
                 names.join(", ")
@@ -76,7 +77,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
     must(
         (1..=MOST_SLOTS).contains(&pool.max_concurrent),
         "max_concurrent",
-        "between 1 and 1024",
+        "must be between 1 and 1024",
     );
     must(
         pool.min <= pool.max_concurrent,
@@ -97,7 +98,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
     must(
         pool.run_memory.0 >= LEAST_MEMORY,
         "run_memory",
-        "at least 4MiB",
+        "must be at least 4MiB",
     );
     must(
         pool.max_run_memory >= pool.run_memory,
@@ -107,7 +108,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
     must(
         !pool.max_run_cpu.0.is_zero(),
         "max_run_cpu",
-        "more than zero",
+        "must be more than zero",
     );
     if pool.wall == WallKind::Off {
         return;
@@ -138,7 +139,7 @@ fn budgets(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
     must(
         pool.memory_budget.0 == 0 || pool.memory_budget.0 >= LEAST_MEMORY,
         "memory_budget",
-        "at least 4MiB, or 0 for what this machine has to spare",
+        "must be at least 4MiB, or 0 to use all available memory",
     );
     must(
         pool.cpu_budget <= machine.cpu_count(),
@@ -151,7 +152,8 @@ fn budgets(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
     );
 }
 
-/// What a run or a compiler may have, where somebody said so or where a sandbox takes it whole.
+/// Checks the memory limits of runs and compilers if they were changed or if the backend reserves
+/// the full amount per sandbox.
 fn sandboxes(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &str)) {
     let usual = Pool::default();
     for (name, asked, usual) in [
@@ -162,7 +164,8 @@ fn sandboxes(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &
             usual.max_compile_memory,
         ),
     ] {
-        // With light back ends the usual number is a bound like any other: budgets are what holds.
+        // Lightweight backends reserve nothing, so the default is only an upper bound and the
+        // budgets limit actual use.
         let asked_for = !pool.wall.is_light() || asked != usual;
         must(
             !asked_for || asked.0 <= machine.for_programs(),
@@ -180,12 +183,12 @@ fn docker(pool: &Pool, must: &mut impl FnMut(bool, &str, &str)) {
     must(
         ["runc", "runsc"].contains(&pool.runtime.as_str()),
         "runtime",
-        &format!("unknown runtime {:?}: runc or runsc", pool.runtime),
+        &format!("unknown runtime {:?}: use runc or runsc", pool.runtime),
     );
     let problem = if pool.image.is_empty() {
-        "the docker wall needs an image; deploy/images/build makes one and prints its id"
+        "the docker backend needs an image; deploy/images/build builds one and prints its id"
     } else {
-        "an image is pinned: sha256:... or NAME@sha256:..., 64 hexadecimal digits"
+        "the image must be pinned by digest: sha256:... or NAME@sha256:..., with 64 hexadecimal digits"
     };
     must(is_pinned(&pool.image), "image", problem);
 }
@@ -199,7 +202,7 @@ fn microvm(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
     ] {
         if path.as_os_str().is_empty() {
             let problem =
-                format!("the microvm wall needs it; deploy/microvm/build makes one: set {name}");
+                format!("the microvm backend needs it; build it with deploy/microvm/build and set {name}");
             must(false, name, &problem);
         } else {
             file(path, name, must);
@@ -211,17 +214,18 @@ fn microvm(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
     must(
         pool.time_factor == 0.0 || (1.0..=1_000.0).contains(&pool.time_factor),
         "time_factor",
-        "between 1 and 1000, or 0 to have it measured",
+        "must be between 1 and 1000, or 0 to measure it automatically",
     );
     must(
         !pool.qemu.is_empty(),
         "qemu",
-        "the name or path of the emulator",
+        "must be the name or path of the QEMU executable",
     );
 }
 
-/// A virtual machine holds its memory whole, and a problem with a validator of its own takes a second one beside the program's: with
-/// less than that the pool would use more than it is said to.
+/// Checks that two virtual machines fit into the budget. Each reserves its full memory, and a
+/// problem with a custom validator needs a second one. With a smaller budget the pool would exceed
+/// it.
 fn machines(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &str)) {
     let both = pool.whole_sandbox().saturating_mul(2);
     let (name, budget) = match pool.memory_budget.0 {
@@ -229,15 +233,15 @@ fn machines(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &s
         budget => ("memory_budget", budget),
     };
     let problem = format!(
-        "a problem with its own validator takes two machines, {} together, and there are {} for them: \
-         give more, or make max_run_memory and max_compile_memory smaller",
+        "a problem with a custom validator needs two virtual machines, {} together, but there are {} available: \
+         raise the budget, or lower max_run_memory and max_compile_memory",
         mebibytes(both),
         mebibytes(budget)
     );
     must(both <= budget, name, &problem);
 }
 
-/// A file that is named must be there.
+/// Checks that a configured file exists.
 fn file(path: &Path, name: &str, must: &mut impl FnMut(bool, &str, &str)) {
     must(
         path.is_file(),
@@ -246,7 +250,7 @@ fn file(path: &Path, name: &str, must: &mut impl FnMut(bool, &str, &str)) {
     );
 }
 
-/// Whether an image is named by what is in it.
+/// Whether an image is referenced by its digest.
 fn is_pinned(image: &str) -> bool {
     let digest = image.rsplit_once('@').map_or(image, |(_, digest)| digest);
     digest
@@ -254,7 +258,7 @@ fn is_pinned(image: &str) -> bool {
         .is_some_and(|hex| hex.len() == 64 && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// What all pools together ask for.
+/// Checks the combined budgets of all pools.
 fn sums(pools: &Pools, machine: &Machine, found: &mut Found) {
     let on: Vec<(PoolKind, &Pool)> = pools.on().collect();
     let memory: u64 = on.iter().map(|(_, pool)| pool.memory_budget.0).sum();
@@ -344,7 +348,7 @@ mod tests {
             },
             &[
                 ("pools.container.image", "pinned"),
-                ("pools.trusted.wall", "makes no trusted pool"),
+                ("pools.trusted.wall", "cannot be used for the trusted pool"),
             ],
         );
         check(
@@ -387,7 +391,7 @@ mod tests {
             },
             &[("pools.container.max_compile_memory", "7GiB of 8GiB")],
         );
-        // What is off uses nothing.
+        // A disabled pool uses no resources.
         check(|pools| pools.microvm.memory_budget = Size(9 * GIB), &[]);
     }
 
@@ -417,7 +421,7 @@ mod tests {
         let key = "pools.microvm.memory_budget";
         budget(4 * GIB, 2 * GIB, &[(key, "4480MiB together")]);
         budget(GIB, 2 * GIB, &[(key, "there are 1GiB")]);
-        // Without a budget of its own it has the machine's memory.
+        // Without its own budget, the pool may use the machine's memory.
         let key = "pools.microvm.max_run_memory";
         budget(0, 4 * GIB, &[(key, "there are 7GiB")]);
     }

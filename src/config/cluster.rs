@@ -1,4 +1,4 @@
-//! The keys of a cluster: where the broker is, and who one is among the others.
+//! Cluster settings: the RabbitMQ connection and this process's identity in the cluster.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -10,27 +10,27 @@ use super::check::Found;
 use super::model::one_or_many;
 use super::units::{Size, parse_address};
 
-/// The broker.
+/// RabbitMQ settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Amqp {
-    /// Nodes of the broker: `amqp://user:password@host:5672/vhost`, or `amqps://`. Empty: no cluster. Shown without secrets.
+    /// RabbitMQ node URLs: `amqp://user:password@host:5672/vhost` or `amqps://`. Empty: no cluster.
+    /// Passwords are redacted in output.
     #[serde(deserialize_with = "one_or_many", serialize_with = "without_secrets")]
     pub(crate) urls: Vec<String>,
-    /// A file with the password, in place of the one in the URLs.
+    /// File containing the password. Overrides the password in the URLs.
     pub(crate) password_file: PathBuf,
-    /// The certificate authority that signed the broker's certificate, PEM. Empty: those of this machine.
+    /// PEM file with the CA certificate for the broker. Empty: use the system's CA certificates.
     pub(crate) ca_file: PathBuf,
-    /// What the name of every exchange and queue begins with.
+    /// Name prefix of all exchanges and queues.
     pub(crate) prefix: String,
-    /// Users of the broker that may submit for other tenants (header `x-gavel-tenant`).
+    /// RabbitMQ users that may submit for other tenants (header `x-gavel-tenant`).
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) trusted_producers: Vec<String>,
-    /// The highest priority that messages of a user of the broker may have, `USER=normal` or `USER=low`; those of others may be
-    /// `high`.
+    /// Maximum priority per RabbitMQ user: `USER=normal` or `USER=low`. Other users may use `high`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) producer_priorities: Vec<String>,
-    /// Queues that a user of the broker may have replies sent to besides its own, `USER=BEGINNING` of their names.
+    /// Additional reply queues that a RabbitMQ user may specify, by name prefix: `USER=PREFIX`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) producer_replies: Vec<String>,
 }
@@ -49,27 +49,31 @@ impl Default for Amqp {
     }
 }
 
-/// Who one is among the others, and how they talk.
+/// This process's identity in the cluster, and how members communicate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Cluster {
-    /// The name of this process, unique among those of its role. Empty: the machine's.
+    /// Name of this process, unique within its role. Empty: the hostname.
     pub(crate) name: String,
-    /// Gateways: where judgehosts and other gateways fetch packages; port 0 picks a free one. Needs `cluster.secret_file`.
+    /// Gateways: address that serves packages to judgehosts and other gateways. Port 0 picks a free
+    /// port. Requires `cluster.secret_file`.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub(crate) listen: Option<SocketAddr>,
-    /// Gateways: the URL of that listener as others reach it. Empty: made from `cluster.listen`.
+    /// Gateways: URL at which other members reach that address. Empty: derived from
+    /// `cluster.listen`.
     pub(crate) advertise: String,
-    /// A file with the secret that gateways and judgehosts share, at least 16 characters.
+    /// File containing the secret shared by gateways and judgehosts, at least 16 characters.
     pub(crate) secret_file: PathBuf,
-    /// Gateways: a file with another secret, which judgehosts do not have, for snapshots. Empty: the same secret.
+    /// Gateways: file containing a second secret, unknown to judgehosts, that protects snapshots.
+    /// Empty: use the shared secret.
     pub(crate) gateway_secret_file: PathBuf,
-    /// Judgehosts: gateways to ask besides those that announce themselves, `http://host:port`.
+    /// Judgehosts: gateway URLs (`http://host:port`) to use in addition to those that are
+    /// announced.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) gateways: Vec<String>,
-    /// Disk space for packages on their way and for those that judgehosts fetched.
+    /// Disk space for packages in transit and packages fetched by judgehosts.
     pub(crate) package_cache: Size,
-    /// Judgehosts: where `/healthz`, `/readyz` and `/metrics` are answered. Empty: nowhere.
+    /// Judgehosts: address that serves `/healthz`, `/readyz` and `/metrics`. Empty: disabled.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub(crate) health: Option<SocketAddr>,
 }
@@ -90,12 +94,12 @@ impl Default for Cluster {
 }
 
 impl Amqp {
-    /// Whether there is a cluster.
+    /// Whether a cluster is configured.
     pub(crate) fn is_on(&self) -> bool {
         !self.urls.is_empty()
     }
 
-    /// The highest priority of each producer that has one of its own; `None` when an entry is none.
+    /// Returns the maximum priority of each listed producer, or `None` if an entry is invalid.
     pub(crate) fn highest_priorities(&self) -> Option<Vec<(String, Priority)>> {
         let read = |(user, word): (String, String)| {
             let priority = match word.as_str() {
@@ -110,8 +114,8 @@ impl Amqp {
         entries.map(|entry| read(of_user(entry)?)).collect()
     }
 
-    /// Beginnings of the names of queues, each with the producer that may have replies sent there; `None` when an entry is none, or would
-    /// let a producer have something sent among the jobs.
+    /// Returns each producer with a queue name prefix that it may use for replies. Returns `None`
+    /// if an entry is invalid or would let a producer send replies to the cluster's own queues.
     pub(crate) fn reply_queues(&self) -> Option<Vec<(String, String)>> {
         let is_foreign =
             |name: &str| !self.prefix.starts_with(name) && !name.starts_with(&self.prefix);
@@ -121,14 +125,14 @@ impl Amqp {
     }
 }
 
-/// The two sides of `USER=VALUE`.
+/// Splits `USER=VALUE`.
 fn of_user(entry: &str) -> Option<(String, String)> {
     let (user, value) = entry.split_once('=')?;
     let (user, value) = (user.trim(), value.trim());
     (!user.is_empty() && !value.is_empty()).then(|| (user.to_owned(), value.to_owned()))
 }
 
-/// What cannot be meant.
+/// Validates the `[amqp]` and `[cluster]` sections.
 pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
     for url in &amqp.urls {
         if let Err(error) = ::cluster::broker::NodeUrl::parse(url) {
@@ -139,44 +143,44 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
     found.must(
         !amqp.prefix.is_empty() && amqp.prefix.bytes().all(sound) && amqp.prefix.len() <= 64,
         "amqp.prefix",
-        "1 to 64 letters, digits, '.', '-' and '_'",
+        "must be 1 to 64 letters, digits, '.', '-' and '_'",
     );
     found.must(
         amqp.highest_priorities().is_some(),
         "amqp.producer_priorities",
-        "USER=high, USER=normal or USER=low",
+        "expected USER=high, USER=normal or USER=low",
     );
     found.must(
         amqp.reply_queues().is_some(),
         "amqp.producer_replies",
-        "USER=BEGINNING, the beginning of names of queues that are not the cluster's own",
+        "expected USER=PREFIX, with a queue name prefix that does not overlap amqp.prefix",
     );
     found.must(
         cluster.name.bytes().all(sound) && cluster.name.len() <= 128,
         "cluster.name",
-        "at most 128 letters, digits, '.', '-' and '_'",
+        "must be at most 128 letters, digits, '.', '-' and '_'",
     );
     found.must(
         cluster.listen.is_none() || !cluster.secret_file.as_os_str().is_empty(),
         "cluster.secret_file",
-        "names the file with the cluster's secret: without one anybody who reaches cluster.listen could read the problems",
+        "must be set when cluster.listen is set: without a secret, anyone who can connect could read the problems",
     );
     let is_named = |file: &PathBuf| !file.as_os_str().is_empty();
     found.must(
         !is_named(&cluster.gateway_secret_file) || is_named(&cluster.secret_file),
         "cluster.gateway_secret_file",
-        "comes beside cluster.secret_file, which judgehosts have too",
+        "requires cluster.secret_file, the secret shared with judgehosts",
     );
     let is_url = |url: &String| url.starts_with("http://") || url.starts_with("https://");
     found.must(
         cluster.gateways.iter().all(is_url),
         "cluster.gateways",
-        "URLs like http://gateway:8081",
+        "expected URLs like http://gateway:8081",
     );
     found.must(
         cluster.advertise.is_empty() || is_url(&cluster.advertise),
         "cluster.advertise",
-        "a URL like http://gateway:8081",
+        "expected a URL like http://gateway:8081",
     );
 }
 

@@ -1,14 +1,16 @@
-//! Answers that contestants could read: a back end that shows programs parts of this host must not find testcases or submissions there.
+//! Checks that contestants cannot read testcases or submissions through the host directories that a
+//! sandbox backend mounts.
 
 use std::path::{Path, PathBuf};
 
 use super::layers::{Mistake, Mistakes};
 use super::model::Config;
 
-/// Holds the directories of packages and data against those that programs see, links resolved.
+/// Checks the package and data directories against the directories visible in sandboxes, after
+/// resolving symlinks.
 ///
 /// # Errors
-/// Every one that lies in such a directory, with the line to change.
+/// Returns an error, with the line to change, for each directory that is visible in a sandbox.
 pub(crate) fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), Mistakes> {
     let problems = config.paths.problems.iter();
     let secret = problems.map(|path| ("paths.problems", path));
@@ -18,7 +20,7 @@ pub(crate) fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), Mistakes
             let real = real(path);
             let tree = shown.iter().find(|tree| real.starts_with(tree))?;
             let problem = format!(
-                "{} lies in {}, which programs see: contestants could read the answers",
+                "{} is inside {}, which is visible in sandboxes, so contestants could read the answers; move it elsewhere",
                 real.display(),
                 tree.display()
             );
@@ -36,7 +38,7 @@ pub(crate) fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), Mistakes
     }
 }
 
-/// Where a path leads; what is not there yet will be below what is.
+/// Resolves symlinks in the part of `path` that exists, and appends the remainder.
 fn real(path: &Path) -> PathBuf {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let there = path

@@ -1,8 +1,9 @@
-//! The settings of Judge0 under their own names, so that a site can bring its lines along. They are what `/config_info` shows.
+//! Judge0's settings under their original names, so that a site can reuse its `judge0.conf`.
+//! `/config_info` returns them.
 
 use serde_json::{Value, json};
 
-/// Those of 1.13.1, but for the network and a longer queue.
+/// The defaults of Judge0 1.13.1, except for the network settings and a longer queue.
 const DEFAULTS: &str = r#"{
     "maintenance_mode": false, "maintenance_message": "Judge0 is currently in maintenance.", "disable_implicit_base64_encoding": true,
     "enable_wait_result": true, "enable_compiler_options": true, "allowed_languages_for_compile_options": [],
@@ -19,7 +20,7 @@ const DEFAULTS: &str = r#"{
     "submission_cache_duration": 1.0, "use_docs_as_homepage": false
 }"#;
 
-/// Shown because clients need them, and without effect.
+/// Settings that have no effect. They are reported because clients expect them.
 const FIXED: [&str; 7] = [
     "enable_network",
     "allow_enable_network",
@@ -30,15 +31,15 @@ const FIXED: [&str; 7] = [
     "use_docs_as_homepage",
 ];
 
-/// An object with every setting, each of the type of its default.
+/// A JSON object with every setting. Each value has the type of its default.
 pub(crate) struct Settings(pub(crate) Value);
 
 impl Settings {
-    /// The defaults with these lines of `NAME=VALUE`; as there, an empty value leaves the default.
+    /// Applies `NAME=VALUE` lines to the defaults. As in Judge0, an empty value keeps the default.
     pub(crate) fn read(lines: &[String]) -> Result<Self, String> {
         let mut all: Value = serde_json::from_str(DEFAULTS).expect("the defaults are JSON");
         for line in lines {
-            let (given, text) = line.split_once('=').ok_or("each is NAME=VALUE")?;
+            let (given, text) = line.split_once('=').ok_or("expected NAME=VALUE")?;
             let name = given
                 .trim()
                 .to_lowercase()

@@ -1,6 +1,8 @@
-//! Merges the layers defaults < file < `GAVEL_*` < flags, and collects every mistake with its key and its source.
+//! Merges the configuration layers (defaults < file < `GAVEL_*` < flags) and collects every error
+//! with its key and source.
 //!
-//! serde stops at the first mistake, so each value that did not come from the defaults is tried alone on top of them first.
+//! serde stops at the first error, so each value that overrides a default is first validated
+//! separately.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -15,7 +17,8 @@ use super::places::Places;
 use super::pools::{KINDS, WallKind};
 use super::{check, lines, renamed};
 
-/// Variables with our prefix that are no configuration keys: they belong to the client commands and to logging.
+/// Variables that have the `GAVEL_` prefix but are not configuration keys. The client commands and
+/// logging use them.
 const FOREIGN_VARIABLES: [&str; 6] = [
     "GAVEL_CONFIG",
     "GAVEL_KEY",
@@ -25,7 +28,7 @@ const FOREIGN_VARIABLES: [&str; 6] = [
     "GAVEL_LOG",
 ];
 
-/// Short names for what is set most often.
+/// Short aliases for the most frequently set variables.
 const SHORT_VARIABLES: [(&str, &str); 4] = [
     ("GAVEL_LISTEN", "http.listen"),
     ("GAVEL_DATA", "paths.data"),
@@ -33,28 +36,29 @@ const SHORT_VARIABLES: [(&str, &str); 4] = [
     ("GAVEL_CONTESTS", "paths.contests"),
 ];
 
-/// The file read when none is named and it exists.
+/// The file that is read, if it exists, when no file is specified.
 const DEFAULT_FILE: &str = "gavel.toml";
 
-/// What is wrong with a configuration, all of it.
+/// All errors found in a configuration.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Mistakes(pub(crate) Vec<Mistake>);
 
-/// One wrong value.
+/// One invalid value.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Mistake {
     /// The key in dotted form: `http.listen`.
     pub(crate) key: String,
-    /// Where the value came from: `gavel.toml:12`, `environment variable GAVEL_HTTP_LISTEN`, `flag --listen`.
+    /// Where the value came from: `gavel.toml:12`, `environment variable GAVEL_HTTP_LISTEN`,
+    /// `flag --listen`.
     pub(crate) source: String,
-    /// What is wrong with it, without the value itself.
+    /// A description of the error, without the value itself.
     pub(crate) problem: String,
 }
 
 impl fmt::Display for Mistakes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let plural = if self.0.len() == 1 { "" } else { "s" };
-        write!(f, "{} mistake{plural} in the configuration", self.0.len())?;
+        write!(f, "{} error{plural} in the configuration", self.0.len())?;
         for mistake in &self.0 {
             write!(
                 f,
@@ -68,26 +72,26 @@ impl fmt::Display for Mistakes {
 
 impl std::error::Error for Mistakes {}
 
-/// Where values may come from, besides the defaults.
+/// The sources of values that override the defaults.
 #[derive(Debug, Default)]
 pub(crate) struct Sources {
-    /// A file that must exist; without it `gavel.toml` is read when it exists.
+    /// A file that must exist. If `None`, `gavel.toml` is read if it exists.
     pub(crate) file: Option<PathBuf>,
-    /// The environment.
+    /// The environment variables.
     pub(crate) environment: Vec<(String, String)>,
     /// Flags: name as typed (`--listen`), key, value.
     pub(crate) flags: Vec<(String, String, String)>,
 }
 
-/// Loads and checks the configuration.
+/// Loads and validates the configuration.
 ///
 /// # Errors
-/// Every mistake of every layer, not only the first.
+/// Returns all errors from all layers, not only the first.
 pub(crate) fn load(sources: &Sources) -> Result<Config, Mistakes> {
     load_on(sources, &Machine::this())
 }
 
-/// The same for another machine.
+/// Like [`load`], but validates against the resources of `machine`.
 pub(super) fn load_on(sources: &Sources, machine: &Machine) -> Result<Config, Mistakes> {
     let mut mistakes = Vec::new();
     let mut merged = Figment::from(Serialized::defaults(Config::default()));
@@ -145,7 +149,7 @@ pub(super) fn load_on(sources: &Sources, machine: &Machine) -> Result<Config, Mi
     }
 }
 
-/// Adds its line to every mistake that came from the file.
+/// Adds the line number to every error that came from the file.
 pub(super) fn name_lines(mistakes: &mut [Mistake], file: &str, text: &str) {
     for mistake in mistakes.iter_mut().filter(|mistake| mistake.source == file) {
         if let Some(line) = lines::line_of(text, &mistake.key) {
@@ -154,7 +158,8 @@ pub(super) fn name_lines(mistakes: &mut [Mistake], file: &str, text: &str) {
     }
 }
 
-/// Keys that were set for a pool that is off only because it has no back end, which was probably forgotten.
+/// Reports keys set for a pool that is off only because its sandbox backend was not set, which is
+/// probably an oversight.
 fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
     let given = |key: &str| {
         merged
@@ -174,7 +179,7 @@ fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
             let key = format!("pools.{}.{name}", kind.name());
             let from = given(&key)?;
             let problem = format!(
-                "is of no use while pools.{}.wall is off: set the wall",
+                "has no effect while pools.{}.wall is off: set it to a sandbox backend",
                 kind.name()
             );
             Some(Mistake {
@@ -186,7 +191,7 @@ fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
         .collect()
 }
 
-/// Reads the file layer; a named file that is missing or is not TOML is a mistake.
+/// Reads the file layer. It is an error if a specified file is missing or is not valid TOML.
 fn file_layer(named: Option<&Path>, mistakes: &mut Vec<Mistake>) -> Option<(Layer, String)> {
     let path = match named {
         Some(path) => path.to_owned(),
@@ -215,7 +220,7 @@ fn file_layer(named: Option<&Path>, mistakes: &mut Vec<Mistake>) -> Option<(Laye
     }
 }
 
-/// One layer per variable, so that a mistake names the variable.
+/// Creates one layer per variable, so that an error can name the variable.
 fn environment_layers(
     environment: &[(String, String)],
     keys: &[String],
@@ -255,7 +260,7 @@ pub(crate) fn variable_of(key: &str) -> String {
     format!("GAVEL_{}", key.replace('.', "_").to_ascii_uppercase())
 }
 
-/// Values from one place.
+/// The values from one source.
 struct Layer {
     name: String,
     dict: Dict,
@@ -274,8 +279,8 @@ impl Layer {
     }
 }
 
-/// Variables and flags are text. Where the key's default is text or a list of texts, `5` and `true` are such, and stay as they were typed;
-/// elsewhere they mean a number and a boolean.
+/// Parses the text of a variable or flag. If the key's default is a string or a list of strings,
+/// `5` and `true` remain strings. Otherwise they are parsed as a number and a boolean.
 fn parse(text: &str, default: Option<&Value>) -> Value {
     let is_list = text.trim_start().starts_with('[');
     match default {
@@ -299,7 +304,7 @@ impl Provider for Layer {
     }
 }
 
-/// Sorts what was given into mistakes and into sound values on top of the defaults.
+/// Separates the given values into errors and valid values, which are merged over the defaults.
 struct Sifted {
     mistakes: Vec<Mistake>,
     sound: Figment,
@@ -323,7 +328,7 @@ impl Sifted {
                 }
                 (Some(known), value) if known == value => continue,
                 (Some(Value::Dict(..)), _) => "is a section, not a value".to_owned(),
-                // A section of old: each of its keys has a new name.
+                // Every key of the obsolete `[pool]` section has a new name.
                 (None, Value::Dict(_, given)) if key == "pool" => {
                     self.section(merged, given, &Dict::new(), "pool.");
                     continue;
@@ -335,7 +340,7 @@ impl Sifted {
                     Err(problem) => problem,
                 },
             };
-            // A section gets its source from what is inside it.
+            // A section takes its source from its first value.
             let innermost = match value {
                 Value::Dict(_, inner) => inner.values().next().unwrap_or(value),
                 value => value,
@@ -349,7 +354,7 @@ impl Sifted {
         }
     }
 
-    /// Adds one value to the sound ones when it has the form its key asks for.
+    /// Adds a value to the valid ones if it has the type that its key requires.
     fn try_alone(&mut self, key: &str, value: &Value) -> Result<(), String> {
         let candidate = self.sound.clone().merge((key, value));
         candidate
@@ -360,15 +365,15 @@ impl Sifted {
     }
 }
 
-/// Where a value came from, or what to set in place of a default.
+/// Describes the source of a value or, for a default, how to override it.
 pub(super) fn source_of(metadata: Option<&Metadata>, key: &str) -> String {
     match metadata {
         Some(metadata) if is_given(metadata) => metadata.name.to_string(),
-        _ => format!("default; in gavel.toml, or variable {}", variable_of(key)),
+        _ => format!("default; set it in gavel.toml or with {}", variable_of(key)),
     }
 }
 
-/// Whether a value came from anywhere but the defaults.
+/// Whether a value came from a source other than the defaults.
 fn is_given(metadata: &Metadata) -> bool {
     !metadata.name.contains("gavel::config")
 }

@@ -1,7 +1,8 @@
-//! Which line of a TOML file a key stands in. The parser keeps no places, so the text is looked at once more, as simply as
-//! possible: what cannot be found has the line of the table around it, or none.
+//! Finds the line of a key in a TOML file. The parser does not keep positions, so this module does
+//! a simple second scan of the text.
 
-/// The 1-based line in which `key` (dotted) is set, else that of the innermost table around it.
+/// Returns the 1-based line that sets the dotted `key`, or else the line of its innermost enclosing
+/// table.
 pub(super) fn line_of(text: &str, key: &str) -> Option<usize> {
     let mut table = String::new();
     let mut around: Option<(usize, usize)> = None;
@@ -33,14 +34,14 @@ pub(super) fn line_of(text: &str, key: &str) -> Option<usize> {
     around.map(|(line, _)| line)
 }
 
-/// The name of `[a.b]`.
+/// Extracts the name from a table header such as `[a.b]`.
 fn header(line: &str) -> Option<String> {
     let inner = line.strip_prefix('[')?;
     let (name, _) = inner.split_once(']')?;
     Some(plain(name.trim_start_matches('[')))
 }
 
-/// A dotted key without blanks and quotes.
+/// Removes whitespace and quotes from a dotted key.
 fn plain(key: &str) -> String {
     key.split('.')
         .map(|part| part.trim().trim_matches(['"', '\'']))

@@ -1,21 +1,22 @@
-//! What this machine has to give to programs: the other half of every budget.
+//! The memory and CPUs of this machine, against which budgets are validated.
 
 use actors::pool::allowed_cpus;
 
-/// Part of the memory that programs never get: one eighth, between these, for this process, the kernel and the page cache.
+/// Bounds on the memory reserved for this process, the kernel and the page cache. The reserve is
+/// one eighth of the total.
 const RESERVE: (u64, u64) = (256 << 20, 2 << 30);
 
-/// A machine in numbers.
+/// The resources of a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Machine {
-    /// All its memory, or what the control group of this process may use of it.
+    /// Total memory, or this process's cgroup limit if that is lower.
     pub(crate) memory_bytes: u64,
     /// The CPUs this process may use.
     pub(crate) cpus: Vec<u32>,
 }
 
 impl Machine {
-    /// This one.
+    /// Detects the resources of this machine.
     pub(crate) fn this() -> Self {
         let mut memory_bytes = total_memory(&read("/proc/meminfo")).unwrap_or(u64::MAX);
         for limit in [
@@ -32,7 +33,7 @@ impl Machine {
         }
     }
 
-    /// One with so much of both.
+    /// Creates a machine with the given resources.
     #[cfg(test)]
     pub(crate) fn of(memory_bytes: u64, cpus: u32) -> Self {
         Self {

@@ -1,5 +1,6 @@
-//! The tables of `docs/reference/configuration.md`, made of the program: the comments beside the keys, their defaults, the names of their
-//! variables. The test here fails when the page says anything else, and writes the tables anew when it is asked to.
+//! Generates the tables of `docs/reference/configuration.md` from the keys' doc comments, defaults
+//! and variable names. The test fails if the manual is out of date, and rewrites the tables if
+//! `WRITE_MANUAL` is set.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -7,7 +8,7 @@ use std::path::PathBuf;
 use super::layers::variable_of;
 use super::model::Config;
 
-/// Where the structs of the configuration are declared.
+/// The files that declare the configuration structs.
 const SOURCES: [&str; 13] = [
     "src/config/workspaces.rs",
     "src/config/runs.rs",
@@ -24,10 +25,10 @@ const SOURCES: [&str; 13] = [
     "actors/src/janitor.rs",
 ];
 
-/// A line of the page before each table: `<!-- keys: http -->`.
+/// The marker before each table, such as `<!-- keys: http -->`.
 const MARK: &str = "<!-- keys: ";
 
-/// The pools have the same keys and one table.
+/// The pools have the same keys and share one table.
 const POOLS: [&str; 3] = ["container", "microvm", "trusted"];
 const ANY_POOL: &str = "pools.*";
 
@@ -42,7 +43,8 @@ struct Field {
     comment: String,
 }
 
-/// The public fields of every struct of a file that `cargo fmt` has formatted, but those that are no keys.
+/// Parses the public fields of every struct in a file formatted by `cargo fmt`, except those that
+/// serde skips.
 fn structs(source: &str) -> BTreeMap<String, Vec<Field>> {
     let mut structs: BTreeMap<String, Vec<Field>> = BTreeMap::new();
     let (mut inside, mut comment, mut is_key) = (None, String::new(), true);
@@ -76,10 +78,11 @@ fn structs(source: &str) -> BTreeMap<String, Vec<Field>> {
     structs
 }
 
-/// A key in dotted form and what it means.
+/// A dotted key and its description.
 type Key = (String, String);
 
-/// The keys of a struct, in the order of their declaration. What is said of a group of keys comes before what is said of its first one.
+/// Lists a struct's keys in declaration order. The description of a group is prepended to that of
+/// its first key.
 fn keys(structs: &BTreeMap<String, Vec<Field>>, kind: &str, prefix: &str) -> Vec<Key> {
     let mut found = Vec::new();
     for field in &structs[kind] {
@@ -111,7 +114,7 @@ fn default_of(defaults: &toml::Value, key: &str) -> String {
     value.map(toml::Value::to_string).unwrap_or_default()
 }
 
-/// Every key that the program knows, in dotted form.
+/// Lists every configuration key in dotted form.
 fn known(value: &toml::Value, key: &str) -> BTreeSet<String> {
     match value {
         toml::Value::Table(table) => {
@@ -134,7 +137,7 @@ fn tables(keys: &[Key], defaults: &toml::Value) -> BTreeMap<String, String> {
             .and_then(|(pools, rest)| Some((pools, rest.split_once('.')?)))
             .filter(|(pools, (pool, _))| is_pool(&format!("{pools}.{pool}")));
         let (section, name, mut values) = match of_pool {
-            // The first one speaks for all.
+            // The first pool's keys represent all pools.
             Some((_, (pool, _))) if pool != POOLS[0] => continue,
             Some((_, (_, name))) => {
                 let of = |pool| default_of(defaults, &format!("pools.{pool}.{name}"));
@@ -161,10 +164,10 @@ fn tables(keys: &[Key], defaults: &toml::Value) -> BTreeMap<String, String> {
     tables
 }
 
-/// The page with these tables in place of those it has.
+/// Returns `page` with its tables replaced by `tables`.
 fn renewed(page: &str, tables: &mut BTreeMap<String, String>) -> String {
     let mut fresh = String::new();
-    // Of the old table, which ends with the first line that is something else.
+    // True while skipping the old table, which ends at the first line of other text.
     let mut skips = false;
     for line in page.lines() {
         if skips && (line.is_empty() || line.starts_with('|')) {
@@ -214,7 +217,7 @@ fn the_manual_lists_every_key_as_it_is() {
         }
         assert!(
             read(path) == fresh,
-            "{path} is not what the program is; write its tables anew with \
+            "{path} is out of date; regenerate its tables with \
          `WRITE_MANUAL=1 cargo test --bin gavel the_manual_lists_every_key`"
         );
     }

@@ -1,4 +1,5 @@
-//! Configuration: defaults < `gavel.toml` < `GAVEL_*` < flags, every mistake reported at once.
+//! Configuration, layered as defaults < `gavel.toml` < `GAVEL_*` < flags. All errors are reported
+//! together.
 
 pub(crate) mod access;
 pub(crate) mod check;

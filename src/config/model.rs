@@ -1,5 +1,5 @@
-//! Every key of the configuration with its default. Numbers come from the design; each can be changed in the file, by
-//! variable or by flag.
+//! All configuration keys and their defaults. Each can be set in the file, by an environment
+//! variable or by a flag.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -21,71 +21,74 @@ use super::workspaces::{Apps, Workspaces};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Config {
-    /// Where things lie on disk.
+    /// Directories.
     pub(crate) paths: Paths,
     /// The HTTP server.
     pub(crate) http: Http,
     /// WebSocket sessions.
     pub(crate) websocket: WebSocket,
-    /// Who may what.
+    /// Authentication and authorisation.
     pub(crate) access: Access,
-    /// Who gets in, and when not.
+    /// Rate limits, quotas and load shedding.
     pub(crate) admission: AdmissionConfig,
-    /// How problems are judged here.
+    /// Judging settings.
     pub(crate) judging: Judging,
-    /// Runs without a problem.
+    /// Runs of code without a problem.
     pub(crate) runs: Runs,
-    /// Telling others.
+    /// Webhook delivery.
     pub(crate) webhooks: Webhooks,
-    /// The API of Judge0.
+    /// The Judge0-compatible API.
     pub(crate) judge0: Judge0,
-    /// The API of Piston.
+    /// The Piston-compatible API.
     pub(crate) piston: Piston,
-    /// The API of SandboxFusion.
+    /// The SandboxFusion-compatible API.
     pub(crate) sandboxfusion: SandboxFusion,
-    /// The API of Dify's sandbox.
+    /// The Dify-compatible sandbox API.
     pub(crate) dify: Dify,
-    /// Sandboxes with terminals.
+    /// Workspaces: sandboxes with terminals.
     pub(crate) workspaces: Workspaces,
-    /// Their ports.
+    /// Web apps served from workspace ports.
     pub(crate) apps: Apps,
     /// The languages.
     pub(crate) languages: Languages,
-    /// The pools: back ends, slots and budgets.
+    /// The pools: sandbox backends, slots and budgets.
     pub(crate) pools: Pools,
     /// The database.
     pub(crate) store: Store,
-    /// The broker of a cluster.
+    /// The RabbitMQ connection of a cluster.
     pub(crate) amqp: Amqp,
-    /// This process among others.
+    /// This process's identity in a cluster.
     pub(crate) cluster: Cluster,
     /// How long results are kept.
     pub(crate) retention: JanitorConfig,
     /// Logs.
     pub(crate) log: Log,
-    /// Stopping.
+    /// Graceful shutdown.
     pub(crate) shutdown: Shutdown,
-    /// For tests of this program; off.
+    /// Fault injection for testing Gavel. Off by default.
     pub(crate) debug: Debug,
-    /// Where some of it was written.
+    /// The sources of selected keys, for error messages.
     #[serde(skip)]
     pub(crate) places: Places,
 }
 
-/// Where things lie on disk.
+/// Directories.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Paths {
-    /// Directory of everything that lasts: the database, source files, compiled programs, uploaded packages.
+    /// Directory for persistent data: the database, source files, compiled programs and uploaded
+    /// packages.
     pub(crate) data: PathBuf,
-    /// Directories with one problem package per subdirectory. Archives are not read there: they are uploaded. Where the default is
-    /// missing, the built-in problems are served.
+    /// Directories with one problem package per subdirectory. Archives are ignored; upload them
+    /// instead. If the default directory is missing, the built-in problems are served.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) problems: Vec<PathBuf>,
-    /// Directories that links in packages of `paths.problems` may lead to, such as one of headers and validators that problems share.
+    /// Directories that symlinks in `paths.problems` may point into, for example for shared headers
+    /// and validators.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) linked: Vec<PathBuf>,
-    /// Directories with contest files. Where the default is missing, the built-in problems come with a contest.
+    /// Directories with contest files. If the default directory is missing, a built-in contest
+    /// accompanies the built-in problems.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) contests: Vec<PathBuf>,
 }
@@ -105,42 +108,43 @@ impl Default for Paths {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Http {
-    /// Address and port of API and WebSocket; port 0 picks a free one.
+    /// Address and port for the API and WebSocket. Port 0 picks a free port.
     #[serde(deserialize_with = "socket_address")]
     pub(crate) listen: SocketAddr,
-    /// Says that nobody reaches `http.listen` but through something that authenticates. Without accounts, only then may it be another
-    /// address than a loopback one.
+    /// Declares that `http.listen` is reachable only through an authenticating proxy. Required to
+    /// listen on a non-loopback address without accounts.
     pub(crate) behind_access_control: bool,
-    /// Threads; 0 is one per CPU.
+    /// Number of worker threads. 0: one per CPU.
     pub(crate) workers: usize,
-    /// Open connections over all workers.
+    /// Maximum open connections across all workers.
     pub(crate) max_connections: usize,
-    /// Largest request body, packages excepted.
+    /// Maximum request body size, except for package uploads.
     pub(crate) max_body: Size,
-    /// [Bytes that concurrent request bodies share](admission.md#request-memory).
+    /// [Memory shared by concurrent request bodies](rate-limits.md#request-memory).
     pub(crate) body_budget: Size,
-    /// Largest archive that may be uploaded as a problem package.
+    /// Maximum size of an uploaded problem package archive.
     pub(crate) max_package: Size,
-    /// Largest source, all files of a submission together.
+    /// Maximum total size of a submission's source files.
     pub(crate) max_source: Size,
-    /// Files of one submission; 64 at most.
+    /// Maximum files per submission, up to 64.
     pub(crate) max_files: usize,
-    /// How long a client may take to send a request.
+    /// Timeout for a client to send a request.
     pub(crate) request_timeout: Span,
-    /// How long an idle connection is kept.
+    /// Timeout for idle connections.
     pub(crate) keep_alive: Span,
-    /// Whether `admission.quota` holds for users over HTTP; the rate limits always do.
+    /// Whether `admission.quota` applies to HTTP users. Rate limits always apply.
     pub(crate) quotas: bool,
-    /// Other origins whose pages may call from a browser: `https://contest.example.org`.
+    /// Origins allowed to make cross-origin (CORS) requests, such as `https://contest.example.org`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) allowed_origins: Vec<String>,
-    /// Where browsers reach this server: `https://judge.example.org`.
+    /// URL at which browsers reach this server, such as `https://judge.example.org`.
     pub(crate) public_url: String,
-    /// A directory with a built [page](page.md#building). Empty: the one inside the binary.
+    /// Directory with a build of the [web UI](../guides/web-ui.md#building). Empty: use the
+    /// embedded build.
     pub(crate) page: PathBuf,
-    /// The same as `access.public_problems`.
+    /// Same as `access.public_problems`.
     pub(crate) practice: bool,
-    /// Addresses and networks whose `Forwarded` and `X-Forwarded-For` are believed.
+    /// Proxy addresses and networks whose `Forwarded` and `X-Forwarded-For` headers are trusted.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) trusted_proxies: Vec<String>,
     /// TLS.
@@ -156,9 +160,9 @@ impl Default for Http {
             max_connections: 10_000,
             // base64 grows a source by a third, JSON escapes may double it
             max_body: Size(1 << 20),
-            // six of the largest bodies at once, and a quarter for small ones
+            // fits six maximum-size bodies concurrently, with a quarter left for small ones
             body_budget: Size(128 << 20),
-            // juries' largest have some hundred megabytes of testcases
+            // the largest real packages have a few hundred megabytes of testcases
             max_package: Size(1 << 30),
             max_source: Size(256 << 10),
             max_files: 64,
@@ -179,9 +183,10 @@ impl Default for Http {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Languages {
-    /// Directory with definitions of your own, a TOML file each; one with the id of a bundled language replaces it. Empty: none.
+    /// Directory with custom language definitions, one TOML file each. A definition replaces the
+    /// bundled language with the same id. Empty: none.
     pub(crate) dir: PathBuf,
-    /// The only ones that there are, also for validators. Empty: all.
+    /// Enables only these languages, also for validators. Empty: all.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) only: Vec<String>,
 }
@@ -190,17 +195,18 @@ pub(crate) struct Languages {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct WebSocket {
-    /// Sessions at once; a tenth of `http.max_connections` is kept free of them.
+    /// Maximum concurrent sessions. A tenth of `http.max_connections` is reserved for other
+    /// requests.
     pub(crate) max_sessions: usize,
-    /// Largest frame a client may send; subscriptions are small.
+    /// Maximum size of a client frame. Subscriptions are small.
     pub(crate) max_frame: Size,
-    /// Messages a client may send at once.
+    /// Messages a client may send in a burst.
     pub(crate) inbound_burst: u32,
     /// Messages per second a client may send.
     pub(crate) inbound_per_second: u32,
     /// How often the server pings.
     pub(crate) ping_interval: Span,
-    /// A connection ends when what was sent to it stays unacknowledged for so long.
+    /// Closes a connection when sent data remains unacknowledged for this long.
     pub(crate) user_timeout: Span,
 }
 
@@ -217,30 +223,33 @@ impl Default for WebSocket {
     }
 }
 
-/// How problems are judged here.
+/// Judging settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Judging {
-    /// Multiplies the time limits that packages name: 2 on a machine half as fast as the jury's. Limits that are measured here need
-    /// none.
+    /// Multiplier for time limits set by packages: use 2 on a machine half as fast as the jury's.
+    /// Limits measured on this machine need no factor.
     pub(crate) time_factor: f64,
-    /// Multiplies the time limits of single languages, in place of the factors their definitions name: `python3=2`.
+    /// Time limit multipliers per language, such as `python3=2`. They override the factors in the
+    /// language definitions.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) language_factors: Vec<String>,
-    /// Where `testlib.h` is, for checkers that include it and do not bring it. Empty: where the compiler looks.
+    /// Location of `testlib.h`, for checkers that do not bundle it. Empty: the compiler's include
+    /// path.
     pub(crate) testlib: PathBuf,
-    /// Which dialogues of interactive problems are recorded for staff. `rejected`: the first testcase of a judgement that is not
-    /// accepted, in a second run of it; `always`: every judged run, which slows long dialogues; `off`.
+    /// Which runs of interactive problems are recorded for staff. `rejected`: a rerun of a
+    /// judgement's first failed testcase; `always`: every judged run, which slows long
+    /// interactions; `off`: none.
     pub(crate) transcripts: TranscriptPolicy,
 }
 
-/// Which dialogues are recorded.
+/// Which runs of interactive problems are recorded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum TranscriptPolicy {
     /// None.
     Off,
-    /// The first that is not accepted, in a second run.
+    /// A rerun of the first failed testcase.
     #[default]
     Rejected,
     /// Every judged run.
@@ -269,7 +278,7 @@ impl Default for Judging {
 }
 
 impl Judging {
-    /// The languages with a factor of their own; `None` when an entry is none.
+    /// Returns the per-language time factors, or `None` if an entry is invalid.
     pub(crate) fn factors(&self) -> Option<Vec<(String, f64)>> {
         let read = |text: &String| {
             let (language, factor) = text.split_once('=')?;
@@ -280,7 +289,7 @@ impl Judging {
     }
 }
 
-/// Whether time limits can be multiplied by it.
+/// Whether `factor` is a valid time limit multiplier.
 pub(crate) fn is_factor(factor: f64) -> bool {
     (0.01..=1_000.0).contains(&factor)
 }
@@ -289,7 +298,7 @@ pub(crate) fn is_factor(factor: f64) -> bool {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Store {
-    /// Cache of the database; its real use of memory is about twice this.
+    /// Database cache size. Actual memory use is about twice this value.
     pub(crate) cache: Size,
 }
 
@@ -301,15 +310,15 @@ impl Default for Store {
     }
 }
 
-/// How log lines look.
+/// The log output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum LogFormat {
-    /// `Human` on a terminal, else `Json`.
+    /// `Human` on a terminal, otherwise `Json`.
     Auto,
     /// One JSON object per line.
     Json,
-    /// For reading.
+    /// Human-readable lines.
     Human,
 }
 
@@ -317,9 +326,9 @@ pub(crate) enum LogFormat {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Log {
-    /// `auto` (readable lines on a terminal, else JSON), `json` or `human`.
+    /// `auto` (human-readable on a terminal, otherwise JSON), `json` or `human`.
     pub(crate) format: LogFormat,
-    /// What is logged, in the syntax of `tracing-subscriber`: `info,gavel::http=debug`.
+    /// Log filter in `tracing-subscriber` syntax, such as `info,gavel::http=debug`.
     pub(crate) filter: String,
 }
 
@@ -332,13 +341,14 @@ impl Default for Log {
     }
 }
 
-/// Stopping.
+/// Graceful shutdown.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Shutdown {
-    /// How long running judgements may take to end before their work is given back.
+    /// Time for running judgements to finish before they are requeued.
     pub(crate) drain: Span,
-    /// Gateways of a cluster: how long `/readyz` says no, and clients are sent elsewhere, before connections are refused.
+    /// Cluster gateways: how long `/readyz` fails and clients are sent elsewhere before connections
+    /// are refused.
     pub(crate) notice: Span,
 }
 
@@ -351,23 +361,27 @@ impl Default for Shutdown {
     }
 }
 
-/// For tests of this program.
+/// Fault injection for testing Gavel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Debug {
-    /// Lets clients make actors panic, and the keys below do their work.
+    /// Enables fault injection: clients can make actors panic, and the keys below take effect.
     pub(crate) faults: bool,
-    /// A judgehost ends by SIGKILL when it begins with a submission whose source has this text. Empty: none does.
+    /// Kills a judgehost with SIGKILL when it starts a submission whose source contains this text.
+    /// Empty: disabled.
     pub(crate) poison: String,
-    /// A process ends by SIGKILL at this point: `verdict-confirmed`, `verdict-noted` or `reply-due`. Empty: at none.
+    /// Kills the process with SIGKILL at this point: `verdict-confirmed`, `verdict-noted` or
+    /// `reply-due`. Empty: disabled.
     pub(crate) die_at: String,
-    /// After how long a gateway hands out a job again that has no verdict and waits nowhere; 0: the usual minutes.
+    /// Delay before a gateway republishes a job that has no verdict and is in no queue. 0: the
+    /// default of some minutes.
     pub(crate) sweep_after: Span,
-    /// After how long a stream that nobody can attach to is made anew; 0: the usual minute.
+    /// Delay before a stream that no gateway can attach to is recreated. 0: the default of one
+    /// minute.
     pub(crate) reseed_after: Span,
 }
 
-/// A list may be written as one value, or as text with commas.
+/// Deserialises a list from an array, a single value or a comma-separated string.
 pub(super) fn one_or_many<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
 where
     D: serde::Deserializer<'de>,
@@ -384,7 +398,7 @@ where
         Ok(OneOrMany::Many(texts)) => texts,
         Err(_) => {
             return Err(serde::de::Error::custom(
-                "expected a text or a list of texts",
+                "expected a string or a list of strings",
             ));
         }
     };

@@ -1,4 +1,5 @@
-//! Where the values came from that only back ends can check, so that a refusal at the start can name the line to change.
+//! Records the source of values that only sandbox backends can validate, so that a startup error
+//! can name the line to change.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use figment::Figment;
 use super::layers::{Mistake, name_lines, source_of};
 use super::pools::KINDS;
 
-/// Keys of a pool that a back end may complain about.
+/// The pool keys that a backend error may refer to.
 const NAMES: [&str; 12] = [
     "wall",
     "docker",
@@ -24,22 +25,22 @@ const NAMES: [&str; 12] = [
     "max_compile_memory",
 ];
 
-/// Directories that only back ends can check.
+/// Directories that only backends can validate.
 const PATHS: [&str; 2] = ["paths.problems", "paths.data"];
 
-/// `gavel.toml:4` and the like, by key. It is no part of the configuration itself.
+/// The source of each key, such as `gavel.toml:4`. This is not part of the configuration itself.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Places(BTreeMap<String, String>);
 
 impl PartialEq for Places {
-    /// The same values are the same configuration, wherever they were written.
+    /// Configurations with equal values are equal, regardless of where the values were set.
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
 impl Places {
-    /// Of a merged configuration; a file has a name and a text.
+    /// Collects the sources from a merged configuration. `file` is the file's name and content.
     pub(super) fn of(merged: &Figment, file: Option<(&str, &str)>) -> Self {
         let keys = KINDS
             .into_iter()
@@ -59,12 +60,13 @@ impl Places {
         Self(by_key.collect())
     }
 
-    /// Where a key was written; nothing for one that only the configuration's own check speaks of.
+    /// Returns the source of a key, or an empty string if the key is not tracked.
     pub(super) fn place(&self, key: &str) -> &str {
         self.0.get(key).map_or("", String::as_str)
     }
 
-    /// The keys of a pool that a refusal speaks of, each with its place; its back end, if it speaks of none.
+    /// Lists the pool keys that an error message mentions, each with its source. Defaults to the
+    /// key that selects the backend.
     pub(crate) fn to_change(&self, kind: PoolKind, refusal: &str) -> String {
         let key = |name: &str| format!("pools.{}.{name}", kind.name());
         let spoken_of =

@@ -1,4 +1,4 @@
-//! The keys of `[pools]`: the back end of each pool, what it may use of this machine, and where work goes when a pool cannot take it.
+//! The `[pools]` section: each pool's sandbox backend, resource limits and fallback.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use super::model::one_or_many;
 use super::units::{Size, Span};
 
-/// The back end that makes the sandboxes of a pool.
+/// The sandbox backend of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum WallKind {
-    /// None: this judgehost has no such pool.
+    /// The pool is disabled on this judgehost.
     #[value(skip)]
     Off,
     /// Namespaces, cgroups, seccomp, Landlock.
     Native,
-    /// Containers of a Docker daemon, under runc or gVisor.
+    /// Docker containers, under runc or gVisor.
     Docker,
     /// Virtual machines.
     Microvm,
@@ -27,7 +27,7 @@ pub(crate) enum WallKind {
 }
 
 impl WallKind {
-    /// Its name in the configuration.
+    /// Returns the name used in the configuration.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Off => "off",
@@ -38,18 +38,18 @@ impl WallKind {
         }
     }
 
-    /// Whether a prepared sandbox costs next to nothing.
+    /// Whether an idle sandbox uses almost no resources.
     pub(crate) fn is_light(self) -> bool {
         matches!(self, Self::Native | Self::Trusted)
     }
 
-    /// The key that turns it on, and its value, as a flag would give them.
+    /// Returns the flag, key and value that enable this backend.
     pub(crate) fn as_flag(self) -> (String, String, String) {
         let key = format!("pools.{}.wall", self.pool().name());
         ("--wall".to_owned(), key, self.name().to_owned())
     }
 
-    /// The pool such a back end makes.
+    /// Returns the pool that this backend normally serves.
     fn pool(self) -> PoolKind {
         match self {
             Self::Off | Self::Native | Self::Docker => PoolKind::Container,
@@ -59,42 +59,44 @@ impl WallKind {
     }
 }
 
-/// With what virtual machines compute.
+/// The acceleration mode of virtual machines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Accelerating {
-    /// KVM where a guest really runs with it, else emulation.
+    /// KVM if a guest can run with it, otherwise emulation.
     #[default]
     Auto,
-    /// KVM, or the back end refuses to start.
+    /// KVM. The backend fails to start without it.
     Kvm,
     /// Emulation.
     Tcg,
 }
 
-/// Who decides how many slots of a pool are kept ready.
+/// How the number of ready slots in a pool is controlled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum AutoscaleMode {
-    /// This process, between `min` and `max_concurrent`.
+    /// This process scales between `min` and `max_concurrent`.
     #[default]
     Local,
-    /// Somebody who reads `/metrics` and starts judgehosts; here all slots are kept ready.
+    /// An external autoscaler reads `/metrics` and starts judgehosts. All local slots are kept
+    /// ready.
     External,
-    /// Nobody: all slots are kept ready, and no need is reckoned.
+    /// All slots are kept ready, and demand is not estimated.
     Off,
 }
 
-/// How the number of ready slots follows the work.
+/// Autoscaler settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Autoscale {
-    /// Who decides. `local`: this process, between `min` and `max_concurrent`; `external`: somebody who reads `/metrics` and starts
-    /// judgehosts, and here all are ready; `off`: all are ready, and no need is reckoned.
+    /// `local`: this process scales between `min` and `max_concurrent`; `external`: all slots stay
+    /// ready, and another autoscaler reads `/metrics` and starts judgehosts; `off`: all slots stay
+    /// ready, and demand is not estimated.
     pub(crate) mode: AutoscaleMode,
-    /// Slots are added while of 100 jobs 5 wait longer than this.
+    /// The autoscaler adds slots while the 95th percentile of queue wait exceeds this value.
     pub(crate) slo: Span,
-    /// How often the need is reckoned.
+    /// Interval between demand estimates.
     pub(crate) every: Span,
 }
 
@@ -103,7 +105,7 @@ impl Default for Autoscale {
         Self {
             mode: AutoscaleMode::Local,
             slo: Span::secs(5),
-            // a job that finds every ready slot busy waits for this at most
+            // the longest that a job waits for scaling when all ready slots are busy
             every: Span::secs(1),
         }
     }
@@ -113,31 +115,34 @@ impl Default for Autoscale {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Pools {
-    /// Whether waiting submissions are judged. Off for maintenance: then they are accepted and wait.
+    /// Whether queued submissions are judged. Turn it off for maintenance: submissions are still
+    /// accepted and queued.
     pub(crate) judging: bool,
-    /// Compiled programs kept on disk.
+    /// Disk space for cached compiled programs.
     pub(crate) compile_cache: Size,
-    /// The pool whose sandboxes compile, where it has the language; `own`: each pool compiles what it runs.
+    /// Pool used for compiling, if it supports the language. `own`: each pool compiles its own
+    /// programs.
     pub(crate) compile_in: String,
-    /// Where work goes when its pool is off, broken, too small or lacks the language.
+    /// Pool to use when a job's pool is off, failing, too small or lacks the language.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) fallback: Vec<String>,
-    /// Users you vouch for: their programs may run in the trusted pool.
+    /// Users whose programs may run in the trusted pool.
     #[serde(deserialize_with = "one_or_many")]
-    /// `TENANT/USER` is one user; a bare name stands for the users of that name in all tenants.
+    /// `TENANT/USER` matches one user; a bare name matches that user name in every tenant.
     pub(crate) verified_users: Vec<String>,
-    /// CPUs that programs of a language ask for when their pool is chosen, as `LANGUAGE=CPUS`; all others ask for half of one.
+    /// CPU demand per language, used to choose a pool: `LANGUAGE=CPUS`. Other languages count as
+    /// half a CPU.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) cpu_demand: Vec<String>,
-    /// How often spare sandboxes are asked whether they still work.
+    /// Interval between health checks of spare sandboxes.
     pub(crate) health_check: Span,
-    /// How many slots are kept ready.
+    /// Autoscaling of ready slots.
     pub(crate) autoscale: Autoscale,
-    /// Everybody's programs.
+    /// The general-purpose pool.
     pub(crate) container: Pool,
-    /// Untrusted compiled code.
+    /// The pool for untrusted compiled code.
     pub(crate) microvm: Pool,
-    /// Verified users' programs.
+    /// The pool for verified users.
     pub(crate) trusted: Pool,
 }
 
@@ -145,45 +150,49 @@ pub(crate) struct Pools {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Pool {
-    /// The sandbox back end: `native`, `docker`, `microvm` or `trusted`. `off`: there is no such pool.
+    /// Sandbox backend: `native`, `docker`, `microvm` or `trusted`. `off` disables the pool.
     pub(crate) wall: WallKind,
-    /// Where the Docker daemon answers: `unix:///run/docker.sock`. Empty: where `DOCKER_HOST` says, else at its usual socket.
+    /// Docker daemon address, such as `unix:///run/docker.sock`. Empty: `DOCKER_HOST` or the
+    /// default socket.
     pub(crate) docker: String,
-    /// What Docker runs containers with: `runc` or `runsc` (gVisor).
+    /// Container runtime: `runc` or `runsc` (gVisor).
     pub(crate) runtime: String,
-    /// The image of the containers, pinned: `sha256:...`, or `NAME@sha256:...`.
+    /// Container image, pinned by digest: `sha256:...` or `NAME@sha256:...`.
     pub(crate) image: String,
-    /// The kernel of the virtual machines.
+    /// Kernel for the virtual machines.
     pub(crate) kernel: PathBuf,
-    /// The boot file system of the virtual machines.
+    /// Initramfs for the virtual machines.
     pub(crate) initramfs: PathBuf,
-    /// The root image of the virtual machines.
+    /// Root image for the virtual machines.
     pub(crate) root: PathBuf,
-    /// What `deploy/microvm/build` wrote about the three. Empty: `manifest.toml` beside the root image.
+    /// Manifest of these three files, written by `deploy/microvm/build`. Empty: `manifest.toml`
+    /// next to the root image.
     pub(crate) manifest: PathBuf,
-    /// The emulator: a path, or a name looked up in `PATH`.
+    /// QEMU executable: a path, or a name looked up in `PATH`.
     pub(crate) qemu: String,
-    /// `auto`: KVM where a guest really runs with it, else emulation; `kvm`: KVM, or the pool does not start; `tcg`: emulation.
+    /// `auto`: KVM if it works, otherwise emulation; `kvm`: the pool fails to start without KVM;
+    /// `tcg`: emulation.
     pub(crate) acceleration: Accelerating,
-    /// How many times as long programs take in virtual machines; 0: it is measured.
+    /// Slowdown factor of programs in virtual machines. 0: measure it.
     pub(crate) time_factor: f64,
-    /// Programs at once, at most; never more than CPUs.
+    /// Maximum concurrent programs, capped at the number of CPUs.
     pub(crate) max_concurrent: u32,
-    /// Slots kept ready however little there is to do. 0: all with `native` and `trusted`, where that costs next to nothing, else one.
+    /// Minimum ready slots. 0: all slots for `native` and `trusted`, where idle slots are cheap,
+    /// otherwise one.
     pub(crate) min: u32,
-    /// Slots kept ready beyond those at work.
+    /// Idle slots kept ready in addition to busy ones.
     pub(crate) spare: u32,
-    /// Memory of all its programs together; 0: what this machine has to spare.
+    /// Total memory for the pool's programs. 0: all available memory.
     pub(crate) memory_budget: Size,
-    /// CPUs it uses at once, at most; 0: all of them.
+    /// Maximum CPUs used concurrently. 0: all.
     pub(crate) cpu_budget: u32,
-    /// Memory of a run where the problem names no limit.
+    /// Memory limit of a run if the problem sets none.
     pub(crate) run_memory: Size,
-    /// Memory of a run, at most: a problem that asks for more goes to another pool.
+    /// Maximum memory limit of a run. A problem that needs more goes to another pool.
     pub(crate) max_run_memory: Size,
-    /// CPU time of a run, whatever the problem says.
+    /// Maximum CPU time of a run, regardless of the problem's limit.
     pub(crate) max_run_cpu: Span,
-    /// Memory of a compiler, whatever problem and language say.
+    /// Maximum memory of a compiler, regardless of the problem and language.
     pub(crate) max_compile_memory: Size,
 }
 
@@ -206,7 +215,7 @@ impl Default for Pool {
             spare: 1,
             memory_budget: Size(0),
             cpu_budget: 0,
-            // what the problem package format says where a package says nothing
+            // the default of the problem package format
             run_memory: Size(2 << 30),
             max_run_memory: Size(4 << 30),
             max_run_cpu: Span::secs(300),
@@ -235,7 +244,7 @@ impl Default for Pools {
             },
             microvm: Pool {
                 max_concurrent: 2,
-                // each machine has so much, with more than one machine per slot
+                // each virtual machine reserves this much, and a slot can have several
                 max_run_memory: Size(2 << 30),
                 ..Pool::default()
             },
@@ -248,7 +257,7 @@ impl Default for Pools {
 }
 
 impl Pool {
-    /// What was written about the images of virtual machines.
+    /// Returns the path of the manifest for the virtual machine images.
     pub(crate) fn manifest(&self) -> PathBuf {
         if self.manifest.as_os_str().is_empty() {
             self.root.with_file_name("manifest.toml")
@@ -257,17 +266,17 @@ impl Pool {
         }
     }
 
-    /// The most that one sandbox may use, for whatever runs in it.
+    /// Returns the memory limit of one sandbox, enough for either a run or a compiler.
     pub(crate) fn sandbox_memory(&self) -> u64 {
         self.max_run_memory.0.max(self.max_compile_memory.0)
     }
 
-    /// What a sandbox takes that holds all of that whole, with what it needs beside its programs.
+    /// Returns the memory of a sandbox that reserves its full limit, including its own overhead.
     pub(crate) fn whole_sandbox(&self) -> u64 {
         self.sandbox_memory() + (192 << 20)
     }
 
-    /// Slots kept ready at least, of `most` there are.
+    /// Returns the minimum number of ready slots, given `most` slots in total.
     pub(crate) fn least(&self, most: u32) -> u32 {
         match self.min {
             0 if self.wall.is_light() => most,
@@ -281,7 +290,7 @@ impl Pool {
 pub(crate) const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 
 impl Pools {
-    /// The settings of one kind.
+    /// Returns the settings of one pool.
     pub(crate) fn of(&self, kind: PoolKind) -> &Pool {
         match kind {
             PoolKind::Container => &self.container,
@@ -290,7 +299,7 @@ impl Pools {
         }
     }
 
-    /// The same, to be changed.
+    /// Returns the settings of one pool mutably.
     pub(crate) fn of_mut(&mut self, kind: PoolKind) -> &mut Pool {
         match kind {
             PoolKind::Container => &mut self.container,
@@ -299,7 +308,7 @@ impl Pools {
         }
     }
 
-    /// The pools that have a back end.
+    /// Returns the enabled pools.
     pub(crate) fn on(&self) -> impl Iterator<Item = (PoolKind, &Pool)> {
         KINDS
             .into_iter()
@@ -307,7 +316,8 @@ impl Pools {
             .filter(|(_, pool)| pool.wall != WallKind::Off)
     }
 
-    /// Judges everything behind `wall` and nothing elsewhere, as somebody asked by hand.
+    /// Routes all work to the given backend and disables the other pools, for a backend chosen on
+    /// the command line.
     pub(crate) fn only(&mut self, wall: WallKind) {
         let chosen = wall.pool();
         for kind in KINDS {
@@ -321,14 +331,15 @@ impl Pools {
             .collect();
     }
 
-    /// The pool that is asked first by the command line: the one most work goes to.
+    /// Returns the default pool for command-line use: the first enabled one, which receives most
+    /// work.
     pub(crate) fn usual(&self) -> PoolKind {
         self.on()
             .next()
             .map_or(PoolKind::Container, |(kind, _)| kind)
     }
 
-    /// The chain of fallbacks, or what is wrong with it.
+    /// Parses the fallback chain, or returns an error message.
     pub(crate) fn chain(&self) -> Result<Vec<Step>, String> {
         let mut steps: Vec<Step> = Vec::new();
         for text in &self.fallback {
@@ -336,7 +347,7 @@ impl Pools {
                 match steps.iter().find(|known| known.from == step.from) {
                     Some(known) if known.to != step.to => {
                         return Err(format!(
-                            "{} falls back to {} and to {}: one of them",
+                            "{} falls back to both {} and {}: choose one of them",
                             step.from.name(),
                             known.to.name(),
                             step.to.name()
@@ -348,12 +359,13 @@ impl Pools {
             }
         }
         match circle(&steps) {
-            Some(path) => Err(format!("runs in a circle: {path}")),
+            Some(path) => Err(format!("contains a cycle: {path}")),
             None => Ok(steps),
         }
     }
 
-    /// The pool that compiles, `None` for each its own, or what is wrong.
+    /// Returns the pool that compiles, `None` if each pool compiles for itself, or an error
+    /// message.
     pub(crate) fn compiler(&self) -> Result<Option<PoolKind>, String> {
         match self.compile_in.as_str() {
             OWN => Ok(None),
@@ -363,7 +375,8 @@ impl Pools {
         }
     }
 
-    /// CPUs that languages ask for, in thousandths; `None` when an entry is none.
+    /// Returns each language's CPU demand in thousandths of a CPU, or `None` if an entry is
+    /// invalid.
     pub(crate) fn demands(&self) -> Option<BTreeMap<String, u32>> {
         let read = |text: &String| {
             let (language, cpus) = text.split_once('=')?;
@@ -381,7 +394,7 @@ impl Pools {
     }
 }
 
-/// [`Pools::compile_in`] that means each pool itself.
+/// The value of [`Pools::compile_in`] that makes each pool compile for itself.
 const OWN: &str = "own";
 
 /// Reads `a -> b -> c`.
@@ -406,10 +419,10 @@ fn kind_named(name: &str) -> Result<PoolKind, String> {
     KINDS
         .into_iter()
         .find(|kind| kind.name() == name)
-        .ok_or_else(|| format!("unknown pool {name:?}: container, microvm or trusted"))
+        .ok_or_else(|| format!("unknown pool {name:?}: use container, microvm or trusted"))
 }
 
-/// A way through the steps that comes back to where it began.
+/// Finds a cycle in the fallback steps.
 fn circle(steps: &[Step]) -> Option<String> {
     KINDS.into_iter().find_map(|start| {
         let mut path = vec![start];
@@ -459,10 +472,10 @@ mod tests {
                 &["microvm -> container", "microvm -> trusted"],
                 "one of them",
             ),
-            (&["microvm -> microvm"], "circle: microvm -> microvm"),
+            (&["microvm -> microvm"], "cycle: microvm -> microvm"),
             (
                 &["container -> microvm", "microvm -> container"],
-                "circle: container",
+                "cycle: container",
             ),
         ] {
             let found = chain(fallback).unwrap_err();

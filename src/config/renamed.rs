@@ -1,11 +1,11 @@
-//! Keys that have another name now: whoever still writes the old one is told the new one.
+//! Renamed keys. The error for an old key gives its new name.
 
 /// Old key and new key.
 const RENAMED: [(&str, &str); 8] = [
     ("pool.judging", "pools.judging"),
     (
         "pool.wall",
-        "pools.container.wall (the trusted wall: pools.trusted.wall)",
+        "pools.container.wall (for the trusted backend: pools.trusted.wall)",
     ),
     ("pool.slots", "pools.container.max_concurrent"),
     ("pool.memory", "pools.container.run_memory"),
@@ -18,7 +18,8 @@ const RENAMED: [(&str, &str); 8] = [
     ("pool.compile_cache", "pools.compile_cache"),
 ];
 
-/// What is wrong with a key or, as `variable_of` spells it, with a variable that nobody knows.
+/// Returns the error message for a renamed key or variable. `as_written` converts a key to the form
+/// that `name` has.
 pub(super) fn unknown(name: &str, as_written: impl Fn(&str) -> String) -> Option<String> {
     let (_, new) = RENAMED.iter().find(|(old, _)| as_written(old) == name)?;
     let (key, rest) = new

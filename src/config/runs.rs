@@ -1,4 +1,4 @@
-//! The keys of runs, of webhooks, and of the APIs of other judges.
+//! Settings for runs, webhooks and the compatible APIs.
 
 use std::net::SocketAddr;
 
@@ -14,11 +14,11 @@ use super::units::{Size, Span};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Runs {
-    /// The longest time limit, of the CPU or by the clock.
+    /// Maximum CPU or wall-clock time limit.
     pub(crate) max_time: Span,
-    /// The largest memory limit.
+    /// Maximum memory limit.
     pub(crate) max_memory: Size,
-    /// Largest request for a run or a batch; 16 MiB at most.
+    /// Maximum request size for a run or a batch, up to 16 MiB.
     pub(crate) max_body: Size,
 }
 
@@ -35,12 +35,12 @@ impl Default for Runs {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Webhooks {
-    /// Receivers that are not public: names, addresses and networks.
+    /// Non-public receivers to allow: hostnames, addresses and networks.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) allow: Vec<String>,
-    /// How long one try may take.
+    /// Timeout for one delivery attempt.
     pub(crate) timeout: Span,
-    /// How long an event is tried before it is a dead letter.
+    /// How long an event is retried before it becomes a dead letter.
     pub(crate) give_up_after: Span,
 }
 
@@ -57,12 +57,12 @@ impl Default for Webhooks {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Judge0 {
-    /// A port of its own, without the prefix. Empty: none.
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub(crate) listen: Option<SocketAddr>,
-    /// The account that requests without a key count as. Empty: they are refused.
+    /// Account used for requests without an API key. Empty: such requests are rejected.
     pub(crate) account: String,
-    /// Lines of `judge0.conf`: `MAX_CPU_TIME_LIMIT=30`.
+    /// Settings in `judge0.conf` syntax, such as `MAX_CPU_TIME_LIMIT=30`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) settings: Vec<String>,
 }
@@ -70,16 +70,16 @@ pub(crate) struct Judge0 {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Piston {
-    /// A port of its own, without the prefix. Empty: none.
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub(crate) listen: Option<SocketAddr>,
-    /// The account that requests without a key count as. Empty: they are refused.
+    /// Account used for requests without an API key. Empty: such requests are rejected.
     pub(crate) account: String,
     /// Default and maximum of `run_timeout` and `run_cpu_time`.
     pub(crate) run_timeout: Span,
-    /// The same for compiling.
+    /// Default and maximum time limit for compiling.
     pub(crate) compile_timeout: Span,
-    /// Largest request.
+    /// Maximum request body size.
     pub(crate) max_body: Size,
 }
 
@@ -98,20 +98,20 @@ impl Default for Piston {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct SandboxFusion {
-    /// A port of its own, without the prefix. Empty: none.
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub(crate) listen: Option<SocketAddr>,
-    /// The account that requests without a key count as. Empty: they are refused.
+    /// Account used for requests without an API key. Empty: such requests are rejected.
     pub(crate) account: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Dify {
-    /// A port of its own, without the prefix. Empty: none.
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub(crate) listen: Option<SocketAddr>,
-    /// How long a program may take.
+    /// Time limit of a program.
     pub(crate) timeout: Span,
 }
 
@@ -129,34 +129,34 @@ pub(super) fn problems(config: &Config, found: &mut Found) {
     found.must(
         (1..=600).contains(&runs.max_time.0.as_secs()),
         "runs.max_time",
-        "between 1s and 10m",
+        "must be between 1s and 10m",
     );
     found.must(
         runs.max_memory.0 >= 1 << 20,
         "runs.max_memory",
-        "at least 1MiB",
+        "must be at least 1MiB",
     );
     found.must(
         runs.max_body.0 <= 16 << 20,
         "runs.max_body",
-        "at most 16MiB: a run is one message",
+        "must be at most 16MiB, because a run is sent as one message",
     );
     found.must(
         !webhooks.timeout.0.is_zero(),
         "webhooks.timeout",
-        "more than zero",
+        "must be more than zero",
     );
     found.must(
         (1..=30 * 86_400).contains(&webhooks.give_up_after.0.as_secs()),
         "webhooks.give_up_after",
-        "between a second and 30 days",
+        "must be between a second and 30 days",
     );
     let is_host =
         |entry: &String| network(entry).is_some() || !entry.contains(['/', ':', '*', ' ']);
     found.must(
         webhooks.allow.iter().all(is_host),
         "webhooks.allow",
-        "names, addresses or networks, without a port: backend, 10.0.0.0/8",
+        "expected hostnames, addresses or networks without a port, such as backend, 10.0.0.0/8",
     );
     if let Err(mistake) = Settings::read(&config.judge0.settings) {
         found.add("judge0.settings".to_owned(), mistake);

@@ -1,4 +1,4 @@
-//! What `deploy/` ships for Compose and Kubernetes, held to the check that the program makes when it starts there.
+//! Tests that the Compose and Kubernetes configurations in `deploy/` pass startup validation.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,7 +17,7 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
 }
 
-/// What the image sets for everybody.
+/// Returns the environment variables that the image sets.
 fn image() -> Variables {
     let text = read("deploy/images/gavel.Dockerfile");
     let line = text.lines().find_map(|line| line.strip_prefix("ENV "));
@@ -28,7 +28,8 @@ fn image() -> Variables {
         .collect()
 }
 
-/// Loads the configuration of one container, as the program in it does; `None` when it needs files that only its image has.
+/// Loads one container's configuration as Gavel does at startup. Returns `None` if it needs files
+/// that exist only in the image.
 fn check(container: &str, own: Variables, machine: &Machine) -> Option<Config> {
     let empty = tempfile::NamedTempFile::new().unwrap();
     let sources = Sources {
@@ -116,7 +117,7 @@ fn the_configuration_for_kubernetes_is_accepted() {
     );
 }
 
-/// The variables of a container: as written, from a map, or the name of the pod.
+/// Resolves a container's variables from literals, config maps and the pod name.
 fn variables(container: &Value, maps: &BTreeMap<&str, &Value>) -> Variables {
     let variable = |one: &Value| {
         let from = &one["valueFrom"];

@@ -1,4 +1,4 @@
-//! The keys of workspaces and of their apps.
+//! Settings for workspaces and their apps.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -16,41 +16,44 @@ const ROLES: [&str; 6] = ["team", "user", "judge", "service", "admin", "operator
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Workspaces {
-    /// Who may make one. Empty: nobody.
+    /// Roles that may create workspaces. Empty: none.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) roles: Vec<String>,
-    /// How many one person has at once; services and admins are no persons.
+    /// Maximum concurrent workspaces per user. Services and admins are exempt.
     pub(crate) per_user: usize,
-    /// How many one tenant has at once.
+    /// Maximum concurrent workspaces per tenant.
     pub(crate) per_tenant: usize,
-    /// The profiles of a race that names none.
+    /// Default profiles for a race.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) contenders: Vec<String>,
-    /// How long results and recordings stay after the end.
+    /// How long results and recordings are kept after a workspace ends.
     pub(crate) keep: Span,
-    /// In a cluster: whether this judgehost runs them. The keys below are those of the machine that does.
+    /// In a cluster, whether this judgehost runs workspaces. Set the keys below on the machine that
+    /// runs them.
     pub(crate) host: bool,
-    /// A directory with profiles of your own.
+    /// Directory with custom profiles.
     pub(crate) profiles: PathBuf,
-    /// CPUs that they have to themselves: `4-7`. Empty: the time that nothing else wants.
+    /// CPUs reserved for workspaces, such as `4-7`. Empty: workspaces use idle CPU time.
     #[serde(deserialize_with = "number_or_text")]
     pub(crate) cpus: String,
-    /// Of all together, taken from judging's budget. 0: a quarter of the machine's, which judging may use too.
+    /// Total memory for workspaces, subtracted from the judging budget. 0: a quarter of the
+    /// machine's memory, shared with judging.
     pub(crate) memory: Size,
-    /// How many run at once; as many more may wait.
+    /// Maximum running workspaces. The same number may be queued.
     pub(crate) at_once: usize,
-    /// What may be cloned: beginnings of addresses, and directories.
+    /// Repositories that may be cloned: URL prefixes and directories.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) repositories: Vec<String>,
-    /// Directories that all see, read-only. They and their `bin` are in `PATH`.
+    /// Directories mounted read-only in every workspace. Each directory and its `bin` are added to
+    /// `PATH`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) tools: Vec<PathBuf>,
-    /// Hosts of profiles that need not be public: names, addresses and networks.
+    /// Non-public hosts that profiles may allow: hostnames, addresses and networks.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) allow: Vec<String>,
-    /// [What profiles may use without seeing it](#secrets).
+    /// [Secrets that profiles can use but not read](#secrets).
     pub(crate) secrets: Vec<Secret>,
-    /// Docker's socket, for profiles with an image. Empty: `DOCKER_HOST`, or the usual one.
+    /// Docker socket, for profiles with an image. Empty: `DOCKER_HOST` or the default socket.
     pub(crate) docker: String,
 }
 
@@ -80,10 +83,11 @@ impl Default for Workspaces {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Apps {
-    /// Where apps are served; port 0 picks a free one.
+    /// Address that serves apps. Port 0 picks a free port.
     #[serde(deserialize_with = "socket_address")]
     pub(crate) listen: SocketAddr,
-    /// How that is reached: `https://*.apps.example.org`. Empty: `http://*.localhost:PORT`.
+    /// Public URL pattern of apps, such as `https://*.apps.example.org`. Empty:
+    /// `http://*.localhost:PORT`.
     pub(crate) url: String,
 }
 
@@ -97,7 +101,7 @@ impl Default for Apps {
 }
 
 impl Workspaces {
-    /// Those that judging leaves alone.
+    /// Returns the CPUs reserved for workspaces, which judging does not use.
     pub(crate) fn own_cpus(&self) -> Vec<u32> {
         actors::pool::parse_list(&self.cpus)
     }
@@ -119,7 +123,7 @@ pub(super) fn problems(config: &Config, found: &mut Found) {
     found.must(
         workspaces.cpus.is_empty() || leaves_one,
         "workspaces.cpus",
-        "some of this machine's CPUs, counted from 0, and not all",
+        "must list some but not all of this machine's CPUs, numbered from 0",
     );
     found.must(
         workspaces
@@ -127,34 +131,34 @@ pub(super) fn problems(config: &Config, found: &mut Found) {
             .iter()
             .all(|it| ROLES.contains(&it.as_str())),
         "workspaces.roles",
-        "some of team, user, judge, service, admin, operator",
+        "each role must be one of team, user, judge, service, admin, operator",
     );
     found.must(
         (1..=1024).contains(&workspaces.at_once),
         "workspaces.at_once",
-        "between 1 and 1024",
+        "must be between 1 and 1024",
     );
     found.must(
         workspaces.memory.0 < super::machine::Machine::this().for_programs(),
         "workspaces.memory",
-        "less than this machine has for programs",
+        "must be less than this machine has for programs",
     );
     found.must(
         workspaces.tools.iter().all(|it| it.is_dir()),
         "workspaces.tools",
-        "directories that exist",
+        "must be directories that exist",
     );
     found.must(
         !workspaces.host
             || !config.amqp.is_on()
             || !config.cluster.secret_file.as_os_str().is_empty(),
         "workspaces.host",
-        "set together with cluster.secret_file",
+        "must be set together with cluster.secret_file",
     );
     found.must(
         apps.url.is_empty() || Addresses::of(&apps.url).is_some(),
         "apps.url",
-        "like https://*.apps.example.org",
+        "expected a URL like https://*.apps.example.org",
     );
     for mistake in workspaces.secrets.iter().filter_map(Secret::mistake) {
         found.add("workspaces.secrets".to_owned(), mistake);

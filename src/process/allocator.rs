@@ -1,16 +1,17 @@
-//! The allocator of the whole program, and when it returns memory to the kernel. Cargo.toml says why it is jemalloc.
+//! The global allocator and its release of memory to the kernel. Cargo.toml explains the choice of
+//! jemalloc.
 
 use tikv_jemalloc_ctl::{background_thread, max_background_threads};
 
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Starts a thread that returns what has been free for ten seconds. Without it jemalloc does that only while it allocates, so a server
-/// that comes to rest keeps the memory of its busiest moment.
+/// Starts a thread that releases memory that has been free for ten seconds. Without it, jemalloc
+/// releases memory only during allocations, so an idle server would keep its peak memory.
 pub(crate) fn return_memory_at_rest() {
     let started = max_background_threads::write(1).and_then(|()| background_thread::write(true));
     if let Err(error) = started {
-        tracing::warn!(%error, "free memory is returned only while there is work");
+        tracing::warn!(%error, "failed to start jemalloc's background thread; an idle server will not release memory");
     }
 }
 
@@ -33,7 +34,8 @@ mod tests {
         let before = anonymous_mib();
         let blocks: Vec<_> = (0..1024).map(|_| vec![1_u8; 64 << 10]).collect();
         assert!(anonymous_mib() >= before + 48);
-        // Every eighth stays: jemalloc returns at once what has grown together to several megabytes.
+        // Keep every eighth block, because jemalloc immediately releases free ranges that coalesce
+        // to several megabytes.
         let kept: Vec<_> = blocks.into_iter().step_by(8).collect();
         let is_returned = |_| {
             std::thread::sleep(Duration::from_secs(2));

@@ -1,7 +1,8 @@
-//! Log lines on stderr: JSON for machines, short lines for a person on a terminal. `GAVEL_LOG` stands above the configuration.
+//! Logs to stderr, as JSON or as short human-readable lines. `GAVEL_LOG` overrides the configured
+//! filter.
 //!
-//! Events named `routine` report what every start brings, such as each language that is not installed. A person does not see them,
-//! unless `GAVEL_LOG` is set; machines always do.
+//! Events named `routine` are expected at every start, such as a language that is not installed.
+//! The human-readable format hides them unless `GAVEL_LOG` is set. JSON always includes them.
 
 use std::fmt;
 use std::io::IsTerminal;
@@ -18,27 +19,27 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::config::model::{Log, LogFormat};
 
-/// Starts logging; later calls in one process change nothing.
+/// Starts logging. Later calls in the same process have no effect.
 ///
 /// # Errors
-/// When the filter is not one.
+/// Fails if the filter is invalid.
 pub(crate) fn init(log: &Log) -> anyhow::Result<()> {
     let asked = std::env::var("GAVEL_LOG").ok();
     let is_for_a_person = is_human(log) && asked.is_none();
     let filter = asked.unwrap_or_else(|| log.filter.clone());
-    // What the client library says of a broker that is away, or of a channel that it closes itself, we say in our own words.
+    // Silence lapin by default, because Gavel logs broker outages and closed channels itself.
     let quiet = if filter.contains("lapin") {
         filter.clone()
     } else {
         format!("{filter},lapin=off")
     };
     let filter = EnvFilter::try_new(quiet)
-        .with_context(|| format!("log.filter {filter:?} is not a filter"))?;
+        .with_context(|| format!("log.filter {filter:?} is not a valid filter"))?;
     let lines = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
         .with_ansi(std::io::stderr().is_terminal());
-    // Only a second call in one process fails, and then logging is on already.
+    // `try_init` fails only if logging has already been started.
     if is_for_a_person {
         let lines = lines.with_target(false).with_timer(TimeOfDay).finish();
         lines.with(filter_fn(concerns_a_person)).try_init().ok();
@@ -56,7 +57,7 @@ pub(crate) fn init(log: &Log) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether lines are written for a person.
+/// Whether the human-readable format is used.
 pub(crate) fn is_human(log: &Log) -> bool {
     match log.format {
         LogFormat::Json => false,
@@ -70,7 +71,7 @@ fn concerns_a_person(event: &Metadata<'_>) -> bool {
     event.name() != "routine" && !(is_of_the_http_server && *event.level() > tracing::Level::WARN)
 }
 
-/// `13:07:42Z`: the date is known to whoever sits there.
+/// Formats a timestamp without the date, such as `13:07:42Z`.
 struct TimeOfDay;
 
 impl FormatTime for TimeOfDay {

@@ -1,14 +1,16 @@
-//! How many files this process may have open: as many as it is allowed, not as many as a login shell begins with.
+//! Raises this process's limit on open files to the maximum allowed.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// More is of no use, and some programs that we start look at every number there may be.
+/// A higher limit is not needed, and some child programs iterate over every possible file
+/// descriptor.
 const MOST: u64 = 1 << 20;
 
-/// Raises the soft limit, which is 1024 in most shells, to the hard one. What we start inherits it: the runner holds a file for each one
-/// that a compiler made. Programs that are judged have limits of their own.
+/// Raises the soft limit, which is 1024 in most shells, to the hard limit. Child processes inherit
+/// it, and the runner needs a descriptor for each file that a compiler creates. Judged programs
+/// have their own limits.
 pub(crate) fn allow_all() {
-    // Up to the hard limit everybody may; where a filter forbids even that, the limit stays as it was.
+    // This needs no privileges. If a system call filter blocks it, the limit stays unchanged.
     let _ = setrlimit(Resource::Nofile, raised(getrlimit(Resource::Nofile)));
 }
 

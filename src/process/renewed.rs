@@ -1,4 +1,5 @@
-//! Something made of files that are replaced while the process runs: certificates, keys of issuers.
+//! Reloads values from files that can be replaced at runtime, such as TLS certificates and JWT
+//! keys.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -6,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// The files are read at most so often, when somebody needs what is made of them.
+/// The minimum interval between reads. Files are read only when the value is requested.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// From the contents of the files. What it says of a failure is logged, so it must not quote them.
+/// Parses the file contents. Its error message is logged, so it must not include them.
 type Make<T> = fn(&[Vec<u8>]) -> Result<T, String>;
 
-/// Why nothing can be made of the files.
+/// An error in reading or parsing the files.
 #[derive(Debug, PartialEq, thiserror::Error)]
 #[error("{} cannot be used: {reason}", path.display())]
 pub(crate) struct Unusable {
@@ -20,7 +21,7 @@ pub(crate) struct Unusable {
     reason: String,
 }
 
-/// The latest that could be made.
+/// The most recent value that was loaded successfully.
 pub(crate) struct Renewed<T> {
     paths: Vec<PathBuf>,
     make: Make<T>,
@@ -34,7 +35,7 @@ struct Latest<T> {
 }
 
 impl<T> Renewed<T> {
-    /// Makes the first one.
+    /// Loads the initial value.
     pub(crate) fn open(paths: Vec<PathBuf>, make: Make<T>) -> Result<Self, Unusable> {
         let contents = read(&paths)?;
         let made = make(&contents).map_err(|reason| Unusable {
@@ -53,7 +54,8 @@ impl<T> Renewed<T> {
         })
     }
 
-    /// What the files say; while they are missing or half replaced, what they said before.
+    /// Returns the current value, or the previous one while the files are missing or partly
+    /// replaced.
     pub(crate) fn get(&self) -> Arc<T> {
         let mut latest = self.latest.lock();
         if latest.at.elapsed() >= EVERY {
@@ -66,11 +68,11 @@ impl<T> Renewed<T> {
                     .and_then(self.make)
                 {
                     Ok(made) => {
-                        tracing::info!(%file, "took over a renewed file");
+                        tracing::info!(%file, "reloaded a changed file");
                         latest.made = Arc::new(made);
                     }
                     Err(reason) => {
-                        tracing::warn!(%file, reason, "what it said before stays in use")
+                        tracing::warn!(%file, reason, "failed to reload a file; its previous content stays in use")
                     }
                 }
             }

@@ -1,4 +1,4 @@
-//! What systemd wants to know of a service with `Type=notify`: one datagram per fact (sd_notify(3)).
+//! Notifications for a systemd service with `Type=notify`, one datagram each (sd_notify(3)).
 
 use std::ffi::OsStr;
 use std::io::Result;
@@ -6,18 +6,19 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
-/// Says it to whoever started us, if that wants to hear; nobody else waits for it, so a failure is only logged.
+/// Notifies the service manager if `NOTIFY_SOCKET` is set. Nothing else depends on this, so a
+/// failure is only logged.
 pub(crate) fn tell(fact: &str) {
     let Some(address) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
     };
     if let Err(error) = send(&address, fact) {
-        tracing::warn!(%error, fact, "failed to tell the service manager");
+        tracing::warn!(%error, fact, "failed to notify the service manager");
     }
 }
 
-/// Says that we live, whenever it is called, if the service manager waits for that (`WatchdogSec=`, sd_watchdog_enabled(3)): once nobody
-/// calls it any more, we are killed and started again.
+/// Returns a function that sends a keep-alive if the watchdog is enabled (`WatchdogSec=`,
+/// sd_watchdog_enabled(3)). If the calls stop, systemd kills and restarts the process.
 pub(crate) fn watchdog() -> impl Fn() + Send + 'static {
     let variable = |name| std::env::var(name).ok();
     let is_waited_for = waits(
@@ -31,7 +32,7 @@ pub(crate) fn watchdog() -> impl Fn() + Send + 'static {
     }
 }
 
-/// Whether a time is set, and for this process and not the one that started it.
+/// Whether the watchdog is enabled for this process rather than for its parent.
 fn waits(time: Option<&str>, process: Option<&str>) -> bool {
     let own = std::process::id().to_string();
     time.is_some() && process.is_none_or(|process| process == own)

@@ -1,4 +1,4 @@
-//! The signals that end the program: the first one drains, the second one does not wait.
+//! Termination signals. The first starts a graceful shutdown, and the second exits immediately.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -20,7 +20,7 @@ impl Signals {
         })
     }
 
-    /// Waits for one.
+    /// Waits for a signal and returns its name.
     pub(crate) async fn next(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",
@@ -28,11 +28,11 @@ impl Signals {
         }
     }
 
-    /// Ends the process at once when another one comes.
+    /// Exits the process immediately on the next signal.
     pub(crate) fn end_at_the_next(mut self) {
         actix::spawn(async move {
             let name = self.next().await;
-            tracing::warn!(signal = name, "second signal, stopping at once");
+            tracing::warn!(signal = name, "second signal, stopping immediately");
             std::process::exit(130);
         });
     }

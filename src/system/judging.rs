@@ -1,4 +1,4 @@
-//! The half of a system that judges: pools, the scheduler, and where their work comes from.
+//! The judging subsystem: the pools, the scheduler and the job source.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,33 +26,35 @@ use super::{Keeping, Launch, pools};
 use crate::amqp::{self, LocalShelf, Wire};
 use crate::config::model::Config;
 
-/// What the broker gets to take the last verdicts; they are kept in the outbox.
+/// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
+/// the outbox.
 const LAST_WORDS: Duration = Duration::from_secs(10);
 
-/// The half that judges.
+/// The judging subsystem.
 pub(crate) struct Judging {
-    /// Where slots come from.
+    /// The pools that provide slots.
     pub(crate) pools: Pools,
-    /// Gives reports and drains.
+    /// The scheduler, for status reports and draining.
     pub(crate) scheduler: Addr<Scheduler>,
-    /// Submissions that are judged other than usual.
+    /// Judging options that override the defaults for individual submissions.
     pub(crate) options: OptionsBySubmission,
-    /// What checks of packages run in.
+    /// The environment in which package checks run.
     pub(crate) environment: Arc<Environment>,
     _autoscaler: Addr<Autoscaler>,
     background: Option<(Addr<LanguageTester>, Addr<LimitMeasurer>)>,
-    /// What is pulled from the broker, in a cluster.
+    /// The jobs pulled from the broker, in a cluster.
     pub(crate) jobs: Option<AmqpJobs>,
 }
 
 impl Judging {
-    /// Lets running judgements end within `deadline`, gives the rest back, and destroys every sandbox.
+    /// Lets running judgements finish within `deadline`, requeues the rest and destroys all
+    /// sandboxes.
     pub(crate) async fn stop(&self, deadline: Duration) {
         if let Some(jobs) = &self.jobs {
             jobs.stop_pulling();
         }
         if let Some((tester, measurer)) = &self.background {
-            // One that is gone has left off.
+            // A send error means that the actor has already stopped.
             let _ = tokio::join!(tester.send(LeaveOff), measurer.send(LeaveOff));
         }
         let asked = self.scheduler.send(Drain { deadline });
@@ -70,30 +72,31 @@ impl Judging {
                 .await
                 .is_err()
         {
-            tracing::warn!("the broker has not taken every verdict; they wait in the outbox");
+            tracing::warn!("the broker has not confirmed all verdicts; the rest remain in the outbox");
         }
         if tokio::time::timeout(Duration::from_secs(5), self.pools.shut())
             .await
             .is_err()
         {
-            tracing::error!("not every sandbox is gone");
+            tracing::error!("timed out while destroying sandboxes");
         }
     }
 }
 
-/// What has time limits measured that nobody knows yet, in the background, whenever it is called. Does nothing where nobody judges.
+/// Returns a function that starts measuring unknown time limits in the background. It does nothing
+/// if this process does not judge.
 pub(super) fn measure(judging: Option<&Judging>) -> Arc<dyn Fn() + Send + Sync> {
     let background = judging.and_then(|half| half.background.as_ref());
     let measurer = background.map(|(_, measurer)| measurer.clone());
     Arc::new(move || {
         if let Some(measurer) = &measurer {
-            // A full mailbox holds the same message already.
+            // A full mailbox already contains this message.
             let _ = measurer.try_send(MeasureLimits);
         }
     })
 }
 
-/// What a half is made from.
+/// The shared inputs for starting the storage and judging subsystems.
 pub(crate) struct Half<'a> {
     pub(crate) config: &'a Config,
     pub(crate) launch: &'a Launch,
@@ -103,7 +106,8 @@ pub(crate) struct Half<'a> {
 }
 
 impl Half<'_> {
-    /// Starts the half that judges: for a cluster where there is a wire, else for the store beside it.
+    /// Starts the judging subsystem. Jobs come from the broker in a cluster, and otherwise from the
+    /// local store.
     pub(super) fn judging(
         &self,
         keeping: Option<&Keeping>,
@@ -123,14 +127,14 @@ impl Half<'_> {
         if let Some(wire) = wire {
             return self.in_cluster(wire, pools, keeping.map(|half| half.store.clone()));
         }
-        let keeping = keeping.context("jobs come from a store or from a broker")?;
+        let keeping = keeping.context("judging requires a store or a broker")?;
         let classify = classify(self.problems, &pools);
         let jobs = EmbeddedJobSource::open(&keeping.store, Weights::default(), classify)
             .context("failed to open the queue")?;
         self.start(pools, Arc::clone(&keeping.log), Arc::new(jobs), None)
     }
 
-    /// Judges what is pulled from the broker.
+    /// Starts judging jobs from the broker.
     fn in_cluster(
         &self,
         wire: &Wire,
@@ -162,7 +166,7 @@ impl Half<'_> {
         self.start(pools, log, Arc::new(jobs.clone()), Some(jobs))
     }
 
-    /// Starts everything between a job and its verdict.
+    /// Starts the scheduler, the autoscaler and the background actors.
     fn start(
         &self,
         pools: Pools,
@@ -195,7 +199,7 @@ impl Half<'_> {
         );
         let scheduler = Scheduler::start(Arc::clone(&environment), supervision);
         if !config.pools.judging {
-            tracing::warn!("judging is off: what is accepted waits");
+            tracing::warn!("judging is off: accepted submissions stay queued");
             let deadline = Duration::ZERO;
             scheduler.try_send(Drain { deadline })?;
         }
@@ -218,13 +222,14 @@ impl Half<'_> {
     }
 }
 
-/// Whether any back end of this machine still runs a program.
+/// Returns a self-test that passes if any backend on this machine can run a program.
 fn self_test(pools: &Pools) -> SelfTest {
     let pools = pools.clone();
     Arc::new(move || {
         let pools = pools.clone();
         Box::pin(async move {
-            // A pool whose back end is known to be broken answers when that works again: nobody waits for it beside one that works.
+            // A pool with a failed backend responds only after it recovers, so take the first
+            // success.
             let tests = pools.all().iter().map(|pool| pool.self_test().boxed());
             let first = futures_util::future::select_ok(tests);
             first.await.map(|((), _)| ())
@@ -232,7 +237,8 @@ fn self_test(pools: &Pools) -> SelfTest {
     })
 }
 
-/// Which pool a submission should go to, as far as can be told before its package is opened for judging.
+/// Returns a function that chooses a submission's pool from what is known before its package is
+/// opened for judging.
 fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
     let (problems, pools) = (problems.clone(), pools.clone());
     Arc::new(move |submission| {

@@ -1,4 +1,4 @@
-//! The half of a system that keeps facts and shows them: the store, all that follows its log, and the service before them.
+//! The storage subsystem: the store, the actors that follow its event log, and the service layer.
 
 use std::sync::Arc;
 
@@ -27,24 +27,25 @@ use crate::service::access::{Access, Informed, Issuers};
 use crate::service::workspaces::Workspaces;
 use crate::service::{Parts, Service, Speakers};
 
-/// Messages that wait for an actor that follows the log: pings, and planted failures.
+/// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
 const FOLLOWER_MAILBOX: usize = 16;
 
-/// The half.
+/// The storage subsystem.
 pub(super) struct Keeping {
     pub(super) store: Store,
     pub(super) log: Arc<dyn EventLog>,
     pub(super) hub: Arc<Hub>,
     pub(super) cluster: Option<Gateway>,
     pub(super) gate: Arc<AdmissionGate>,
-    /// Ends the delivery of webhooks.
+    /// Stops webhook delivery.
     pub(super) closing: threads::Closing,
     boards: Arc<Boards>,
     contests: Arc<Contests>,
     _followers: Followers,
 }
 
-/// Actors that nobody sends anything to: an actor whose last address is dropped ends.
+/// Keeps alive the actors that receive no messages. An actor stops when its last address is
+/// dropped.
 struct Followers {
     _admission: Addr<Admission>,
     _scoreboard: Addr<ScoreboardActor>,
@@ -53,7 +54,7 @@ struct Followers {
 }
 
 impl Half<'_> {
-    /// Starts the half that keeps facts and shows them: the store and everything that follows its log.
+    /// Starts the store and the actors that follow its event log.
     pub(super) fn keeping(&self, wire: Option<Arc<Wire>>) -> anyhow::Result<Keeping> {
         let Half {
             config,
@@ -75,7 +76,7 @@ impl Half<'_> {
         settings.cache_bytes = config.store.cache.0;
         settings.is_replica = wire.is_some();
         if !self.launch.in_background {
-            // It is thrown away with its last verdict.
+            // This store is temporary and is deleted after the last verdict.
             settings.reserve_bytes = 0;
         }
         let store = Store::open(settings, supervision, Arc::clone(clock))
@@ -121,7 +122,7 @@ impl Half<'_> {
         })
     }
 
-    /// Opens the door, also for what comes through the broker.
+    /// Creates the service layer and starts accepting submissions from the broker.
     pub(super) fn service(
         &self,
         keeping: &Keeping,
@@ -205,7 +206,8 @@ impl Half<'_> {
     }
 }
 
-/// Tells whether a replica that is new, or was filled by an older version, has read the stream by now.
+/// Returns a function that reports whether a new replica, or one filled by an older version, has
+/// caught up with the stream.
 fn informed(
     store: &Store,
     gateway: Option<&Gateway>,
@@ -223,13 +225,13 @@ fn informed(
     })
 }
 
-/// Contests know solved problems, and no scores.
+/// Warns about scoring problems in contests, which count only solved problems and ignore scores.
 fn warn_of_scores(contests: &Contests, problems: &ProblemLibrary) {
     let listed = contests.by_id.values().flat_map(|one| &one.problems);
     for problem in listed {
         let package = problems.get(&problem.id);
         if package.is_some_and(|package| package.kind.scoring) {
-            tracing::warn!(problem = %problem.id, "a contest has a scoring problem: there, who scores anything has solved it");
+            tracing::warn!(problem = %problem.id, "a contest has a scoring problem: any score counts as solving it");
         }
     }
 }

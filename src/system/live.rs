@@ -1,4 +1,5 @@
-//! What the halves of a process say on the live exchange, and what they do about what they hear there.
+//! Publishes this process's announcements on the live exchange and handles the messages received
+//! there.
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use super::{Judging, System};
 use crate::amqp::{self, Wire};
 use crate::service::Stop;
 
-/// Tells the scheduler of this process, if it has one.
+/// Returns a function that cancels a judgement in this process's scheduler, if there is one.
 pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
     let scheduler = judging.map(|half| half.scheduler.clone());
     Arc::new(move |judgement| {
@@ -21,7 +22,8 @@ pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
     })
 }
 
-/// Tells all judgehosts. One that misses it is told again when it says that it has the judgement.
+/// Returns a function that broadcasts a cancellation to all judgehosts. A judgehost that misses it
+/// is notified again when it reports the judgement.
 pub(super) fn stop_anywhere(wire: &Wire) -> Stop {
     let (publisher, topology) = (wire.publisher.clone(), wire.topology.clone());
     let name = wire.name.clone();
@@ -29,7 +31,7 @@ pub(super) fn stop_anywhere(wire: &Wire) -> Stop {
 }
 
 impl System {
-    /// Lets each half say that it is there, and hear the others.
+    /// Starts announcing this process's roles and listening to the other members.
     pub(super) fn be_heard(&self, wire: &Wire) -> anyhow::Result<()> {
         let mut halves = Vec::new();
         if let (Some(keeping), Some(gateway)) = (&self.keeping, self.gateway()) {
@@ -63,7 +65,7 @@ impl System {
     }
 }
 
-/// Shows the progress of judgehosts, and stops those that work on what was cancelled.
+/// Returns a handler that publishes judgehosts' progress and stops work on cancelled judgements.
 fn showing(keeping: &Keeping, stop: Stop) -> impl Fn(News) + use<> {
     let (store, hub) = (keeping.store.clone(), Arc::clone(&keeping.hub));
     let gate = Arc::clone(&keeping.gate);

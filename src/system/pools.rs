@@ -1,4 +1,4 @@
-//! Builds the back ends and starts the pools that the configuration names.
+//! Creates the configured sandbox backends and starts their pools.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -29,25 +29,27 @@ use crate::config::pools::{
     Accelerating, Autoscale, AutoscaleMode, KINDS, Pool as Settings, WallKind,
 };
 
-/// Users of the first pool's slots begin here; each pool has so many of its own, so that no two pools share one.
+/// The first UID of the first pool's slots. Each pool has its own range of `UIDS_PER_POOL` UIDs.
 const FIRST_UID: u32 = 70_000;
 const UIDS_PER_POOL: u32 = 2_048;
 
-/// A back end, which languages can be looked for in its sandboxes, and where these come from.
+/// A sandbox backend, with the file system in which its toolchains are found and the origin of that
+/// file system.
 pub(crate) struct Standing {
     pub(crate) wall: Arc<dyn Wall>,
     pub(crate) host: Host,
     pub(crate) origin: String,
-    /// Directories of this machine that its programs see.
+    /// Host directories that are visible in the sandboxes.
     pub(crate) shown: Vec<PathBuf>,
-    /// Where its toolchains find what is prepared for them, if its sandboxes can show it.
+    /// The directory of precompiled toolchain files, if the backend can mount it.
     prepared: Option<Prepared>,
 }
 
-/// Builds the back end of a pool.
+/// Creates the sandbox backend of a pool.
 ///
 /// # Errors
-/// When one of its mechanisms is missing; the message names the key to change where that would mend it.
+/// Fails if a required mechanism is unavailable. If a setting can fix that, the message names its
+/// key.
 pub(crate) fn wall(
     kind: PoolKind,
     settings: &Settings,
@@ -79,7 +81,7 @@ pub(crate) fn wall(
             let mut native = NativeConfig::new(root);
             native.first_uid = first_uid;
             let wall = NativeWall::new(native)
-                .context("the native wall does not stand; gavel doctor says more")?;
+                .context("failed to start the native sandbox backend; run gavel doctor for details")?;
             Ok(on_host(Arc::new(wall), shown, prepared))
         }
         WallKind::Trusted => {
@@ -91,8 +93,8 @@ pub(crate) fn wall(
                 first_uid,
                 ..TrustedConfig::default()
             };
-            let wall = TrustedWall::new(trusted).context("the trusted wall does not stand")?;
-            // What a user may read is up to the host.
+            let wall = TrustedWall::new(trusted).context("failed to start the trusted sandbox backend")?;
+            // The host's file permissions determine what programs can read.
             Ok(on_host(Arc::new(wall), Vec::new(), None))
         }
         WallKind::Docker => docker(kind, settings),
@@ -101,30 +103,31 @@ pub(crate) fn wall(
     }
 }
 
-/// The directory of what is prepared for a pool's toolchains. Without it compiling takes longer, and that is all.
+/// Opens the directory of a pool's precompiled toolchain files. Without it, compiling is only
+/// slower.
 fn prepared(kind: PoolKind, compiled: &Path) -> Option<Prepared> {
     let directory = compiled.join("prepared").join(kind.name());
     Prepared::new(&directory)
         .inspect_err(|error| {
             let directory = directory.display();
-            tracing::warn!(%directory, %error, "toolchains are not prepared");
+            tracing::warn!(%directory, %error, "cannot store precompiled toolchain files; compiling will be slower");
         })
         .ok()
 }
 
-/// The first user of a pool's slots.
+/// Returns the first UID of a pool's slots.
 fn first_uid(kind: PoolKind) -> u32 {
     let before = KINDS.into_iter().take_while(|known| *known != kind);
     before.fold(FIRST_UID, |uid, _| uid + UIDS_PER_POOL)
 }
 
-/// What the containers of a pool are made from.
+/// Builds the Docker configuration of a pool.
 pub(crate) fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
     DockerConfig {
         endpoint: (!settings.docker.is_empty()).then(|| settings.docker.clone()),
         runtime: settings.runtime.clone(),
         image: settings.image.clone(),
-        // A run's own limit is below its sandbox's, so that it is the run that meets its limit.
+        // The sandbox limit is higher than the run's, so that the run reaches its own limit first.
         memory_bytes: settings.whole_sandbox(),
         first_uid: first_uid(kind),
         ..DockerConfig::new()
@@ -133,7 +136,7 @@ pub(crate) fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
 
 fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<Standing> {
     let wall = DockerWall::new(containers(kind, settings))
-        .context("the docker wall does not stand; gavel doctor says more")?;
+        .context("failed to start the docker sandbox backend; run gavel doctor for details")?;
     Ok(Standing {
         host: wall.host().clone(),
         origin: wall.image_id().to_owned(),
@@ -143,7 +146,7 @@ fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<Standing> {
     })
 }
 
-/// What the virtual machines of a pool are made from, but what programs see of their image.
+/// Builds the virtual machine configuration of a pool, except for the root plan.
 pub(crate) fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> MicroVmConfig {
     let mut config = MicroVmConfig::new(cache, RootPlan::default());
     config.keys = format!("pools.{}", kind.name());
@@ -176,12 +179,12 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
         })
     };
     let listing = read(&config.listing())?;
-    // The manifest has the hash of the root image, so what it says stands for the image.
+    // The manifest contains the root image's hash, so its own hash identifies the image.
     let origin = ContentHash::of(read(&config.manifest)?.as_bytes()).to_string();
     let host = Host::of_listing(&listing, &origin);
     config.root = RootPlan::of_image(&host);
     let wall = MicroVmWall::new(&config)
-        .context("the microvm wall does not stand; gavel doctor says more")?;
+        .context("failed to start the microvm sandbox backend; run gavel doctor for details")?;
     Ok(Standing {
         wall: Arc::new(wall),
         host,
@@ -191,10 +194,11 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
     })
 }
 
-/// Builds the back end of every pool that is on.
+/// Creates the sandbox backend of every enabled pool.
 ///
 /// # Errors
-/// When one does not stand, or shows answers to contestants; the message names the line to change.
+/// Fails if a backend cannot start or would expose answers to contestants. The message names the
+/// line to change.
 pub(crate) fn walls(
     config: &Config,
     catalogue: &Catalogue,
@@ -215,7 +219,7 @@ pub(crate) fn walls(
         .on()
         .map(stand)
         .collect::<anyhow::Result<_>>()?;
-    // Who judges a package by hand knows whose program it is.
+    // Skip the check for one-off commands, whose user knows where the programs come from.
     if launch.in_background {
         let shown: Vec<PathBuf> = walls.iter().flat_map(|wall| wall.shown.clone()).collect();
         exposed::answers(config, &shown)?;
@@ -223,10 +227,10 @@ pub(crate) fn walls(
     Ok(walls)
 }
 
-/// Starts every pool that is on, each with its back end.
+/// Starts every enabled pool with its backend.
 ///
 /// # Errors
-/// When there is none.
+/// Fails if no pool is enabled.
 pub(super) fn start(
     config: &Config,
     walls: Vec<Standing>,
@@ -263,7 +267,7 @@ pub(super) fn start(
 
 #[expect(
     clippy::too_many_arguments,
-    reason = "one call, from the function above"
+    reason = "called only from the function above"
 )]
 fn start_one(
     kind: PoolKind,
@@ -313,7 +317,7 @@ fn start_one(
     Pool::start(pool, standing.wall, Arc::clone(clock), supervision)
 }
 
-/// What a run may ask for: what the configuration says, and never more than all programs of the pool together may have.
+/// Returns the configured limits of a run, capped at the pool's memory budget.
 fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
     let budget = match settings.memory_budget.0 {
         0 => machine.memory_bytes(),
@@ -333,7 +337,7 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
 
 pub(super) fn routing(config: &Config) -> anyhow::Result<Routing> {
     let pools = &config.pools;
-    // Checked when the configuration was read.
+    // These settings were validated when the configuration was loaded.
     let wrong = |problem: String| anyhow::anyhow!(problem);
     Ok(Routing {
         fallbacks: Fallbacks(pools.chain().map_err(wrong)?),
@@ -347,7 +351,7 @@ pub(super) fn routing(config: &Config) -> anyhow::Result<Routing> {
     })
 }
 
-/// How the number of ready slots follows the work.
+/// Converts the autoscaler settings.
 pub(super) fn autoscale(settings: &Autoscale) -> AutoscaleConfig {
     AutoscaleConfig {
         mode: match settings.mode {
@@ -360,8 +364,10 @@ pub(super) fn autoscale(settings: &Autoscale) -> AutoscaleConfig {
     }
 }
 
-/// A slot on every CPU, so that a pool finds an idle one whatever the others use. The first slots are kept ready, and each pool has its
-/// first ones elsewhere, as have processes whose names are told apart by their numbers: they do not know of each other's programs.
+/// Creates a slot on every CPU, so that a pool can find an idle CPU whichever ones other pools use.
+///
+/// The first slots are kept ready, so each pool starts at a different CPU. The order also depends
+/// on the process name, because processes on one machine do not know about each other's programs.
 fn slots(kind: PoolKind, name: &str, of_workspaces: &[u32]) -> Vec<Slot> {
     let mut cpus = actors::pool::allowed_cpus();
     cpus.retain(|cpu| !of_workspaces.contains(cpu));
@@ -376,7 +382,7 @@ fn slots(kind: PoolKind, name: &str, of_workspaces: &[u32]) -> Vec<Slot> {
     actors::pool::slots(&cpus, u32::MAX)
 }
 
-/// Programs at once, on so many CPUs.
+/// Returns the number of concurrent programs on `cpus` CPUs.
 fn at_once(settings: &Settings, cpus: usize) -> usize {
     let most = match settings.cpu_budget {
         0 => settings.max_concurrent,
@@ -385,7 +391,7 @@ fn at_once(settings: &Settings, cpus: usize) -> usize {
     cpus.min(most as usize)
 }
 
-/// Says so when fewer programs run at once than the configuration allows.
+/// Logs a message if fewer programs can run concurrently than the configuration allows.
 fn say_slots(kind: PoolKind, settings: &Settings, at_once: usize) {
     if (at_once as u64) < u64::from(settings.max_concurrent) {
         tracing::info!(
@@ -393,7 +399,7 @@ fn say_slots(kind: PoolKind, settings: &Settings, at_once: usize) {
             pool = kind.name(),
             slots = at_once,
             max_concurrent = settings.max_concurrent,
-            "fewer programs run at once than pools.{}.max_concurrent allows: a program has a CPU to itself, or its neighbours would change the times that are measured",
+            "fewer programs run concurrently than pools.{}.max_concurrent allows: each program needs its own CPU for accurate timing",
             kind.name()
         );
     }

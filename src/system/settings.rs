@@ -1,4 +1,4 @@
-//! From the configuration to what parts are made from.
+//! Converts the configuration into the settings of individual components.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,25 +18,26 @@ use crate::config::model::{Config, Http};
 use crate::config::units::Size;
 use crate::service::webhooks::{KeySource, Webhooks};
 
-/// Makes the directory of everything that lasts, where it is not there.
+/// Creates the data directory if it does not exist.
 pub(super) fn data(config: &Config) -> anyhow::Result<()> {
     let data = &config.paths.data;
     actors::store::ensure_complete(data)?;
-    std::fs::create_dir_all(data).with_context(|| format!("failed to make {}", data.display()))
+    std::fs::create_dir_all(data).with_context(|| format!("failed to create {}", data.display()))
 }
 
-/// The limits of HTTP. In a cluster sources are messages, and RabbitMQ takes none over 16 MiB from version 4 on.
+/// Returns the HTTP limits. In a cluster, sources are sent as messages, which RabbitMQ 4 and later
+/// limits to 16 MiB.
 pub(super) fn http(config: &Config, in_cluster: bool) -> Http {
     let mut http = config.http.clone();
     if in_cluster && http.max_source.0 > MOST_HANDED_IN {
         http.max_source = Size(MOST_HANDED_IN);
         let most = MOST_HANDED_IN >> 20;
-        tracing::warn!("http.max_source counts as {most} MiB: the broker takes no larger messages");
+        tracing::warn!("http.max_source is capped at {most} MiB: the broker rejects larger messages");
     }
     http
 }
 
-/// What may be handed in where a package does not ask for more.
+/// Returns the submission limits that apply unless a package raises them.
 pub(super) fn bounds(http: &Http) -> Bounds {
     Bounds {
         source_bytes: http.max_source.bytes(),
@@ -44,7 +45,7 @@ pub(super) fn bounds(http: &Http) -> Bounds {
     }
 }
 
-/// The packages of this process.
+/// Loads the problem packages.
 pub(crate) fn problems(config: &Config, launch: &Launch) -> anyhow::Result<ProblemLibrary> {
     let directories = config.paths.problems.clone();
     let leniency = linking_to(&config.paths.linked)?;
@@ -60,14 +61,14 @@ pub(crate) fn problems(config: &Config, launch: &Launch) -> anyhow::Result<Probl
     Ok(problems)
 }
 
-/// Reads packages whose links may lead to these directories.
+/// Returns package loading options that allow symlinks into `directories`.
 ///
 /// # Errors
-/// When one of them is not there.
+/// Fails if a directory does not exist.
 pub(crate) fn linking_to(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
     let resolved = |path: &PathBuf| {
         let real = path.canonicalize();
-        real.with_context(|| format!("failed to open {}, which links may lead to", path.display()))
+        real.with_context(|| format!("failed to open {}, an allowed symlink target", path.display()))
     };
     let linked = directories.iter().map(resolved);
     Ok(Leniency {
@@ -76,7 +77,7 @@ pub(crate) fn linking_to(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
     })
 }
 
-/// The languages, with the definitions and the time factors of the configuration.
+/// Loads the languages, with the configured definitions and time factors.
 pub(crate) fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
     let directory = &config.languages.dir;
     let mut catalogue = if directory.as_os_str().is_empty() {
@@ -100,7 +101,7 @@ pub(crate) fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
 
 pub(crate) fn supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
     let faults = if config.debug.faults {
-        tracing::warn!("failures can be planted: debug.faults is on");
+        tracing::warn!("fault injection is enabled: debug.faults is on");
         Faults::with(Deadly {
             at: config.debug.die_at.clone(),
             poison: config.debug.poison.clone(),
@@ -125,7 +126,7 @@ pub(super) fn compile_cache(data: &Path, config: &Config) -> anyhow::Result<Comp
         .with_context(|| format!("failed to open {}", root.display()))
 }
 
-/// The name of this process among others: the one configured, else the machine's.
+/// Returns this process's name in the cluster: the configured name, or else the hostname.
 pub(crate) fn name(config: &Config) -> String {
     let name = &config.cluster.name;
     if name.is_empty() {
@@ -140,13 +141,14 @@ fn hostname() -> String {
         .map_or_else(|_| "unnamed".to_owned(), |name| name.trim().to_owned())
 }
 
-/// Where the configuration says that testlib's header is.
+/// Returns the configured location of `testlib.h`.
 pub(super) fn testlib(config: &Config) -> Option<PathBuf> {
     let path = &config.judging.testlib;
     (!path.as_os_str().is_empty()).then(|| path.clone())
 }
 
-/// The largest limits of runs: those of the configuration, and of the pools where nobody else judges.
+/// Returns the configured maximum limits of runs. On a standalone server, the pools also cap the
+/// memory.
 pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> Ceilings {
     let pools = alone.iter().flat_map(|half| half.pools.all());
     let of_pools = pools.map(|pool| pool.bounds().max_memory_bytes).max();
@@ -156,7 +158,7 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> Ceili
     }
 }
 
-/// What sends webhooks. Their secrets are encrypted under a key that all gateways have.
+/// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
 pub(super) fn webhooks(config: &Config) -> anyhow::Result<Webhooks> {
     let key = match config.amqp.is_on() {
         true => crate::amqp::secret(config)?.map_or(KeySource::Nowhere, |it| {

@@ -1,4 +1,5 @@
-//! Wires workspaces: the host where they run here, the directory where there is a store, and what leads from one to the other.
+//! Starts the workspace host if workspaces run here, the directory if there is a store, and the
+//! connection between them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,7 @@ use super::{System, name};
 use crate::config::machine::Machine;
 use crate::config::model::Config;
 
-/// For ending all workspaces, and for writing that down.
+/// Timeout for stopping all workspaces and storing their final state.
 const ENDING: Duration = Duration::from_secs(8);
 
 #[derive(Default)]
@@ -26,7 +27,8 @@ pub(super) struct Workspaces {
 impl System {
     pub(super) async fn start_workspaces(&mut self, config: &Config) -> anyhow::Result<()> {
         if self.judging.is_some() && (self.wire.is_none() || config.workspaces.host) {
-            // On one machine a new name of the host must not hide what it ran before.
+            // A standalone server uses a fixed name, so that a hostname change does not hide
+            // earlier workspaces.
             let name = if self.wire.is_some() {
                 name(config)
             } else {
@@ -75,7 +77,7 @@ impl System {
         })
     }
 
-    /// Runs something of workspaces on a supervised thread, until they have stopped.
+    /// Runs a task on a supervised thread until the workspaces have stopped.
     pub(crate) fn beside<F: Future<Output = ()>>(
         &self,
         name: &'static str,
@@ -86,11 +88,11 @@ impl System {
             .with_context(|| format!("failed to start the thread {name}"))
     }
 
-    /// What is not written down in time is found at the next start.
+    /// Stops all workspaces. Any state that is not stored in time is recovered at the next start.
     pub(super) async fn stop_workspaces(&self) {
         let stopping = async {
             if self.workspaces.host.as_ref()?.stop().await > 0 {
-                // For their ends to be heard.
+                // Allow time for the final events to arrive.
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
             self.service.as_ref()?.directory().store_all().await.ok()

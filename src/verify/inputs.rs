@@ -1,4 +1,4 @@
-//! What a package's input validators found, in the shape that clients see.
+//! Runs a package's input validators and converts the results for clients.
 
 use actors::judge::inputs::check_inputs;
 use judging::packages::ProblemPackage;
@@ -14,7 +14,7 @@ pub(crate) struct InvalidInput {
     pub(crate) testcase: String,
     /// The input validator.
     pub(crate) validator: String,
-    /// How the validator ended, and what it printed.
+    /// The validator's exit status and output.
     pub(crate) reason: String,
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct SkippedValidator {
 #[derive(Clone, Debug, Default, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Inputs {
-    /// Inputs that an input validator rejects. A package with one is not ok.
+    /// Inputs that an input validator rejects. Any such input fails verification.
     pub(crate) invalid_inputs: Vec<InvalidInput>,
     /// Input validators that were not run.
     pub(crate) skipped_input_validators: Vec<SkippedValidator>,

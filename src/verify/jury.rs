@@ -1,4 +1,4 @@
-//! One jury submission: its files, its language, and the submission it becomes. From there on it goes the way of all others.
+//! Reads a jury submission, determines its language and submits it like any other submission.
 
 use std::io;
 use std::time::Duration;
@@ -16,13 +16,13 @@ use sandboxes::languages::{Language, SourceFile as Source};
 use crate::service::{Caller, Draft, off_here};
 use crate::system::System;
 
-/// How often a full or failing store is tried again, half a second apart at least.
+/// The maximum number of attempts while the store is full or failing, at least half a second apart.
 const TRIES: u32 = 20;
 
 /// The language of a submission.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Spoken {
-    /// Its id.
+    /// The language id.
     pub(crate) id: String,
     /// Time limits are multiplied by this.
     pub(crate) time_factor: f64,
@@ -40,16 +40,17 @@ impl Spoken {
     }
 }
 
-/// Why a submission is not run.
+/// The reason why a submission is skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Skipped {
-    /// Its language, where it is known.
+    /// The submission's language, if known.
     pub(crate) language: Option<String>,
-    /// Why not.
+    /// The explanation.
     pub(crate) reason: String,
 }
 
-/// The files of a jury submission, read from the package, constants put in (2025-09, "Constants").
+/// Reads the files of a jury submission and substitutes the package's constants (2025-09,
+/// "Constants").
 pub(crate) fn read(package: &ProblemPackage, jury: &JurySubmission) -> io::Result<Vec<SourceFile>> {
     let files = jury.program.files.iter();
     let read = files.map(|file| {
@@ -64,7 +65,7 @@ pub(crate) fn read(package: &ProblemPackage, jury: &JurySubmission) -> io::Resul
     read.collect()
 }
 
-/// The language of a jury submission, when it can be run here.
+/// Determines the language of a jury submission, if this machine can run it.
 pub(crate) fn language(
     system: &System,
     package: &ProblemPackage,
@@ -73,7 +74,7 @@ pub(crate) fn language(
 ) -> Result<Spoken, Skipped> {
     let catalogue = &system.catalogue;
     let named = jury.language.as_ref();
-    // A name that only another judge knows says nothing.
+    // An unknown language name may come from another judge, so fall back to detection.
     let found = named.and_then(|name| catalogue.get(name)).or_else(|| {
         let sources = files.iter();
         let sources =
@@ -81,7 +82,8 @@ pub(crate) fn language(
         catalogue.detect_submission(&sources.collect::<Vec<_>>())
     });
     let Some(language) = found else {
-        // Programs of a jury may print the answers; contestants hand in the answers themselves.
+        // A jury program may print the answers. Files in no known language are the answers
+        // themselves, as contestants submit them.
         if package.kind.submit_answer {
             return Ok(Spoken {
                 id: ANSWERS.to_owned(),
@@ -103,14 +105,15 @@ pub(crate) fn language(
     }
 }
 
-/// Another implementation of a language that the jury may have measured with, when it can be run here.
+/// Returns an alternative implementation of a language that the jury may have measured with, if
+/// this machine can run it.
 pub(crate) fn stand_in(system: &System, language: &str) -> Option<Spoken> {
     let catalogue = &system.catalogue;
     let other = catalogue.get(catalogue.get(language)?.stand_in.as_ref()?)?;
     off(system, &other.id).is_none().then(|| Spoken::of(other))
 }
 
-/// Why a language is off on this machine; `None` while nobody knows better.
+/// Returns why a language is disabled on this machine, or `None` if it is not known to be disabled.
 pub(crate) fn off(system: &System, language: &str) -> Option<Skipped> {
     Some(Skipped {
         reason: off_here(&system.judges().pools, language)?.in_a_line(),
@@ -121,16 +124,16 @@ pub(crate) fn off(system: &System, language: &str) -> Option<Skipped> {
 fn unknown(files: &[SourceFile]) -> String {
     match files {
         [] => "it has no files".to_owned(),
-        [only] => format!("nobody here knows the language of {}", only.name),
+        [only] => format!("cannot detect the language of {}", only.name),
         [first, ..] => format!(
-            "nobody here knows the language of {} and {} other files",
+            "cannot detect the language of {} and {} other files",
             first.name,
             files.len() - 1
         ),
     }
 }
 
-/// What a jury submission hands in.
+/// Builds the draft for a jury submission.
 pub(crate) fn draft(
     package: &ProblemPackage,
     jury: &JurySubmission,
@@ -147,10 +150,10 @@ pub(crate) fn draft(
     })
 }
 
-/// Hands a submission in and waits for its verdict.
+/// Submits a draft and waits for its verdict.
 ///
 /// # Errors
-/// When the store does not take it or fails.
+/// Fails if the store rejects the submission or fails.
 pub(crate) async fn judge(
     system: &System,
     draft: Draft,

@@ -1,9 +1,11 @@
-//! What a verification cost: wall time beside the CPU time of the programs it ran.
+//! Measures the cost of a verification by comparing wall-clock time with the CPU time of the
+//! programs it ran.
 //!
-//! `overheadRatio` is `wall × slots / programs`: *wall* runs from the first submission handed in to the last verdict, *slots* is
-//! how many programs run at once, *programs* is the CPU time of all runs of submissions and of the compilers that had to work.
-//! 1.0 would be every slot computing for a submission all the time. Validators, starting programs, waiting for slow packages
-//! to be read, and slots that are idle at the end are what is above it.
+//! `overheadRatio` is `elapsed × slots / programs`. *Elapsed* is the time from the first submission
+//! to the last verdict, *slots* is the number of concurrent programs, and *programs* is the CPU
+//! time of all runs and uncached compilations. A ratio of 1.0 means that every slot ran a
+//! submission the whole time. The excess comes from validators, program startup, loading slow
+//! packages and slots that are idle at the end.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -11,7 +13,7 @@ use std::time::{Duration, Instant};
 use judging::judgements::VerdictReport;
 use serde::Serialize;
 
-/// Adds up while a verification runs, on one thread.
+/// Accumulates the cost of a verification, on one thread.
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     span: Cell<Option<(Instant, Instant)>>,
@@ -21,35 +23,36 @@ pub(crate) struct Ledger {
     judgements: Cell<u64>,
 }
 
-/// The sums.
+/// The total cost of a verification.
 #[derive(Clone, Copy, Debug, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Cost {
-    /// From the first submission handed in to the last verdict.
+    /// Wall-clock time from the first submission to the last verdict.
     pub(crate) wall_ms: f64,
-    /// Programs at once.
+    /// Number of programs that can run concurrently.
     pub(crate) slots: usize,
     /// CPU time of all runs of submissions.
     pub(crate) runs_cpu_ms: f64,
-    /// CPU time of the compilers that had to work: programs from the cache cost nothing.
+    /// CPU time of all compilations. Cached programs add nothing.
     pub(crate) compile_cpu_ms: f64,
-    /// How many runs.
+    /// Number of runs.
     pub(crate) runs: u64,
-    /// Judgements; more than submissions when some were judged again with every testcase.
+    /// Number of judgements. It exceeds the number of submissions if some were rejudged on all
+    /// testcases.
     pub(crate) judgements: u64,
     /// `wallMs × slots / (runsCpuMs + compileCpuMs)`; null when nothing ran.
     pub(crate) overhead_ratio: Option<f64>,
 }
 
 impl Ledger {
-    /// A submission is handed in now.
+    /// Records the start of a submission.
     pub(crate) fn begin(&self) {
         let now = Instant::now();
         let (first, last) = self.span.get().unwrap_or((now, now));
         self.span.set(Some((first, last)));
     }
 
-    /// Its verdict came now.
+    /// Records a verdict.
     pub(crate) fn end(&self, report: &VerdictReport) {
         let now = Instant::now();
         let first = self.span.get().map_or(now, |(first, _)| first);
@@ -64,7 +67,7 @@ impl Ledger {
         self.judgements.set(self.judgements.get() + 1);
     }
 
-    /// The sums so far, over `slots` slots.
+    /// Returns the totals so far, for `slots` slots.
     pub(crate) fn cost(&self, slots: usize) -> Cost {
         let wall = self
             .span

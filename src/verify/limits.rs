@@ -1,9 +1,9 @@
-//! Time limits around jury submissions: the limit of a package that leaves it to be found, and how much room there is between
-//! the slowest accepted submission, the limit, and the fastest too slow one.
+//! Infers a package's time limit and computes its margins to the slowest accepted submission and
+//! the fastest one that is too slow.
 //!
-//! Times are CPU times, taken from the kernel's accounting of the sandbox: a loaded machine delays a run and does not lengthen
-//! it. Each slot is pinned to a CPU of its own, so that what runs beside a measured program shares caches and memory with it
-//! and nothing else; the multipliers of the formats (5, or 2) are there for such noise.
+//! Times are CPU times from the kernel's accounting of the sandbox, so load on the machine delays a
+//! run without lengthening it. Each slot is pinned to its own CPU, and concurrent programs share
+//! only caches and memory. The multipliers of the package formats (5 or 2) allow for that noise.
 
 use std::time::Duration;
 
@@ -14,11 +14,12 @@ use utoipa::ToSchema;
 
 use super::ledger::millis;
 
-/// The limit where nothing could be measured, so that the other submissions get a verdict at all.
+/// The limit used if nothing could be measured, so that the other submissions still get a verdict.
 pub(crate) const FALLBACK: Duration = Duration::from_secs(10);
-/// How far past the limit a submission that promises to be too slow may run, so that it shows by how much it is.
+/// The multiple of the limit for which a submission that is expected to be too slow may run, to
+/// measure its margin.
 pub(crate) const STRETCH: f64 = 1.5;
-/// An accepted submission should need at most this part of a limit that is given.
+/// An explicit time limit should be at least this multiple of an accepted submission's time.
 const COMFORTABLE: f64 = 2.0;
 
 /// A submission and the time of its slowest run.
@@ -29,11 +30,12 @@ pub(crate) struct Measured {
     pub(crate) submission: String,
     /// CPU time of its slowest run.
     pub(crate) slowest_cpu_ms: f64,
-    /// That run's limit.
+    /// Time limit of that run.
     pub(crate) time_limit_ms: f64,
-    /// The time over the limit: 0.4 for an accepted submission that needs two fifths of it, 1.6 for one that is too slow.
+    /// The time divided by the limit: 0.4 for a submission that uses 40% of it, 1.6 for one that is
+    /// too slow.
     pub(crate) of_limit: f64,
-    /// Whether the run was stopped, so that it is at least this slow.
+    /// Whether the run was stopped, in which case the time is a lower bound.
     pub(crate) stopped: bool,
 }
 
@@ -50,17 +52,17 @@ impl Measured {
     }
 }
 
-/// The room around a time limit.
+/// The margins around a time limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Margins {
-    /// CPU limit of a run, before a language's factor.
+    /// CPU time limit of a run, before the language's time factor is applied.
     pub(crate) time_limit_ms: Option<f64>,
-    /// Whether it was found here, from the accepted submissions.
+    /// Whether the limit was inferred from the accepted submissions.
     pub(crate) inferred: bool,
-    /// Of the accepted submissions the one nearest to the limit.
+    /// The accepted submission that is closest to the limit.
     pub(crate) slowest_accepted: Option<Measured>,
-    /// Of those that are too slow the one nearest to the limit.
+    /// The submission that exceeds the limit by the smallest margin.
     pub(crate) fastest_too_slow: Option<Measured>,
     /// Every accepted submission.
     pub(crate) accepted: Vec<Measured>,
@@ -69,7 +71,7 @@ pub(crate) struct Margins {
 }
 
 impl Margins {
-    /// Sorts what was gathered and finds the extremes.
+    /// Sorts the measurements and finds the ones closest to the limit.
     pub(crate) fn finish(&mut self) {
         self.accepted
             .sort_by(|a, b| b.of_limit.total_cmp(&a.of_limit));
@@ -79,7 +81,7 @@ impl Margins {
         self.fastest_too_slow = self.too_slow.first().cloned();
     }
 
-    /// What is tight about the limit.
+    /// Returns warnings if the limit is too tight or too loose.
     pub(crate) fn warnings(&self, package: &ProblemPackage) -> Vec<String> {
         let (above, below) = match &package.time_limit {
             TimeLimit::Infer(Inference::Multiple {
@@ -114,7 +116,7 @@ impl Margins {
     }
 }
 
-/// The limit that follows from `slowest`; `None` when nothing was measured.
+/// Infers the limit from `slowest`. Returns `None` if nothing was measured.
 pub(crate) fn found(inference: Inference, slowest: Option<Duration>) -> Option<Duration> {
     slowest.map(|slowest| infer(inference, slowest))
 }

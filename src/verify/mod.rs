@@ -1,13 +1,13 @@
-//! Verifying packages: every jury submission becomes a submission like any other, is judged by the same actors, and is held
-//! against what it promises.
+//! Package verification. Each jury submission is judged like any other submission, and the result
+//! is compared with its expected verdict.
 //!
-//! - `jury`: one jury submission, from its files to a judgement
-//! - `package`: all of one package, time limit first
-//! - `limits`: the limit of a package that leaves it to be found, and how much room there is around it
-//! - `inputs`: what its input validators find
-//! - `outcome`: what came of it, in the shape clients see
-//! - `ledger`: what it cost
-//! - `upload`: the short check that every uploaded package gets
+//! - `jury`: reads and judges one jury submission
+//! - `package`: verifies a whole package, starting with its time limit
+//! - `limits`: infers a time limit and computes the margins around it
+//! - `inputs`: runs the input validators
+//! - `outcome`: the results as clients see them
+//! - `ledger`: measures the cost
+//! - `upload`: the quick check of every uploaded package
 
 pub(crate) mod inputs;
 pub(crate) mod jury;

@@ -1,4 +1,4 @@
-//! What came of verifying, in the shape of `gavel verify --json` and of the HTTP answer.
+//! Verification results, as printed by `gavel verify --json` and returned over HTTP.
 
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -7,10 +7,10 @@ use super::inputs::Inputs;
 use super::ledger::Cost;
 use super::limits::Margins;
 
-/// The word in place of a verdict for submissions nobody can run here.
+/// The value reported instead of a verdict for a submission that cannot run here.
 pub(crate) const SKIPPED: &str = "skipped";
 
-/// One jury submission.
+/// The result of one jury submission.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Line {
@@ -18,52 +18,55 @@ pub(crate) struct Line {
     pub(crate) problem: String,
     /// Path below `submissions/`: `accepted/joe.cpp`.
     pub(crate) submission: String,
-    /// Its language; null when nobody knows it.
+    /// The language, or null if it is unknown.
     pub(crate) language: Option<String>,
-    /// The final verdicts its place comes down to; empty when it promises nothing.
+    /// The expected final verdicts. Empty if the submission has no expectation.
     pub(crate) expected: Vec<&'static str>,
     /// Its verdict, or `skipped`.
     pub(crate) verdict: &'static str,
     /// Its score, for scoring problems.
     pub(crate) score: Option<f64>,
-    /// Whether the promise was kept. A submission that promises nothing breaks none; a skipped one is never ok.
+    /// Whether the result is as expected. Always true without an expectation, and always false if
+    /// the submission was skipped.
     pub(crate) ok: bool,
     /// CPU time of its slowest run.
     pub(crate) slowest_cpu_ms: Option<f64>,
     /// CPU limit of its runs.
     pub(crate) time_limit_ms: Option<f64>,
-    /// Why the promise is not kept, why it was skipped, or what decided.
+    /// Why the result is unexpected, why the submission was skipped, or what determined the
+    /// verdict.
     pub(crate) reason: Option<String>,
-    /// Whether it was left out because it cannot be judged here; `reason` says what is missing.
+    /// Whether the submission was skipped because it cannot be judged here. `reason` says what is
+    /// missing.
     pub(crate) skipped: bool,
-    /// Runs that were made.
+    /// Number of runs.
     pub(crate) runs: usize,
-    /// Testcases of the problem.
+    /// Number of testcases in the problem.
     pub(crate) testcases: usize,
     /// CPU time of all its runs.
     pub(crate) cpu_ms: f64,
-    /// Largest memory of a run.
+    /// Peak memory of any run.
     pub(crate) memory_bytes: u64,
 }
 
-/// How many submissions ended how.
+/// Submission counts by result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Counts {
-    /// All of them.
+    /// Total number of submissions.
     pub(crate) submissions: usize,
-    /// Promise kept.
+    /// Submissions with the expected result.
     pub(crate) as_promised: usize,
-    /// Promise broken.
+    /// Submissions with an unexpected result.
     pub(crate) violated: usize,
-    /// Not run, as they cannot be judged here.
+    /// Submissions that cannot be judged here.
     pub(crate) skipped: usize,
-    /// Run, and nothing was promised.
+    /// Submissions that were judged but have no expected verdict.
     pub(crate) unpromised: usize,
 }
 
 impl Counts {
-    /// Counts one more.
+    /// Counts one submission.
     pub(crate) fn add(&mut self, line: &Line) {
         self.submissions += 1;
         let counter = match line {
@@ -75,7 +78,7 @@ impl Counts {
         *counter += 1;
     }
 
-    /// Adds those of another package.
+    /// Adds the counts of another package.
     pub(crate) fn add_all(&mut self, other: &Self) {
         self.submissions += other.submissions;
         self.as_promised += other.as_promised;
@@ -85,40 +88,40 @@ impl Counts {
     }
 }
 
-/// One package, verified.
+/// The result of verifying one package.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Verified {
     /// The problem's id.
     pub(crate) problem: String,
-    /// How its submissions ended.
+    /// Submission counts by result.
     #[serde(flatten)]
     pub(crate) counts: Counts,
-    /// How much room there is around its time limit.
+    /// The margins around the time limit.
     #[serde(flatten)]
     pub(crate) margins: Margins,
-    /// What its input validators found.
+    /// The results of the input validators.
     #[serde(flatten)]
     pub(crate) inputs: Inputs,
-    /// What to look at: a tight limit, a warning of the package.
+    /// Warnings, such as a tight time limit or a warning from loading the package.
     pub(crate) warnings: Vec<String>,
 }
 
 impl Verified {
-    /// Whether every promise was kept and every input is valid.
+    /// Whether every submission had the expected result and every input is valid.
     pub(crate) fn is_ok(&self) -> bool {
         self.counts.violated == 0 && self.inputs.invalid_inputs.is_empty()
     }
 }
 
-/// A package that cannot be judged with.
+/// A package that cannot be used for judging.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Broken {
-    /// As it was given.
+    /// The problem, as the user specified it.
     pub(crate) problem: String,
-    /// Stable, for programs.
+    /// A stable, machine-readable error code.
     pub(crate) code: String,
-    /// The file and the rule.
+    /// The affected file and the rule that it violates.
     pub(crate) message: String,
 }
 
@@ -126,9 +129,10 @@ pub(crate) struct Broken {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Summary<'a> {
-    /// Always true: tells this line from the others.
+    /// Always true. Distinguishes this line from the others.
     pub(crate) summary: bool,
-    /// Whether every promise was kept, every input is valid and no package was broken; skipped submissions do not count.
+    /// Whether all results were as expected, all inputs are valid and no package was broken.
+    /// Skipped submissions are ignored.
     pub(crate) ok: bool,
     /// Packages that were verified.
     pub(crate) problems: usize,
@@ -138,7 +142,7 @@ pub(crate) struct Summary<'a> {
     pub(crate) cost: Cost,
     /// Peak memory of this process, without the programs it ran.
     pub(crate) peak_rss_bytes: Option<u64>,
-    /// A package each.
+    /// One entry per package.
     pub(crate) margins: &'a [Verified],
     /// Packages that could not be read or judged.
     pub(crate) broken: &'a [Broken],

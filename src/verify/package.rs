@@ -1,7 +1,8 @@
-//! All submissions of one package: those that set its time limit first, then the rest, as many at once as there are permits.
+//! Verifies all submissions of one package, starting with those that determine its time limit. A
+//! semaphore limits concurrency.
 //!
-//! **Invariant**: sources are read with a permit in hand, and reports are dropped once their line is made, so that memory does
-//! not grow with the number of submissions.
+//! **Invariant**: sources are read only while a permit is held, and reports are dropped once their
+//! result line is built, so that memory does not grow with the number of submissions.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -26,25 +27,27 @@ use super::outcome::{Counts, Line, SKIPPED, Verified};
 use super::wishes::Wishes;
 use crate::system::System;
 
-/// What everybody who verifies shares.
+/// State shared by the verifications of all packages.
 pub(crate) struct Bench<'a> {
-    /// Where submissions are judged.
+    /// The system that judges the submissions.
     pub(crate) system: &'a System,
-    /// How many submissions are under way at once: a few more than there are slots, so that none waits for us.
+    /// Limits concurrent submissions to slightly more than the number of slots, so that no slot is
+    /// idle.
     pub(crate) permits: Semaphore,
-    /// What it costs.
+    /// The accumulated cost.
     pub(crate) ledger: Ledger,
-    /// Which submissions, and how.
+    /// The verification options.
     pub(crate) wishes: Wishes,
 }
 
-/// Submissions handed in beyond the slots: the next one is compiled and waiting when a slot is free.
+/// The number of submissions in flight beyond the slots, so that the next one is compiled and ready
+/// when a slot becomes free.
 pub(crate) const AHEAD: usize = 2;
 
-/// What of a long reason, as compilers give them, is shown.
+/// The number of lines shown from a long message, such as compiler output.
 const REASON_LINES: usize = 12;
 
-/// One package on the bench.
+/// The verification of one package.
 pub(crate) struct OnBench<'a> {
     bench: &'a Bench<'a>,
     package: Arc<ProblemPackage>,
@@ -55,11 +58,11 @@ pub(crate) struct OnBench<'a> {
     warnings: RefCell<Vec<String>>,
 }
 
-/// What came of one jury submission.
+/// The outcome of one jury submission.
 enum Done {
     Judged(Box<Judged>),
     Skipped(Skipped),
-    /// Nobody asked for its language.
+    /// The submission's language was not selected.
     NotWished,
 }
 
@@ -71,7 +74,8 @@ struct Judged {
 }
 
 impl<'a> OnBench<'a> {
-    /// `package` must be in the library of the bench's system; `shown` is the problem's id in lines.
+    /// Creates a verification. `package` must be in the system's library. `shown` is the problem id
+    /// used in result lines.
     pub(crate) fn new(
         bench: &'a Bench<'a>,
         package: Arc<ProblemPackage>,
@@ -89,10 +93,11 @@ impl<'a> OnBench<'a> {
         }
     }
 
-    /// Verifies every submission that is wished for, then the inputs.
+    /// Verifies the selected submissions, then the inputs.
     ///
     /// # Errors
-    /// When the system fails; what a submission or the package does wrong is a line.
+    /// Fails only if the system fails. Errors in a submission or the package are reported as result
+    /// lines.
     pub(crate) async fn verify(self) -> anyhow::Result<Verified> {
         let mut rest: Vec<&JurySubmission> = self.package.submissions.iter().collect();
         if let (None, TimeLimit::Infer(inference)) = (self.limit(), &self.package.time_limit)
@@ -116,7 +121,7 @@ impl<'a> OnBench<'a> {
             let remembered = self.bench.system.problems.limits();
             remembered
                 .remember(self.package.hash, MeasuredLimits::all(limit))
-                .context("failed to write down a time limit")?;
+                .context("failed to store a time limit")?;
             for (jury, done) in judged {
                 match within(done, limit).filter(|_| !must_be_slow(jury)) {
                     Some(done) => self.tell(jury, done),
@@ -168,7 +173,7 @@ impl<'a> OnBench<'a> {
         self.bench.wishes.includes(&jury.name)
     }
 
-    /// Judges the submissions that set the limit, as if it were long.
+    /// Judges the submissions that determine the time limit, under a long provisional limit.
     async fn measure<'j>(
         &self,
         measured: &[&'j JurySubmission],
@@ -191,13 +196,13 @@ impl<'a> OnBench<'a> {
         Ok(judged)
     }
 
-    /// Judges one submission under the limit and tells what came of it.
+    /// Judges one submission under the time limit and reports the result.
     async fn one(&self, jury: &JurySubmission) -> anyhow::Result<()> {
         let promised = jury.expectation.as_ref().map(Expectation::verdicts);
         let too_slow = promised.is_some_and(|verdicts| verdicts.contains(&Verdict::Tle));
         let options = JudgingOptions {
             is_jurys: true,
-            // Of programs that print what others hand in no limit is known.
+            // A submit-answer problem has no time limit for programs that print the answers.
             time_limit: self.package.kind.submit_answer.then_some(PROVISIONAL),
             all_testcases: self.bench.wishes.all_testcases,
             stop_at: too_slow.then_some(limits::STRETCH),
@@ -218,7 +223,7 @@ impl<'a> OnBench<'a> {
         let _permit = permits
             .acquire()
             .await
-            .context("nobody may judge any more")?;
+            .context("the verification was stopped")?;
         let files = match jury::read(&self.package, jury) {
             Ok(files) => files,
             Err(error) => {
@@ -245,14 +250,15 @@ impl<'a> OnBench<'a> {
         self.run(jury, language, files, options).await
     }
 
-    /// Nobody can judge with a package whose own programs nobody here can run.
+    /// Returns why the package's own programs cannot run here, if so.
     fn misses_language(&self) -> Option<String> {
         let pools = &self.bench.system.judges().pools;
         let missing = actors::judge::misses_language(pools, &self.package)?;
         Some(format!("this machine lacks {missing}"))
     }
 
-    /// Judges it in its language, and where that says little in another implementation of it.
+    /// Judges a submission, and retries with another implementation of its language if the result
+    /// is inconclusive.
     async fn run(
         &self,
         jury: &JurySubmission,
@@ -262,13 +268,14 @@ impl<'a> OnBench<'a> {
     ) -> anyhow::Result<Done> {
         let (system, ledger) = (self.bench.system, &self.bench.ledger);
         let is_measuring = options.time_limit.is_some() && !self.package.kind.submit_answer;
-        // Time limits are measured with the implementation that juries have; later it has the last word: one may be too slow, or allow
-        // another depth of recursion.
+        // Time limits are measured with the implementation that juries use. Otherwise that one is
+        // tried second and decides the result, because implementations differ in speed and
+        // recursion depth.
         let (mut language, mut other) = match jury::stand_in(system, &language.id) {
             Some(faster) if options.time_limit.is_some() => (faster, Some(language)),
             other => (language, other),
         };
-        // What the first implementation came to, while the other one is tried.
+        // The first implementation's result, kept while the second one is tried.
         let mut broken = None;
         loop {
             let draft = jury::draft(&self.package, jury, &language, files.clone());
@@ -311,7 +318,7 @@ impl<'a> OnBench<'a> {
         }
     }
 
-    /// Makes the line of a submission and notes its margin.
+    /// Emits the result line of a submission and records its margin.
     fn tell(&self, jury: &JurySubmission, done: Done) {
         if !self.is_wished(jury) {
             return;
@@ -343,7 +350,8 @@ impl<'a> OnBench<'a> {
         if report.verdict != Verdict::Je {
             warnings.push(format!("{}: {beginning}", jury.name));
         } else if reason.contains('\n') && !warnings.contains(&beginning) {
-            // The submission's own line shows the first of it, and the same program of the package fails for all.
+            // The result line shows only the first line of the message. Warn once, because the same
+            // package program fails for every submission.
             warnings.push(beginning);
         }
     }
@@ -355,7 +363,8 @@ impl<'a> OnBench<'a> {
         let promised = promised.verdicts();
         let limit = judged.report.time_limit;
         let verdict = judged.report.verdict;
-        // A submission that solves some groups of a scoring problem is accepted although it fails in others.
+        // In a scoring problem, a submission that solves some groups is accepted even though it
+        // fails others.
         let runs = judged.report.runs.iter();
         let telling = runs.filter(|run| verdict != Verdict::Ac || run.verdict == Verdict::Ac);
         let Some(slowest) = telling.max_by_key(|run| run.evidence.cpu) else {
@@ -366,7 +375,7 @@ impl<'a> OnBench<'a> {
         let mut margins = self.margins.borrow_mut();
         match verdict {
             Verdict::Ac if promised == [Verdict::Ac] => margins.accepted.push(measured),
-            // One that slept used no CPU, and tells nothing.
+            // A submission that timed out while sleeping says nothing about the CPU margin.
             Verdict::Tle if promised.contains(&Verdict::Tle) && cpu > limit => {
                 margins.too_slow.push(measured);
             }
@@ -394,7 +403,7 @@ impl<'a> OnBench<'a> {
             score: report.score,
             ok: kept == Kept::Yes,
             slowest_cpu_ms: runs.iter().map(|run| run.evidence.cpu).max().map(millis),
-            // Answers have none.
+            // Submitted answers have no time limit.
             time_limit_ms: (!report.time_limit.is_zero()).then(|| millis(report.time_limit)),
             reason: Some(reason),
             runs: runs.len(),
@@ -416,7 +425,7 @@ impl<'a> OnBench<'a> {
         }
     }
 
-    /// The line of a submission that did not run.
+    /// Builds the result line of a submission that did not run.
     fn line(&self, jury: &JurySubmission, language: Option<String>) -> Line {
         let promised = jury.expectation.as_ref().map(Expectation::verdicts);
         let promised = promised.unwrap_or_default();
@@ -440,20 +449,21 @@ impl<'a> OnBench<'a> {
     }
 }
 
-/// Whether a submission is judged while the limit is being found.
+/// Whether a submission is used to infer the time limit.
 fn sets_limit(jury: &JurySubmission) -> bool {
     let promised = jury.expectation.as_ref();
     promised.is_some_and(Expectation::bounds_from_below)
 }
 
-/// Whether it promises to be too slow somewhere, which it cannot be before there is a limit.
+/// Whether a submission is expected to exceed the time limit, which can only be checked once the
+/// limit is known.
 fn must_be_slow(jury: &JurySubmission) -> bool {
     let promised = jury.expectation.as_ref();
     promised.is_some_and(Expectation::bounds_from_above)
 }
 
-/// The slowest run that bounds the limit from below, as if the language had no factor. A submission that breaks its promise
-/// proves nothing.
+/// Returns the slowest run that bounds the limit from below, divided by the language's time factor.
+/// Submissions with an unexpected result are ignored.
 fn slowest(jury: &JurySubmission, done: &Done) -> Option<Duration> {
     let (Done::Judged(judged), Some(promised)) = (done, &jury.expectation) else {
         return None;
@@ -467,15 +477,15 @@ fn slowest(jury: &JurySubmission, done: &Done) -> Option<Duration> {
     Some(slowest.div_f64(judged.language.time_factor))
 }
 
-/// A submission judged under the provisional limit as if under `limit`; `None` when one of its runs was longer, so that it must
-/// be judged again.
+/// Converts a result under the provisional limit into one under `limit`. Returns `None` if a run
+/// exceeded `limit`, so that the submission must be judged again.
 fn within(done: Done, limit: Duration) -> Option<Done> {
     let Done::Judged(mut judged) = done else {
         return Some(done);
     };
     let limit = limit.mul_f64(judged.language.time_factor);
     let runs = judged.report.runs.iter();
-    // Who waited for longer might have been stopped for it.
+    // A run with a longer wall-clock time might have been stopped under the real limit.
     let longer = runs.map(|run| run.evidence.cpu.max(run.evidence.wall));
     let longer = longer.max() > Some(limit);
     let late = judged.report.verdict == Verdict::Tle;

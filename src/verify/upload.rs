@@ -1,5 +1,5 @@
-//! Checks an uploaded package before it is served, so that its author hears of a mistake at once and
-//! contestants never do.
+//! Checks an uploaded package before it is served, so that errors reach its author immediately and
+//! never reach contestants.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// so it checks only the rules.
 ///
 /// # Errors
-/// Why every submission to it would end as a judge error.
+/// Fails if every submission to the package would end in a judge error.
 pub(crate) async fn check(
     system: &System,
     package: &Arc<ProblemPackage>,

@@ -1,22 +1,22 @@
-//! Which parts of a package are verified, and how.
+//! Options that select what is verified.
 
 use judging::expectations::Glob;
 
-/// Which submissions are verified, and how.
+/// Verification options.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Wishes {
     /// Only submissions in these languages, by id; all when empty.
     pub(crate) languages: Vec<String>,
-    /// Only submissions whose path below `submissions/` one of these matches; all when empty.
+    /// Only submissions whose path below `submissions/` matches one of these globs; all when empty.
     pub(crate) submissions: Vec<Glob>,
     /// Runs every testcase of every submission.
     pub(crate) all_testcases: bool,
-    /// Leaves out the input validators.
+    /// Skips the input validators.
     pub(crate) skip_input_validators: bool,
 }
 
 impl Wishes {
-    /// Whether the submission at this path below `submissions/` is asked for.
+    /// Whether the submission at this path below `submissions/` is selected.
     pub(crate) fn includes(&self, name: &str) -> bool {
         self.submissions.is_empty() || self.submissions.iter().any(|glob| glob.covers(name))
     }

@@ -1,4 +1,4 @@
-//! Tests of what the layers make of a configuration, and of what they say about mistakes.
+//! Tests of layer merging and error reporting.
 
 use super::*;
 
