@@ -1,8 +1,10 @@
-//! The one door: HTTP, WebSocket, RabbitMQ, `gavel judge` and `gavel verify` say who asks, as a [`Caller`], and what is handed in or asked
-//! for. Whether it is taken, and what is shown of it, is decided here and nowhere else. Whatever fails is a [`Refusal`].
+//! The service layer. HTTP, WebSocket, RabbitMQ, `gavel judge` and `gavel verify` all call it with
+//! a [`Caller`], the authenticated identity. It alone decides what is accepted and what is visible.
+//! Every failure is a [`Refusal`].
 //!
-//! **Invariants**: an edge translates. It looks neither at a draft's files nor for its problem, language or contest, and it has no way to the
-//! store; what it gets to show is made for its caller's audience.
+//! **Invariants**: interfaces only translate. They do not inspect a draft's files, look up its
+//! problem, language or contest, or access the store. The views they receive are already filtered
+//! for the caller's audience.
 
 pub(crate) mod access;
 pub(crate) mod backup;
@@ -48,10 +50,10 @@ pub(crate) use self::submitting::Taken;
 pub(crate) use self::watching::Watch;
 use crate::contests::Contests;
 
-/// What submissions are held against, where they go, and where they are read.
+/// The components that the service uses to validate, store and read submissions.
 pub(crate) struct Parts {
     pub(crate) access: Arc<Access>,
-    /// Whether the public may read problems that are in no contest.
+    /// Whether anonymous users may read problems that belong to no contest.
     pub(crate) public_problems: bool,
     pub(crate) reception: Reception,
     pub(crate) store: Store,
@@ -63,16 +65,16 @@ pub(crate) struct Parts {
     pub(crate) contests: Arc<Contests>,
     pub(crate) speakers: Speakers,
     pub(crate) stop: Stop,
-    /// What may be handed in where a package does not ask for more.
+    /// The submission limits that apply unless a package raises them.
     pub(crate) usual: Bounds,
-    /// The largest limits of runs.
+    /// The maximum limits of runs.
     pub(crate) ceilings: judging::snippets::Ceilings,
     pub(crate) records: actors::records::Records,
     pub(crate) webhooks: webhooks::Webhooks,
     pub(crate) workspaces: workspaces::Workspaces,
 }
 
-/// The service.
+/// The service layer.
 pub(crate) struct Service {
     parts: Parts,
     converted: statements::Converted,
@@ -86,12 +88,12 @@ impl Service {
         })
     }
 
-    /// Where callers are told apart.
+    /// Returns the authentication and account service.
     pub(crate) fn access(&self) -> &Arc<Access> {
         &self.parts.access
     }
 
-    /// Whether other gateways take submissions, too.
+    /// Whether this process is a gateway in a cluster.
     fn is_replica(&self) -> bool {
         self.parts.speakers.members.is_some()
     }

@@ -1,7 +1,8 @@
-//! Who is who: tenants, accounts, keys and sessions as records, and the proofs that make a [`Caller`] of a request.
+//! Authentication. Stores tenants, accounts, API keys and sessions as records, and turns a
+//! request's credentials into a [`Caller`].
 //!
-//! **Invariants**: no record, refusal or log line has a secret, only hashes; a server that has had an account is never open again; what is
-//! remembered of records is dropped when any of them changes.
+//! **Invariants**: records, errors and logs contain only hashes, never secrets. A server that has
+//! had an account always requires authentication. Cached data is dropped when any record changes.
 
 pub(crate) mod accounts;
 pub(crate) mod admin_requests;
@@ -37,45 +38,47 @@ pub(crate) use self::tokens::Issuers;
 use super::{Caller, Refusal};
 use crate::config::model::Config;
 
-/// In the data directory. It keeps the server closed if the store loses its accounts.
+/// A marker file in the data directory. It keeps authentication on if the store loses its accounts.
 pub(crate) const MARKER: &str = "has-accounts";
-/// How long a request waits for a new replica to read the stream, and how often it looks.
+/// The timeout and poll interval for a request that waits for a new replica to read the stream.
 const READING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(20));
 
-/// What a replica knows of the records of its cluster.
+/// Whether a replica has read its cluster's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Informed {
-    /// All, as of some moment.
+    /// The replica has all records up to some point in time.
     Yes,
-    /// It reads the stream for the first time.
+    /// The replica is reading the stream for the first time.
     Soon,
-    /// It never read the stream, and the broker is away.
+    /// The replica has never read the stream, and the broker is unreachable.
     No,
 }
 
-/// The record that there are accounts.
+/// The record that marks that accounts exist.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Site {
     since: Timestamp,
-    /// The tenant that has adopted what was stored before.
+    /// The tenant that adopted the data stored before the first account.
     heir: Option<String>,
 }
 
-/// Tells callers apart.
+/// Authenticates callers and manages accounts.
 pub(crate) struct Access {
     records: Records,
     changes: watch::Receiver<u64>,
     informed: Box<dyn Fn() -> Informed + Send + Sync>,
     marker: PathBuf,
     has_accounts: AtomicBool,
-    /// After how many changes of records there was no account.
+    /// The record change count at which there was last known to be no account.
     open_at: AtomicU64,
-    /// The callers of keys that were used since so many changes; at most one for each key that exists.
+    /// A cache of callers by key hash, with the record change count at which it is valid. It has at
+    /// most one entry per existing key.
     keys: RwLock<(u64, HashMap<secrets::Hash, Caller>)>,
-    /// One change at a time, so that a name is not given twice here.
+    /// Serialises changes, so that this process never assigns a name twice.
     changing: tokio::sync::Mutex<()>,
     logins: Arc<Logins>,
-    /// None behind something that authenticates, whose address is everybody's.
+    /// Rate limits per IP address. `None` behind an authenticating proxy, whose address all clients
+    /// share.
     addresses: Option<Addresses>,
     issuers: Issuers,
     session_lifetime: Duration,
@@ -108,7 +111,7 @@ impl Access {
         })
     }
 
-    /// Whether there never was an account, so that everybody who can connect is an operator.
+    /// Whether no account has ever existed, in which case every client is an operator.
     pub(crate) fn is_open(&self) -> Result<bool, Refusal> {
         if self.has_accounts.load(Ordering::Acquire) {
             return Ok(false);
@@ -128,7 +131,8 @@ impl Access {
         Ok(false)
     }
 
-    /// Counts a request that has proved nothing against its address: what is left then, and its refusal if nothing was.
+    /// Charges an unauthenticated request to its address's rate limit. Returns the remaining
+    /// allowance, and an error if the limit is exceeded.
     pub(crate) fn count_stranger(
         &self,
         address: Option<IpAddr>,
@@ -143,7 +147,8 @@ impl Access {
         while self.is_open().unwrap_or(true) && changes.changed().await.is_ok() {}
     }
 
-    /// Waits a moment until a new replica knows whether there are accounts. Without a broker what it has may be read, and nothing changed.
+    /// Waits briefly until a new replica knows whether accounts exist. Without a broker, reads are
+    /// allowed and changes are refused.
     pub(crate) async fn informed(&self, only_reads: bool) -> Result<(), Refusal> {
         let (mut left, pause) = READING;
         loop {
@@ -152,7 +157,7 @@ impl Access {
                 Informed::No if only_reads => return Ok(()),
                 Informed::No => {
                     return Err(
-                        actors::admission::Refusal::without_broker("the broker is away").into(),
+                        actors::admission::Refusal::without_broker("the broker is unreachable").into(),
                     );
                 }
                 Informed::Soon => left = left.checked_sub(pause).ok_or(Refusal::Behind)?,
@@ -166,7 +171,7 @@ impl Access {
     }
 }
 
-/// The moment a while from now.
+/// Returns the time `wait` from now.
 fn after(wait: Duration) -> Timestamp {
     let wait = i64::try_from(wait.as_millis()).unwrap_or(i64::MAX);
     Timestamp(super::views::times::now().0.saturating_add(wait))

@@ -1,4 +1,4 @@
-//! Who asks, and which limits apply: built once for each request, session or message.
+//! The identity, rights and limits of a caller, built once per request, session or message.
 
 use std::net::IpAddr;
 
@@ -7,38 +7,39 @@ use judging::ids::{TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Who asks.
+/// The identity behind a request.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Caller {
-    /// Whose submissions it may see, and whose turns it takes; see [`judging::tenants`].
+    /// The tenant, which determines visibility and fair scheduling. See [`judging::tenants`].
     pub(crate) tenant: TenantId,
-    /// Who it is, within the tenant.
+    /// The user within the tenant.
     pub(crate) user: UserId,
     pub(crate) rights: Rights,
-    /// What of its rights it may use.
+    /// The subset of its rights that the caller may use.
     pub(crate) scopes: Vec<Scope>,
-    /// Where it calls from.
+    /// The client's IP address.
     pub(crate) address: Option<IpAddr>,
-    /// What admission holds against it.
+    /// The admission limits that apply to the caller.
     pub(crate) limits: Client,
-    /// Its tenant has adopted what belongs to none and came before this.
+    /// Set if the caller's tenant has adopted the submissions without a tenant from before this
+    /// time.
     pub(crate) inherits: Option<Timestamp>,
-    /// When its proof ends.
+    /// When the credentials expire.
     pub(crate) expires_at: Option<Timestamp>,
 }
 
-/// What somebody is, and in which contests.
+/// A role, with its team and judge assignments.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Rights {
     pub(crate) role: Role,
-    /// Its id in the contests of its tenant.
+    /// The team id in the tenant's contests.
     pub(crate) team: Option<String>,
-    /// The contests that it is judge of.
+    /// The contests in which the user is a judge.
     pub(crate) judge_of: Vec<String>,
 }
 
-/// What somebody is to a server.
+/// The role of a user or an API key.
 #[derive(
     Clone,
     Copy,
@@ -55,37 +56,37 @@ pub(crate) struct Rights {
 )]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Role {
-    /// Nobody that it knows
+    /// An anonymous client
     #[default]
     #[value(skip)]
     Public,
-    /// Submits for itself, and sees its own
+    /// Can submit and see their own submissions
     User,
-    /// A user that takes part in contests
+    /// A user who takes part in contests
     Team,
-    /// Sees everything of the contests that it is judge of
+    /// Can see everything in the contests that they judge
     Judge,
-    /// Submits for the users of its tenant, and sees all of it
+    /// Can submit for the tenant's users and see all of the tenant's submissions
     Service,
-    /// Everything of its tenant
+    /// Has full access to the tenant
     Admin,
-    /// Everything
+    /// Has full access to the server
     Operator,
 }
 
-/// A part of the rights of a role.
+/// A subset of a role's rights.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Scope {
-    /// Reading and watching
+    /// Read and subscribe
     Read,
-    /// Handing in, and cancelling its own
+    /// Submit, and cancel own submissions
     Submit,
-    /// Changing and verifying problems
+    /// Change and verify problems
     Upload,
-    /// Cancelling for others
+    /// Cancel other users' submissions
     Judge,
-    /// Tenants, accounts and keys
+    /// Manage tenants, accounts and keys
     Admin,
 }
 
@@ -100,7 +101,7 @@ impl Scope {
 }
 
 impl Role {
-    /// That of a person of whom nothing else is said.
+    /// Returns the default role of a user with these team and judge assignments.
     pub(super) fn of_person(team: Option<&str>, judge_of: &[String]) -> Self {
         match (team, judge_of) {
             (_, [_, ..]) => Self::Judge,
@@ -109,7 +110,7 @@ impl Role {
         }
     }
 
-    /// All that it can have use for.
+    /// Returns all scopes that this role can use.
     pub(crate) fn scopes(self) -> &'static [Scope] {
         match self {
             Self::Public => &[Scope::Read],
@@ -131,7 +132,8 @@ impl From<Role> for Rights {
 }
 
 impl Caller {
-    /// With all scopes of its role, bounded only by what carries its submissions and by shedding.
+    /// Creates a caller with all scopes of its role and no rate limit or quota. Only its transport
+    /// and load shedding limit it.
     pub(super) fn new(tenant: TenantId, user: UserId, rights: Rights) -> Self {
         Self {
             tenant,
@@ -149,12 +151,13 @@ impl Caller {
         }
     }
 
-    /// Somebody at this machine's command line.
+    /// Creates the operator caller for a local command.
     pub(crate) fn command(name: &str) -> Self {
         Self::new(name.into(), name.into(), Role::Operator.into())
     }
 
-    /// Frees it of the bucket that people have, as services are. A limit of its key stays.
+    /// Exempts the caller from the per-user rate limit, like a service. Its key's own limit still
+    /// applies.
     pub(crate) fn count_as_service(&mut self) {
         if self.limits.bucket == Rule::Default {
             self.limits.bucket = Rule::Off;

@@ -1,6 +1,8 @@
-//! Cancelling: the verdict goes into the log first, and then whoever judges is told to stop.
+//! Cancels submissions. The verdict is appended to the log first, and then the judgehost is
+//! notified.
 //!
-//! **Invariant**: it is a verdict like any other, so the first one in the log counts and there is exactly one.
+//! **Invariant**: a cancellation is an ordinary verdict. The first verdict in the log counts, so
+//! there is exactly one.
 
 use std::sync::Arc;
 
@@ -13,11 +15,11 @@ use super::views::shapes::SubmissionView;
 use super::views::{Seen, times};
 use super::{Caller, Refusal, Service};
 
-/// Ends the work on a judgement that was cancelled, wherever it is.
+/// Stops the work on a cancelled judgement, wherever it runs.
 pub(crate) type Stop = Arc<dyn Fn(JudgementId) + Send + Sync>;
 
 impl Service {
-    /// Cancels a submission, unless its verdict comes first. Answers with what it is then.
+    /// Cancels a submission unless its verdict arrives first, and returns the updated submission.
     pub(crate) async fn cancel(
         &self,
         caller: &Caller,
@@ -49,7 +51,7 @@ impl Service {
             self.parts.log.append(vec![verdict]),
             Arc::clone(&self.parts.stop),
         );
-        // A task of its own: the sandbox has to die although the caller hangs up.
+        // Use a separate task, so that the sandbox is killed even if the caller disconnects.
         let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) }).await;
         ended.map_err(|error| Refusal::failed("cancel", &error))??;
         Ok(judgement)

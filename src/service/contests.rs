@@ -1,4 +1,4 @@
-//! Contests and their scoreboards, for who may see them.
+//! Access to contests and their scoreboards.
 
 use actors::scoreboard::{BoardSnapshot, View};
 use judging::contests::Contest;
@@ -11,7 +11,8 @@ use super::views::times;
 use super::{Caller, Refusal, Scope, Service};
 
 impl Service {
-    /// The contests that a caller sees; for operators also what is wrong with their files.
+    /// Lists the contests visible to the caller. Operators also get errors and warnings about the
+    /// contest files.
     pub(crate) fn contests(&self, caller: &Caller) -> Result<ContestList, Refusal> {
         caller.needs(Scope::Read)?;
         let all = self.parts.contests.by_id.values();
@@ -36,12 +37,12 @@ impl Service {
         Ok(list)
     }
 
-    /// One contest.
+    /// Returns one contest.
     pub(crate) fn contest(&self, caller: &Caller, id: &ContestId) -> Result<ContestView, Refusal> {
         self.watched(caller, id, View::Public).map(Into::into)
     }
 
-    /// A scoreboard as it is now.
+    /// Returns the current scoreboard.
     pub(crate) fn scoreboard(
         &self,
         caller: &Caller,
@@ -54,7 +55,7 @@ impl Service {
         shown.ok_or(Refusal::NoContest)
     }
 
-    /// A contest whose board a caller may see in this view.
+    /// Returns a contest if the caller may see the given view of its scoreboard.
     pub(super) fn watched(
         &self,
         caller: &Caller,
@@ -71,7 +72,7 @@ impl Service {
         Ok(contest)
     }
 
-    /// Whether a caller may know of a problem.
+    /// Whether a problem is visible to the caller.
     pub(crate) fn shows(&self, caller: &Caller, problem: &ProblemId) -> bool {
         caller.knows_problem(
             self.contests_with(problem),

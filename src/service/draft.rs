@@ -1,4 +1,4 @@
-//! What somebody hands in, and the submission it becomes.
+//! Validates drafts and converts them into submissions.
 
 use std::sync::Arc;
 
@@ -14,26 +14,27 @@ use super::views::times;
 use super::webhooks::Asked;
 use super::{Caller, Refusal, Scope, Service};
 
-/// What is handed in, in no edge's words.
+/// A submission that has not been validated yet, independent of the interface that received it.
 #[derive(Clone)]
 pub(crate) struct Draft {
-    /// Chosen by the edge: for a message that comes twice it has to be the same.
+    /// The submission id, chosen by the interface. It must be the same for a redelivered message.
     pub(crate) id: SubmissionId,
-    /// What is to be judged, and for what.
+    /// The source, the problem and the other request fields.
     pub(crate) body: Body,
-    /// What counts in a contest.
+    /// The submission time, which is used for contest scoring.
     pub(crate) received_at: Timestamp,
-    /// Makes a repeated request harmless.
+    /// Makes it safe to repeat the request.
     pub(crate) idempotency_key: Option<String>,
-    /// Whom to tell of it.
+    /// The webhook to notify about this submission.
     pub(crate) webhook: Option<Box<Asked>>,
 }
 
 impl Service {
-    /// The submission that a draft becomes: its language exists, everything it brings is sound.
+    /// Validates a draft's language and files, and converts it into a submission.
     ///
     /// # Errors
-    /// [`Code::InvalidRequest`], [`Code::UnknownLanguage`], [`Code::InvalidFileName`], [`Code::InvalidSource`] or [`Code::SourceTooLarge`].
+    /// [`Code::InvalidRequest`], [`Code::UnknownLanguage`], [`Code::InvalidFileName`],
+    /// [`Code::InvalidSource`] or [`Code::SourceTooLarge`].
     pub(super) fn submission(
         &self,
         caller: &Caller,
@@ -50,7 +51,8 @@ impl Service {
         Ok(Box::new(submission))
     }
 
-    /// The most bytes that unpacking a draft's archive of answers adds to it; 0 if it has none.
+    /// Returns the maximum number of bytes that unpacking a draft's answer archive adds, or 0 if it
+    /// has none.
     pub(crate) fn unpacked_bytes(&self, draft: &Draft) -> usize {
         let content = match &draft.body.source {
             drafts::Source::Lone(content) => content,
@@ -64,7 +66,7 @@ impl Service {
         source_bytes(package.as_deref(), self.parts.usual)
     }
 
-    /// The package of a problem that a caller may know of.
+    /// Returns a problem's package if it is visible to the caller.
     pub(super) fn package(
         &self,
         caller: &Caller,
@@ -74,7 +76,7 @@ impl Service {
         package.filter(|_| self.shows(caller, problem))
     }
 
-    /// Puts a submission into its tenant, if it has one.
+    /// Assigns a submission to its tenant, if it has one.
     pub(super) fn place(&self, caller: &Caller, submission: &mut Submission) {
         let Some(tenant) = caller.tenant.name() else {
             return;
@@ -82,11 +84,11 @@ impl Service {
         let contest = submission.contest.as_ref().filter(|_| caller.is_operator());
         let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
         if let Some(contest) = contest.filter(|contest| contest.tenant != tenant) {
-            // It counts there, so the judges there must see it.
+            // The submission counts in that tenant's contest, so its judges must be able to see it.
             submission.user = submission.full_user();
             submission.tenant = TenantId::named(&contest.tenant);
         }
-        // The store knows keys by tenant, and each user has its own.
+        // The store scopes idempotency keys by tenant. The prefix also scopes them by user.
         if let Some(key) = &mut submission.idempotency_key {
             *key = format!("{} {key}", submission.user);
         }
@@ -94,7 +96,7 @@ impl Service {
 }
 
 impl Draft {
-    /// One that comes now, for the first time.
+    /// Creates a draft with a new id and the current time.
     pub(crate) fn new(body: Body) -> Self {
         Self {
             id: SubmissionId(Uuid::now_v7()),
@@ -130,15 +132,16 @@ impl Draft {
     }
 }
 
-/// The most bytes that all files of a submission may have.
+/// Returns the maximum total size of a submission's files.
 fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> usize {
     let own = package.and_then(ProblemPackage::handed_in_bytes);
     let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
     usual.source_bytes.max(own)
 }
 
-/// Files as they are kept. The package's own limit holds where it is larger than the usual one, and answers are taken out of an archive,
-/// unless there are too many of them for single files.
+/// Validates the files and returns them as they will be stored. The package's size limit applies if
+/// it exceeds the default. An answer archive is unpacked unless it has more files than the limit
+/// allows.
 fn sound(
     files: Vec<SourceFile>,
     package: Option<&ProblemPackage>,

@@ -1,4 +1,4 @@
-//! In which language something is handed in, and whether somebody here can judge it.
+//! Resolves a submission's language and checks that it can be judged.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,27 +14,29 @@ use judging::submissions::Submission;
 
 use super::{Draft, Service};
 
-/// Answers to a submit-answer problem are in no language.
+/// The pseudo-language of answers to a submit-answer problem.
 const ANSWER: &str = "answer";
 
-/// How a submission names its language.
+/// The resolved language of a submission.
 pub(super) struct Spoken {
-    /// By this id.
+    /// The language id.
     pub(super) id: LanguageId,
-    /// What a lone source is called.
+    /// The file name for a source that is submitted without one.
     pub(super) file_name: String,
-    /// The dialect that the name asks for, such as `c++17`.
+    /// The requested dialect, such as `c++17`.
     pub(super) dialect: Option<String>,
 }
 
-/// A language that works.
+/// An available language.
 pub(crate) struct Offered {
     pub(crate) language: Arc<sandboxes::languages::Language>,
-    /// Such as `3.11.2`; not known to a gateway, nor before it was tried out.
+    /// The toolchain version, such as `3.11.2`. It is unknown on a gateway and before the
+    /// self-test.
     pub(crate) version: Option<String>,
 }
 
-/// The first number with a dot in the line by which a toolchain names itself, in three parts.
+/// Extracts the first dotted number from a toolchain's version line and normalises it to three
+/// parts.
 fn number_in(line: &str) -> Option<String> {
     let mut words = line
         .split(|it: char| !it.is_ascii_digit() && it != '.')
@@ -48,7 +50,8 @@ fn number_in(line: &str) -> Option<String> {
 }
 
 impl Service {
-    /// When a pool may work again, if the breakers of all that could judge a submission are open.
+    /// Returns the time until a pool may recover, if the circuit breakers of all pools that could
+    /// judge the submission are open.
     pub(super) fn pools_back_in(&self, submission: &Submission) -> Option<Duration> {
         let Speakers {
             pools,
@@ -72,7 +75,8 @@ impl Service {
         }
     }
 
-    /// The language that somebody named for a problem, or none for answers. Whether there is the problem is asked later.
+    /// Resolves a draft's language, or the pseudo-language for answers. The problem's existence is
+    /// checked later.
     pub(super) fn spoken(
         &self,
         draft: &Draft,
@@ -100,7 +104,7 @@ impl Service {
         self.named(name, false)
     }
 
-    /// A language that somebody can judge, or still tries out.
+    /// Returns a language if it is available or still being tested.
     pub(crate) fn offered(&self, name: &str) -> Option<Offered> {
         let language = Arc::clone(self.parts.catalogue.get(name)?);
         self.can_speak(&language.id.as_str().into()).ok()?;
@@ -117,7 +121,7 @@ impl Service {
         Some(Offered { language, version })
     }
 
-    /// All of them that people write in.
+    /// Returns all available languages that users can submit in.
     pub(crate) fn all_offered(&self) -> impl Iterator<Item = Offered> {
         self.parts
             .catalogue
@@ -127,7 +131,7 @@ impl Service {
 
     pub(super) fn can_speak(&self, language: &LanguageId) -> Result<(), Refusal> {
         let Speakers { pools, members, .. } = &self.parts.speakers;
-        // Judgehosts do not announce internal ones.
+        // Judgehosts do not announce internal languages.
         let Some(known) = self
             .parts
             .catalogue
@@ -153,7 +157,7 @@ impl Service {
         let language = language.filter(|language| also_internal || !language.internal);
         let language = language.ok_or_else(|| {
             let shown: String = name.chars().take(64).collect();
-            let sentence = format!("nobody here speaks {shown:?}");
+            let sentence = format!("unknown language {shown:?}");
             Refusal::new(Code::UnknownLanguage, sentence).at("/language")
         })?;
         Ok(Spoken {
@@ -164,22 +168,23 @@ impl Service {
     }
 }
 
-/// Who may judge what is handed in here.
+/// The pools and judgehosts that can judge submissions accepted here.
 #[derive(Clone, Default)]
 pub(crate) struct Speakers {
     /// The pools of this process, if it judges.
     pub(crate) pools: Option<Pools>,
-    /// The judgehosts of its cluster.
+    /// The judgehosts of the cluster.
     pub(crate) members: Option<Arc<Members>>,
-    /// Which pool a submission is for.
+    /// Chooses the pool for a submission.
     pub(crate) routing: Routing,
 }
 
 impl Speakers {
-    /// Refuses a language that nobody can judge. While somebody still tries it out, or nobody has been heard of, it is taken and waits.
+    /// Rejects a language that no judgehost supports. While a self-test is running or no judgehost
+    /// is known, submissions are accepted and queued.
     ///
     /// # Errors
-    /// [`Code::LanguageUnavailable`], with the reason where it is known.
+    /// [`Code::LanguageUnavailable`], with the reason if it is known.
     pub(crate) fn check(&self, language: &LanguageId) -> Result<(), Refusal> {
         let here = match &self.pools {
             None => None,
@@ -198,7 +203,8 @@ impl Speakers {
     }
 }
 
-/// The refusal of a language that has turned out not to work. Commands try a language out only when they judge in it.
+/// Returns the error for a language that has turned out not to work. Commands test a language only
+/// when they first judge in it.
 pub(crate) fn off_here(pools: &Pools, language: &str) -> Option<super::Refusal> {
     let ToolchainState::Off { reason } = pools.language(language)? else {
         return None;

@@ -1,4 +1,5 @@
-//! Reading submissions for a caller: one, a list, the sources. One that the caller may not see is not there.
+//! Reads submissions and their sources for a caller. A submission that the caller may not see is
+//! reported as not found.
 
 use std::time::Duration;
 
@@ -14,22 +15,23 @@ use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
 use super::views::{Seen, sees, times};
 use super::{Caller, Refusal, Scope, Service};
 
-/// A page unless said otherwise.
+/// The default page size.
 const USUAL_PAGE: usize = 50;
-/// Largest page.
+/// The maximum page size.
 const PAGE: usize = 200;
-/// Events of one submission: every run of every attempt; a bound on what one answer costs.
+/// The maximum number of events read for one submission, across all attempts. It bounds the cost of
+/// a response.
 const EVENTS: usize = 20_000;
-/// How long a reader waits for what another gateway knew.
+/// How long a request waits for this replica to catch up with another gateway.
 const CATCHING_UP: Duration = Duration::from_secs(5);
 
-/// Reads the id of a submission.
+/// Parses a submission id.
 pub(crate) fn submission_id(text: &str) -> Result<SubmissionId, Refusal> {
     text.parse().map_err(|_| Refusal::InvalidId)
 }
 
 impl Service {
-    /// A submission's verdict with the evidence, or how far it has come.
+    /// Returns a submission with its verdict and evidence, or with its progress so far.
     pub(crate) async fn read(
         &self,
         caller: &Caller,
@@ -52,7 +54,8 @@ impl Service {
         Ok(Seen::by(sight.audience, view))
     }
 
-    /// All of a submission, but for outputs that an audience may not see.
+    /// Builds the full view of a submission, without the program outputs that `audience` may not
+    /// see.
     pub(super) async fn shown(
         &self,
         found: Stored,
@@ -68,7 +71,7 @@ impl Service {
                     .by_id
                     .get(contest)
                     .is_some_and(|it| it.sample_outputs),
-                // A program could print the code that a package adds to it.
+                // A program could print the code that the package includes with it.
                 None => self
                     .parts
                     .problems
@@ -86,7 +89,7 @@ impl Service {
         Ok(view)
     }
 
-    /// The files of a submission.
+    /// Returns the source files of a submission.
     pub(crate) async fn sources(
         &self,
         caller: &Caller,
@@ -118,7 +121,7 @@ impl Service {
         Ok(Seen::by(sight.audience, Sources { files }))
     }
 
-    /// One page of the submissions that a caller sees, newest first.
+    /// Returns one page of the submissions visible to the caller, newest first.
     pub(crate) async fn list(
         &self,
         caller: &Caller,
@@ -130,7 +133,7 @@ impl Service {
         caller.narrow(&mut filter)?;
         let limit = limit.unwrap_or(USUAL_PAGE);
         if !(1..=PAGE).contains(&limit) {
-            return Err(Refusal::invalid(format!("limit is between 1 and {PAGE}")));
+            return Err(Refusal::invalid(format!("limit must be between 1 and {PAGE}")));
         }
         if let Some(named) = &mut filter.language
             && let Some(language) = self.parts.catalogue.get(named.as_str())
@@ -139,7 +142,8 @@ impl Service {
         }
         let (mut submissions, mut last) = (Vec::new(), 0);
         loop {
-            // The store looks at a bounded number at once, so that whoever gives up waiting costs nothing more.
+            // Each store call scans a bounded number of rows, so an abandoned request stops costing
+            // work.
             let (asked, most) = (filter.clone(), limit.max(USUAL_PAGE) + 1);
             let page = self
                 .blocking(move |store| store.list(&asked, before, most))
@@ -157,7 +161,7 @@ impl Service {
                 submissions.push(Seen::by(sight.audience, line(found)));
             }
             before = page.next;
-            // Where the store stopped would tell others of submissions that they may not see.
+            // The store's cursor would reveal hidden submissions, so only operators receive it.
             if before.is_none() || caller.is_operator() && !submissions.is_empty() {
                 let next = before.map(|place| place.to_string());
                 return Ok(SubmissionPage { submissions, next });
@@ -165,7 +169,7 @@ impl Service {
         }
     }
 
-    /// Waits a moment until this replica has read as far as another one had.
+    /// Waits briefly until this replica has reached `offset`, which another gateway reported.
     pub(crate) async fn read_up_to(&self, offset: u64) -> Result<(), Refusal> {
         let mut reached = self.parts.log.watch();
         let reached = reached.wait_for(|reached| *reached >= offset);
@@ -175,7 +179,7 @@ impl Service {
         }
     }
 
-    /// A submission that a caller may see, and how much of it.
+    /// Returns a submission and its visibility, if the caller may see it.
     pub(super) fn find(
         &self,
         caller: &Caller,
@@ -210,7 +214,7 @@ impl Service {
     }
 }
 
-/// A submission with everything known about it.
+/// Builds the full view of a submission.
 fn whole(store: &Store, found: Stored) -> Result<SubmissionView, StoreError> {
     let view = SubmissionView::queued(&found.submission);
     match found.state {
@@ -223,7 +227,7 @@ fn whole(store: &Store, found: Stored) -> Result<SubmissionView, StoreError> {
     }
 }
 
-/// What the newest attempt has made so far.
+/// Adds the progress of the latest attempt to `view`.
 fn under_way(
     store: &Store,
     mut view: SubmissionView,

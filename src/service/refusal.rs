@@ -1,4 +1,4 @@
-//! Why something was not taken, shown or done: the sentence and the code that every edge passes on.
+//! The error type of the service layer, with the message and code that every interface returns.
 
 use std::time::Duration;
 
@@ -9,27 +9,27 @@ use actors::store::StoreError;
 use actors::{admission, in_full};
 use judging::drafts;
 
-/// A refusal.
+/// The reason why a request was refused or failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
-    /// It is wrong as it is.
+    /// The request is invalid, and retrying cannot help.
     #[error(transparent)]
     Never(#[from] drafts::Refusal),
-    /// Who sends it, or everybody, has to wait; or it contradicts what came before.
+    /// The caller must retry later, or the request conflicts with an earlier one.
     #[error(transparent)]
     NotNow(#[from] admission::Refusal),
     #[error("{0}")]
     Forbidden(String),
     #[error("{0}")]
     Unauthorized(&'static str),
-    #[error("too many wrong passwords; wait before the next try")]
+    #[error("too many wrong passwords; wait before trying again")]
     TooManyLogins(Duration),
-    /// Of a tenant, an account or a key.
+    /// A resource such as a tenant, an account or a key was not found.
     #[error("there is no such {0}")]
     NoSuch(&'static str),
     #[error("{0}")]
     Conflict(String),
-    #[error("this is no submission's id: expected a UUID")]
+    #[error("invalid submission id: expected a UUID")]
     InvalidId,
     #[error("there is no submission with this id")]
     NoSubmission,
@@ -37,25 +37,25 @@ pub(crate) enum Refusal {
     NoContest,
     #[error("there is no problem with this id")]
     NoProblem,
-    #[error("this submission has its verdict already")]
+    #[error("this submission already has a verdict")]
     AlreadyJudged,
-    #[error("a session listens to at most {MAX_TOPICS} topics")]
+    #[error("a session can subscribe to at most {MAX_TOPICS} topics")]
     TooManyTopics,
-    #[error("this gateway has not read that far; ask again, or another one")]
+    #[error("this gateway has not caught up yet; retry, or use another gateway")]
     Behind,
     #[error("the store is restarting")]
     StoreAway,
-    #[error("the log did not confirm the change, which may count all the same; ask again")]
+    #[error("the change was not confirmed but may have been applied; retry the request")]
     Unconfirmed,
     #[error("{0}")]
     UpgradeUnfinished(String),
-    /// Our own failure, whose cause is in the log.
-    #[error("the server failed; the request id helps to find out why")]
+    /// An internal error. The cause is logged.
+    #[error("internal server error; search the server log for the request id")]
     Failed,
 }
 
 impl Refusal {
-    /// Stable, for programs.
+    /// Returns the stable, machine-readable error code.
     pub(crate) fn code(&self) -> &'static str {
         match self {
             Self::Never(refusal) => refusal.code.name(),
@@ -79,19 +79,19 @@ impl Refusal {
         }
     }
 
-    /// When asking again makes sense.
+    /// Returns the delay after which a retry may succeed.
     pub(crate) fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::NotNow(refusal) => refusal.retry_after,
             Self::TooManyLogins(wait) => Some(*wait),
             Self::Behind | Self::StoreAway | Self::Unconfirmed => Some(Duration::from_secs(1)),
-            // So long a member that was stopped is remembered.
+            // This is how long a stopped cluster member is remembered.
             Self::UpgradeUnfinished(_) => Some(Duration::from_secs(15)),
             _ => None,
         }
     }
 
-    /// Sentence and code, as the command line says them.
+    /// Formats the message and code for the command line.
     pub(crate) fn in_a_line(&self) -> String {
         format!("{self} ({})", self.code())
     }

@@ -1,4 +1,4 @@
-//! Who may see and do what. Pure: everything that decides is an argument.
+//! Authorisation rules. They are pure functions of their arguments.
 
 use actors::store::Filter;
 use judging::audiences::Audience;
@@ -14,12 +14,13 @@ use super::{Caller, Refusal, Rights, Role, Scope};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sight {
     pub(super) audience: Audience,
-    /// It came after the freeze, so it seems to wait until the thaw.
+    /// The submission arrived after the scoreboard freeze, so it appears queued until the thaw.
     pub(super) frozen: bool,
 }
 
 impl Sight {
-    /// Whether a list may have the submission because it fits a filter: not when that asks for what is hidden.
+    /// Whether the submission may appear in a filtered list. It may not if the filter would reveal
+    /// a hidden field.
     pub(super) fn may_filter(self, filter: &Filter) -> bool {
         let tells_result = self.frozen && (filter.verdict.is_some() || filter.phase.is_some());
         !tells_result && (filter.user.is_none() || sees(self.audience, "", "user"))
@@ -27,12 +28,12 @@ impl Sight {
 }
 
 impl Caller {
-    /// Whether it runs this server.
+    /// Whether the caller is an operator of this server.
     pub(crate) fn is_operator(&self) -> bool {
         self.rights.role == Role::Operator
     }
 
-    /// Refuses it unless it has a scope.
+    /// Fails unless the caller has `scope`.
     pub(crate) fn needs(&self, scope: Scope) -> Result<(), Refusal> {
         if self.scopes.contains(&scope) {
             return Ok(());
@@ -41,7 +42,7 @@ impl Caller {
         Err(self.may_not(&format!("do this: it needs the scope {name}")))
     }
 
-    /// Refuses it unless it is an operator with a scope.
+    /// Fails unless the caller is an operator and has `scope`.
     pub(crate) fn operates(&self, scope: Scope) -> Result<(), Refusal> {
         if !self.is_operator() {
             return Err(self.may_not("do this: it is for operators"));
@@ -49,29 +50,31 @@ impl Caller {
         self.needs(scope)
     }
 
-    /// Whether it is inside the tenant of this name.
+    /// Whether the caller belongs to `tenant` or is an operator.
     pub(super) fn is_of(&self, tenant: &str) -> bool {
         self.is_operator() || self.tenant.name() == Some(tenant)
     }
 
-    /// Whether it may know of a contest.
+    /// Whether the contest is visible to the caller.
     pub(super) fn watches(&self, contest: &Contest) -> bool {
         contest.public || self.is_of(&contest.tenant)
     }
 
-    /// Whether it sees everything of a contest.
+    /// Whether the caller has staff access to the contest.
     pub(super) fn is_staff_of(&self, contest: &Contest) -> bool {
         let Rights { role, judge_of, .. } = &self.rights;
         let judges = *role == Role::Judge && judge_of.contains(&contest.id.0);
         self.is_of(&contest.tenant) && (judges || *role >= Role::Service)
     }
 
-    /// A user of the broker that no tenant names. It may hand in what it could before there were accounts.
+    /// Whether the caller is a broker user that belongs to no tenant. It may submit whatever it
+    /// could before accounts existed.
     fn is_stray(&self) -> bool {
         self.rights.role == Role::Service && self.tenant.name().is_none()
     }
 
-    /// Whether it may know of a problem that these contests have: not before one of them has begun, or has ended if it is private.
+    /// Whether a problem that belongs to `contests` is visible to the caller. Except for staff, one
+    /// of them must have started, or have ended if it is private to another tenant.
     pub(super) fn knows_problem<'a>(
         &self,
         contests: impl Iterator<Item = &'a Contest>,
@@ -86,7 +89,7 @@ impl Caller {
         contests.any(|one| self.is_staff_of(one) || one.start <= now && is_shown(one))
     }
 
-    /// Whether it may hand in for a team.
+    /// Checks that the caller may submit for `team`.
     pub(super) fn may_enter(&self, contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
         if self.is_stray() && contest.tenant == OPERATOR {
             return Ok(());
@@ -100,7 +103,8 @@ impl Caller {
         Ok(())
     }
 
-    /// Whether it may hand in for a problem of a contest outside of it: its teams would try without a penalty.
+    /// Checks that the caller may submit to a contest's problem outside the contest. Its teams may
+    /// not, because they could test solutions without penalty.
     pub(super) fn may_practise(&self, contest: &Contest, now: Timestamp) -> Result<(), Refusal> {
         let plays = || contest.teams.iter().any(|team| self.is_team(&team.id));
         if self.rights.role < Role::Judge
@@ -114,14 +118,15 @@ impl Caller {
         Ok(())
     }
 
-    /// The priority that it gets when it asks for one.
+    /// Returns the effective priority, given the requested one.
     pub(super) fn priority(&self, asked: Option<Priority>, in_contest: bool) -> Priority {
         let usual = Priority::usual(in_contest);
         let asked = asked.filter(|asked| *asked < usual || self.rights.role >= Role::Service);
         asked.unwrap_or(usual)
     }
 
-    /// Narrows a list to where its submissions are. Only with a contest or a team does a user's list have those of others.
+    /// Restricts a list filter to what the caller may see. A user's list includes other users'
+    /// submissions only when it is filtered by contest or team.
     pub(super) fn narrow(&self, filter: &mut Filter) -> Result<(), Refusal> {
         match self.rights.role {
             Role::Operator => return Ok(()),
@@ -141,17 +146,18 @@ impl Caller {
         self.rights.team.as_ref() == Some(&team.0)
     }
 
-    /// The refusal of something that is beyond its rights.
+    /// Builds the error for an action that the caller is not allowed to perform.
     pub(super) fn may_not(&self, what: &str) -> Refusal {
         match self.rights.role {
             Role::Public => {
-                Refusal::Unauthorized("sign in, or send a key: Authorization: Bearer KEY")
+                Refusal::Unauthorized("sign in, or send an API key: Authorization: Bearer KEY")
             }
             _ => Refusal::Forbidden(format!("{} may not {what}", self.user)),
         }
     }
 
-    /// How much it sees of a submission in this contest or in none; `None` when it must not know that there is one.
+    /// Returns how much of a submission the caller may see, or `None` if its existence must be
+    /// hidden.
     pub(super) fn sight(
         &self,
         submission: &Submission,
@@ -197,7 +203,8 @@ impl Caller {
         }
     }
 
-    /// Whether it may cancel a submission. A team may not: it would see a testcase fail, and take back the penalty.
+    /// Checks that the caller may cancel a submission. Teams may not, because they could see a
+    /// testcase fail and cancel to avoid the penalty.
     pub(super) fn may_cancel(&self, submission: &Submission, sight: Sight) -> Result<(), Refusal> {
         let is_own = self.user == submission.user && self.tenant == submission.tenant;
         match sight.audience {

@@ -1,4 +1,4 @@
-//! Taking in runs without a problem. They are submissions from here on.
+//! Accepts runs without a problem. After this point they are handled as submissions.
 
 mod reading;
 
@@ -18,15 +18,15 @@ use super::views::times;
 use super::webhooks::Asked;
 use super::{Caller, Refusal, Scope, Service};
 
-/// Between two tries of a request that is held.
+/// The retry interval for a request that is waiting for admission.
 const AGAIN: Duration = Duration::from_millis(250);
 
-/// A run that somebody hands in.
+/// A run that has not been validated yet.
 #[derive(Clone)]
 pub(crate) struct SnippetDraft {
     pub(crate) id: SubmissionId,
     pub(crate) body: SnippetBody,
-    /// Whether somebody waits in front of a screen.
+    /// Whether a client is waiting interactively for the result.
     pub(crate) awaited: bool,
     pub(crate) webhook: Option<Box<Asked>>,
     pub(crate) idempotency_key: Option<String>,
@@ -45,17 +45,17 @@ impl SnippetDraft {
 }
 
 impl Service {
-    /// The largest limits that a run may ask for.
+    /// Returns the maximum limits that a run may request.
     pub(crate) fn ceilings(&self) -> Ceilings {
         self.parts.ceilings
     }
 
-    /// How many submissions and runs of a caller's tenant have not ended.
+    /// Returns the number of unfinished submissions and runs of the caller's tenant.
     pub(crate) fn outstanding(&self, caller: &Caller) -> usize {
         self.parts.reception.gate().outstanding_of(&caller.tenant)
     }
 
-    /// Takes a run in: when the answer comes, it is on disk and will be run.
+    /// Accepts a run. When this returns, the run is on disk and will be executed.
     pub(crate) async fn run(
         &self,
         caller: &Caller,
@@ -65,7 +65,8 @@ impl Service {
             .await
     }
 
-    /// The same for a client that knows no "later": it waits like any other where it cannot go first, and at the door until `deadline`.
+    /// Accepts a run for a client that cannot retry. If it is refused as an interactive run, it is
+    /// queued normally. Admission is retried until `deadline`.
     pub(crate) async fn run_patiently(
         &self,
         caller: &Caller,
@@ -89,7 +90,7 @@ impl Service {
             if Instant::now() >= deadline {
                 return Err(refusal);
             }
-            // Each try copies it, so a large one is tried less often.
+            // Each attempt copies the submission, so large ones are retried less often.
             let mib = submission
                 .files
                 .iter()
@@ -99,8 +100,9 @@ impl Service {
         }
     }
 
-    /// Runs it for a client that has no way to ask again. `None` if it has not begun within `patience`; then it never will.
-    /// `reservation` accounts for the draft's memory, and is dropped as soon as the draft is.
+    /// Executes a run for a client that cannot poll. If the run does not start before the timeout,
+    /// it is cancelled and `None` is returned. `reservation` accounts for the draft's memory, and
+    /// is dropped as soon as the draft is.
     pub(crate) async fn run_held(
         &self,
         caller: &Caller,
@@ -123,7 +125,7 @@ impl Service {
             )
             .await?;
         if ran.status == Status::Judging {
-            // Compiling may take twice its limit by the clock.
+            // Compilation may take twice its limit in wall-clock time.
             ran = self.ran(caller, id, self.ceilings().time * 4).await?;
         }
         if ran.status == Status::Done {
@@ -162,11 +164,11 @@ impl Service {
             )));
         }
         if entry_point.as_ref().is_some_and(|it| it.len() > 255) {
-            return Err(Refusal::invalid("an entry point has at most 255 bytes"));
+            return Err(Refusal::invalid("the entry point must be at most 255 bytes"));
         }
         if let Some(source) = source {
             let mut name = language.file_name;
-            // A file that the client has named keeps its name.
+            // Rename the source if it clashes with a file that the client named.
             while snippet
                 .files
                 .iter()

@@ -1,4 +1,5 @@
-//! Statements for who may know their problem. Each version of a package is converted once: at its upload, or when it is first read.
+//! Serves problem statements. Each version of a package is converted once, on upload or on first
+//! read.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
@@ -12,12 +13,13 @@ use utoipa::ToSchema;
 
 use super::{Caller, Refusal, Scope, Service};
 
-/// Versions whose statements are kept; several contests at once have fewer.
+/// The number of package versions whose statements are cached. It is enough for several concurrent
+/// contests.
 const KEPT: usize = 128;
 
 type Conversion = Arc<OnceLock<std::io::Result<Arc<Statements>>>>;
 
-/// The one that was read last is at the front.
+/// A cache of converted statements, with the most recently used at the front.
 #[derive(Default)]
 pub(super) struct Converted(Mutex<VecDeque<(ProblemId, ContentHash, Conversion)>>);
 
@@ -25,24 +27,24 @@ pub(super) struct Converted(Mutex<VecDeque<(ProblemId, ContentHash, Conversion)>
 #[derive(Serialize, ToSchema)]
 pub(crate) struct RenderedStatement {
     name: String,
-    /// Null where the package has no statement.
+    /// The statement's language. Null if the package has no statement.
     language: Option<String>,
     languages: Vec<String>,
-    /// Clean HTML with MathML, without the title.
+    /// Sanitised HTML with MathML, without the title.
     html: Option<String>,
-    /// The address of the PDF.
+    /// The URL of the PDF.
     pdf: Option<String>,
-    /// The source, where there is neither.
+    /// The source text, if neither HTML nor PDF is available.
     text: Option<String>,
-    /// False where something could not be converted.
+    /// False if part of the statement could not be converted.
     complete: bool,
-    /// What that is; for staff.
+    /// Staff only: the parts that could not be converted.
     missing: Vec<String>,
     samples: Vec<Sample>,
 }
 
 impl Service {
-    /// A problem that a caller may know.
+    /// Returns a problem if it is visible to the caller.
     pub(crate) fn problem(
         &self,
         caller: &Caller,
@@ -56,7 +58,8 @@ impl Service {
             .ok_or(Refusal::NoProblem)
     }
 
-    /// In the first of the `wanted` languages that there is, else in English, else in any.
+    /// Returns the statement in the first available `wanted` language, falling back to English and
+    /// then to any language.
     pub(crate) async fn statement(
         &self,
         caller: &Caller,
@@ -91,7 +94,7 @@ impl Service {
         })
     }
 
-    /// Media type and bytes of what a statement links to.
+    /// Returns the media type and content of a file that a statement links to.
     pub(crate) async fn attachment(
         &self,
         caller: &Caller,

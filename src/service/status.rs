@@ -1,4 +1,4 @@
-//! What operators are told of the store and of admission.
+//! Store and admission status for operators.
 
 use actors::admission::GateStatus;
 use judging::ids::{ContestId, ProblemId};
@@ -7,19 +7,19 @@ use utoipa::ToSchema;
 
 use super::{Caller, Refusal, Scope, Service};
 
-/// The database.
+/// The status of the database.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct StoreView {
     last_seq: u64,
     pub(crate) bytes_on_disk: u64,
     waiting_appends: usize,
-    /// A digest: the same for gateways with the same records.
+    /// A digest of the records. It is equal on gateways that have the same records.
     records: String,
 }
 
 impl Service {
-    /// The state of the store and of admission.
+    /// Returns the status of the store and of admission.
     pub(crate) fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
         caller.operates(Scope::Read)?;
         let store = &self.parts.store;
@@ -32,7 +32,8 @@ impl Service {
         Ok((view, self.parts.reception.gate().status()))
     }
 
-    /// How many programs can run at once, and how many submissions of all tenants have no verdict.
+    /// Returns the number of slots and the number of submissions without a verdict, across all
+    /// tenants.
     pub(crate) fn capacity(&self) -> (usize, usize) {
         let (speakers, mut slots) = (&self.parts.speakers, 0);
         match (&speakers.members, &speakers.pools) {
@@ -42,7 +43,8 @@ impl Service {
         (slots, self.parts.reception.gate().status().outstanding)
     }
 
-    /// A contest that has a problem, and how many submissions to it have no verdict. Blocks.
+    /// Returns a contest that uses the problem, if any, and the number of the problem's submissions
+    /// without a verdict. Blocks.
     pub(crate) fn use_of(
         &self,
         caller: &Caller,

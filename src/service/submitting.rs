@@ -1,4 +1,4 @@
-//! Taking drafts in.
+//! Accepts drafts as submissions.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use judging::submissions::Submission;
 
 use super::{Caller, Draft, Refusal, Scope, Service};
 
-/// When a package that is on its way may have come.
+/// The retry delay while a package is being replicated.
 const ARRIVAL: Duration = Duration::from_secs(1);
 
 /// A submission that is on disk and will be judged.
@@ -23,17 +23,17 @@ pub(crate) struct Taken {
 }
 
 impl Service {
-    /// Takes a draft in: when the answer comes, it is on disk and will be judged.
+    /// Accepts a draft. When this returns, the submission is on disk and will be judged.
     ///
     /// # Errors
-    /// The [`Refusal`] for who asks.
+    /// Returns the [`Refusal`] to send to the caller.
     pub(crate) async fn submit(&self, caller: &Caller, draft: Draft) -> Result<Taken, Refusal> {
         let package = self.package(caller, &draft.body.problem);
         let submission = self.submission(caller, draft, package.as_deref())?;
         let (problem, language) = (submission.problem.clone(), submission.language.clone());
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => self.take(caller, submission).await?,
-            // What was taken before the contest ended is repeated after it.
+            // A submission accepted before the contest ended can still be repeated afterwards.
             Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
         };
         Ok(Taken {
@@ -43,7 +43,7 @@ impl Service {
         })
     }
 
-    /// Takes a draft in that may have come before under the same id, here or at another gateway.
+    /// Accepts a draft whose id may already have been submitted, here or at another gateway.
     pub(crate) async fn submit_by_id(
         &self,
         caller: &Caller,
@@ -60,11 +60,12 @@ impl Service {
         }
         self.may_be_new(caller, &submission, package.as_deref())?;
         let receipt = self.take(caller, submission).await?;
-        // Another gateway may have taken a copy of it a moment before, or another content under this id.
+        // Another gateway may just have accepted a copy, or different content with this id.
         Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))
     }
 
-    /// Takes in a program of a package's jury. Its files are held to the rules of packages, which allow folders and any size.
+    /// Accepts a jury submission. Its files follow the rules for packages, which allow directories
+    /// and any size.
     pub(crate) async fn submit_of_jury(
         &self,
         caller: &Caller,
@@ -74,19 +75,19 @@ impl Service {
         let package = self.package(caller, &draft.body.problem);
         let mut language = self.spoken(&draft, package.as_deref())?;
         if draft.body.language.as_deref() == Some(ANSWERS) {
-            // By this name a judge tells answers from a program of the jury that prints them.
+            // This id lets the judge distinguish answers from a jury program that prints them.
             language.id = ANSWERS.into();
         }
         let submission = draft.into_submission(caller, language);
         self.take(caller, Box::new(submission)).await
     }
 
-    /// Takes many in at once, in as few commits as can be; their answers in order.
+    /// Runs several submit calls in as few commits as possible and returns their results in order.
     pub(crate) async fn together<F: Future>(
         &self,
         each: impl IntoIterator<Item = F>,
     ) -> Vec<F::Output> {
-        // The first poll takes each as far as the writer's queue.
+        // The first poll advances each future as far as the store writer's queue.
         let mut all = std::pin::pin!(tokio::task::unconstrained(futures_util::future::join_all(
             each
         )));
@@ -100,7 +101,7 @@ impl Service {
         }
     }
 
-    /// What is left of each limit on a caller's submissions.
+    /// Returns the caller's remaining allowance under each submission limit.
     pub(crate) fn allowances(&self, caller: &Caller) -> Vec<Standing> {
         let gate = self.parts.reception.gate();
         gate.standings(&caller.tenant, &caller.user, &caller.limits)
@@ -111,7 +112,7 @@ impl Service {
         self.parts.store.has_room()
     }
 
-    /// Whether an id is surely new, so that a draft with it needs room.
+    /// Whether an id is certainly new, so that a draft with it needs disk space.
     pub(crate) fn is_new(&self, id: SubmissionId) -> bool {
         matches!(self.parts.store.has_submission(id), Ok(false))
     }
@@ -126,7 +127,7 @@ impl Service {
             return Err(Refusal::NotNow(admission::Refusal {
                 code: "id_conflict",
                 kind: RefusalKind::Conflict,
-                message: format!("submission {id} has another content"),
+                message: format!("submission {id} already exists with different content"),
                 retry_after: None,
             }));
         }
@@ -137,7 +138,8 @@ impl Service {
         }))
     }
 
-    /// The submission comes boxed: each future on its way would hold a copy.
+    /// Passes a submission to admission. It is boxed because every nested future would otherwise
+    /// hold a copy.
     pub(super) async fn take(
         &self,
         caller: &Caller,
@@ -154,12 +156,14 @@ impl Service {
         Ok(self.parts.reception.accept(submission, &client).await?)
     }
 
-    /// An older gateway would lose the extras of a submission, and hand a run to judgehosts that know none.
+    /// Checks that all gateways support runs and webhooks, and starts webhook delivery if needed.
+    /// An older gateway would drop a submission's extras and send runs to judgehosts that cannot
+    /// handle them.
     async fn get_ready_for(&self, submission: &Submission) -> Result<(), Refusal> {
         let members = self.parts.speakers.members.as_ref();
         if let Some(name) = members.and_then(|all| all.passing_over(judging::records::WEBHOOK)) {
             return Err(Refusal::UpgradeUnfinished(format!(
-                "gateway {name} knows neither runs nor webhooks: upgrade it or stop it"
+                "gateway {name} does not support runs or webhooks: upgrade it or stop it"
             )));
         }
         if submission.extras.webhook.is_some() {
@@ -168,8 +172,8 @@ impl Service {
         Ok(())
     }
 
-    /// Whether a submission may be taken now: its problem exists, somebody has its language, and its team may take part. What was taken before
-    /// stays taken.
+    /// Checks that a new submission is allowed: the problem exists, the language is available and
+    /// the team may take part. These checks do not apply to submissions that were already accepted.
     fn may_be_new(
         &self,
         caller: &Caller,
@@ -178,7 +182,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         let problem = &submission.problem;
         let Some(package) = package else {
-            // Its teams know that it has the problem, and are told why it is too early.
+            // The contest's teams know that the problem exists, so explain that it is too early.
             if submission.contest.is_some() && self.parts.problems.get(problem).is_some() {
                 self.may_take_part(caller, submission)?;
             }
@@ -211,7 +215,7 @@ impl Service {
             return Refusal::NotNow(admission::Refusal {
                 code: "busy",
                 kind: RefusalKind::Unavailable,
-                message: "the package of this problem is on its way from another gateway"
+                message: "this problem's package is still being copied from another gateway"
                     .to_owned(),
                 retry_after: Some(ARRIVAL),
             });

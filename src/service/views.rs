@@ -1,4 +1,5 @@
-//! What callers are shown, as it is on the wire. What an audience must not know is left out here, by the table in `fields.rs`.
+//! The JSON representations returned to callers. The table in `fields.rs` determines which fields
+//! each audience sees.
 
 pub(crate) mod feed;
 mod fields;

@@ -1,4 +1,5 @@
-//! Following submissions and scoreboards for a caller: what it may subscribe to, and the frames of its audience.
+//! Subscriptions to submissions and scoreboards. Authorises each subscription and encodes frames
+//! for the caller's audience.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,22 +18,24 @@ use super::views::standings::ScoreboardMessage;
 use super::views::{Seen, feed, lists, sees, times};
 use super::{Caller, Refusal, Scope, Service};
 
-/// Events of one submission that are read at once.
+/// The number of a submission's events read per batch.
 const PIECE: usize = 1000;
 
-/// What one caller follows.
+/// The subscriptions of one caller.
 pub(crate) struct Watch {
     service: Arc<Service>,
     caller: Caller,
     session: Session,
-    /// Of the submissions among its topics; `None` for one that is not here yet.
+    /// The visibility of each subscribed submission, or `None` if it has not reached this replica
+    /// yet.
     sights: HashMap<SubmissionId, Option<Sight>>,
-    /// Those among them whose position is wanted, with the one that was said last.
+    /// The submissions whose queue position is followed, with the last position sent.
     positions: HashMap<SubmissionId, usize>,
 }
 
 impl Service {
-    /// Opens a watch without topics. What its inbox yields is shown by [`Watch::text`].
+    /// Opens a watch without subscriptions. Use [`Watch::text`] to encode the frames from its
+    /// inbox.
     pub(crate) fn watch(self: &Arc<Self>, caller: Caller) -> (Watch, Inbox) {
         let (session, inbox) = self.parts.hub.open();
         let watch = Watch {
@@ -45,7 +48,8 @@ impl Service {
         (watch, inbox)
     }
 
-    /// Waits for the whole verdict of a submission, for staff; `step` is shown each event before it.
+    /// Waits for the full verdict of a submission and calls `step` for each earlier event. Staff
+    /// only.
     pub(crate) async fn verdict(
         &self,
         caller: &Caller,
@@ -119,8 +123,11 @@ impl Watch {
         &self.caller
     }
 
-    /// Follows a submission from its beginning unless `since` says otherwise; a board begins with a snapshot. Answers with a submission
-    /// that is not here, but which another gateway may have just taken in: see [`Watch::give_up`].
+    /// Subscribes to a topic. A submission is replayed from its start unless `since` is given, and
+    /// a scoreboard starts with a snapshot.
+    ///
+    /// Returns the submission's id if it is unknown here but may just have been accepted by another
+    /// gateway. See [`Watch::give_up`].
     pub(crate) fn subscribe(
         &mut self,
         topic: Topic,
@@ -151,7 +158,7 @@ impl Watch {
         Ok(sight.is_none().then_some(id))
     }
 
-    /// Follows a topic no more.
+    /// Unsubscribes from a topic.
     pub(crate) fn unsubscribe(&mut self, topic: &Topic) {
         self.session.unsubscribe(topic);
         if let Topic::Submission(id) = topic {
@@ -160,7 +167,7 @@ impl Watch {
         }
     }
 
-    /// Ends the subscription to a submission that has not come, and refuses it after all.
+    /// Ends the subscription and returns an error if the submission has still not arrived.
     pub(crate) fn give_up(&mut self, id: SubmissionId) -> Result<(), Refusal> {
         if self.sights.contains_key(&id)
             && let Err(Refusal::NoSubmission) = self.service.find(&self.caller, id)
@@ -171,9 +178,11 @@ impl Watch {
         Ok(())
     }
 
-    /// A frame as this caller is sent it, if at all; made once for each audience.
+    /// Encodes a frame for this caller, or returns `None` if it is hidden. Each frame is encoded
+    /// once per audience.
     pub(crate) fn text(&mut self, frame: &Frame) -> Option<ByteString> {
-        // A new replica may read the first account and much after it before this connection is closed for it.
+        // A new replica may read the first account, and many later events, before this
+        // unauthenticated connection is closed.
         let came_when_open = self.caller.is_operator() && self.caller.tenant.name().is_none();
         if came_when_open && !self.service.access().is_open().unwrap_or(true) {
             return None;
@@ -188,7 +197,7 @@ impl Watch {
                 let (_, sight) = self.service.seen(&self.caller, found.as_ref().clone())?;
                 Some(sight.audience).filter(|it| *it != Audience::Public)?
             }
-            // Each view of a board has frames of its own.
+            // Each scoreboard view has its own frames.
             Content::BoardSnapshot(_) | Content::BoardDelta(_) => Audience::Public,
         };
         frame.encoded(audience, |frame| {
@@ -196,16 +205,17 @@ impl Watch {
         })
     }
 
-    /// Has [`Watch::moves`] tell where a submission among its topics waits.
+    /// Makes [`Watch::moves`] report the queue position of a subscribed submission.
     pub(crate) fn follow_position(&mut self, id: SubmissionId) {
         self.positions.insert(id, 0);
     }
 
-    /// A message for each submission that has moved in the queue; `None` when none waits any more.
+    /// Returns a message for each submission whose queue position changed, or `None` if none is
+    /// queued any more.
     pub(crate) fn moves(&mut self) -> Option<Vec<String>> {
         let (service, mut messages) = (&self.service, Vec::new());
         self.positions.retain(|id, said| {
-            // One that is not here may come, or its subscription is given up.
+            // An unknown submission either arrives later or is unsubscribed.
             let Ok((found, sight)) = service.find(&self.caller, *id) else {
                 return true;
             };
@@ -221,7 +231,7 @@ impl Watch {
         (!self.positions.is_empty()).then_some(messages)
     }
 
-    /// The number from which it can go on at another gateway.
+    /// Returns the sequence number from which the client can resume at another gateway.
     pub(crate) fn resumable(&self) -> u64 {
         self.session.resumable()
     }

@@ -1,6 +1,7 @@
-//! Webhooks, of a tenant or of one request: what is asked for, and what is kept of it.
+//! Validates and stores webhooks, which belong to a tenant or to a single request.
 //!
-//! **Invariants**: a secret is stored encrypted, and neither it nor an address is logged; nothing here is on the path of judging.
+//! **Invariants**: secrets are stored encrypted, and neither secrets nor URLs are logged. Nothing
+//! here is on the judging path.
 
 pub(crate) mod dead_letters;
 mod delivering;
@@ -28,19 +29,19 @@ use super::{Caller, Ran, Refusal, Role, Scope, Service};
 use crate::config::model::Config;
 use crate::config::runs;
 
-/// Webhooks of one tenant: each event is sent to each.
+/// The maximum number of webhooks per tenant. Every event is sent to each of them.
 const MOST: usize = 16;
-/// Events by which the logs of two gateways may differ.
+/// The number of events by which the logs of two gateways may differ.
 const MARGIN: u64 = 10_000;
 
-/// What sending needs.
+/// The settings and clients for sending webhooks.
 pub(crate) struct Webhooks {
     config: runs::Webhooks,
     public_url: String,
     guard: Guard,
     sealer: Sealer,
     agent: OnceLock<ureq::Agent>,
-    /// Makes the body of a callback of Judge0.
+    /// Builds the body of a Judge0 callback.
     callback: fn(&Ran) -> Value,
 }
 
@@ -57,20 +58,20 @@ impl Webhooks {
     }
 }
 
-/// A webhook that somebody asks for.
+/// A request for a webhook.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = WebhookBody)]
 pub(crate) struct Asked {
-    /// `http` or `https`.
+    /// The receiver's `http` or `https` URL.
     pub(crate) url: String,
-    /// `finished` unless it says otherwise.
+    /// The events to send. Defaults to `finished`.
     #[serde(default)]
     pub(crate) events: Vec<Stage>,
-    /// The fields of `data` beside `id`; all unless it says otherwise.
+    /// The fields of `data` to send in addition to `id`. Defaults to all.
     #[serde(default)]
     pub(crate) fields: Vec<String>,
-    /// `whsec_` and 24 to 64 bytes in base64.
+    /// The signing secret: `whsec_` followed by 24 to 64 bytes in base64.
     pub(crate) secret: Option<Secret>,
     #[serde(skip)]
     pub(crate) is_callback: bool,
@@ -83,7 +84,7 @@ pub(crate) struct WebhookView {
     url: String,
     events: Vec<Stage>,
     fields: Vec<String>,
-    /// Shown once, when it is made.
+    /// The signing secret. It is shown only when the webhook is created.
     #[serde(skip_serializing_if = "Option::is_none")]
     secret: Option<Secret>,
 }
@@ -93,7 +94,7 @@ pub(crate) struct WebhookView {
 struct Standing {
     id: String,
     webhook: Webhook,
-    /// When it was made, in the log and by the clock: either may differ a little between gateways.
+    /// The log position and time of creation. Either may differ slightly between gateways.
     since: (u64, Timestamp),
 }
 
@@ -115,15 +116,15 @@ impl Standing {
     }
 }
 
-/// What belongs to no tenant is the operator's.
+/// Returns the tenant's name. Submissions without a tenant belong to the operator.
 fn owner(tenant: &TenantId) -> &str {
     tenant.name().unwrap_or(OPERATOR)
 }
 
-/// The tenant whose webhooks a caller looks after with a scope.
+/// Returns the caller's tenant if the caller may manage its webhooks with `scope`.
 fn tended(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
     if caller.rights.role < Role::Service {
-        return Err(caller.may_not("look after webhooks"));
+        return Err(caller.may_not("manage webhooks"));
     }
     caller.needs(Scope::Read).and(caller.needs(scope))?;
     Ok(owner(&caller.tenant))
@@ -135,7 +136,7 @@ impl Service {
         Ok(all.into_iter().map(|one| one.view(None)).collect())
     }
 
-    /// Has a receiver told of all submissions and runs of a caller's tenant from now on.
+    /// Registers a webhook for all future submissions and runs of the caller's tenant.
     pub(crate) async fn add_webhook(
         &self,
         caller: &Caller,
@@ -144,7 +145,7 @@ impl Service {
         let tenant = tended(caller, Scope::Admin)?;
         if self.standing(tenant)?.len() >= MOST {
             return Err(Refusal::Conflict(format!(
-                "a tenant has at most {MOST} webhooks"
+                "a tenant can have at most {MOST} webhooks; remove one first"
             )));
         }
         let secret = asked
@@ -164,7 +165,7 @@ impl Service {
         Ok(one.view(Some(secret)))
     }
 
-    /// Removes one; what waits for it is dropped.
+    /// Removes a webhook and drops its pending deliveries.
     pub(crate) async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         let key = format!("{}/{id}", tended(caller, Scope::Admin)?);
         self.parts
@@ -174,7 +175,8 @@ impl Service {
         Ok(self.parts.records.delete(WEBHOOK, &key).await?)
     }
 
-    /// What the webhooks of a tenant's requests are signed with that bring no secret.
+    /// Returns the tenant's default signing secret, which is used for per-request webhooks without
+    /// their own.
     pub(crate) fn webhook_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
         Ok(sealing::spelled(
             &self
@@ -185,7 +187,7 @@ impl Service {
         ))
     }
 
-    /// Refuses an address that no webhook may have, as far as can be told without a look-up.
+    /// Validates a webhook URL as far as possible without a DNS lookup.
     pub(crate) fn check_receiver(&self, url: &str) -> Result<String, Refusal> {
         self.parts
             .webhooks
@@ -204,7 +206,8 @@ impl Service {
             .transpose()
     }
 
-    /// Has the log followed from here on. Until the first webhook nobody does, and it costs nothing.
+    /// Starts following the log for deliveries. The log is not followed until the first webhook
+    /// exists, so the feature costs nothing when unused.
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
         static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
         let _alone = ALONE.lock().await;
@@ -232,7 +235,7 @@ impl Service {
             |name: &String| name.len() <= 24 && name.bytes().all(|it| it.is_ascii_alphanumeric());
         if asked.fields.len() > 32 || !asked.fields.iter().all(is_name) || asked.events.len() > 2 {
             return Err(Refusal::invalid(
-                "a webhook names each event once, and at most 32 fields of the first level",
+                "a webhook must list each event only once, and at most 32 top-level fields",
             ));
         }
         let sealer = &self.parts.webhooks.sealer;

@@ -1,4 +1,5 @@
-//! Workspaces and races for a caller. One is seen by its user, and by the services and admins of its tenant; for others it is not there.
+//! Access to workspaces and races. A workspace is visible to its user and to its tenant's services
+//! and admins. Other callers get a not-found error.
 
 pub(crate) mod following;
 pub(crate) mod making;
@@ -19,16 +20,16 @@ use super::views::workspaces::{JobView, WorkspaceView};
 use super::{Caller, Refusal, Role, Scope, Service};
 use crate::config;
 
-/// Ended ones in a list.
+/// The maximum number of ended workspaces in a list.
 const LISTED: usize = 100;
 const MOST_CONTENDERS: u8 = 8;
 
 pub(crate) struct Workspaces {
     pub(crate) directory: Arc<Directory>,
     pub(crate) config: config::workspaces::Workspaces,
-    /// Known once their port is.
+    /// The app URL pattern, set once the port is known.
     pub(crate) addresses: OnceLock<Addresses>,
-    /// Held from counting to being counted.
+    /// Held from the quota check until the new workspace is counted.
     pub(crate) admitting: parking_lot::Mutex<()>,
 }
 
@@ -58,10 +59,11 @@ impl Service {
             .roles
             .contains(&role)
             .then_some(())
-            .ok_or_else(|| caller.may_not("make workspaces; see workspaces.roles"))
+            .ok_or_else(|| caller.may_not("create workspaces; see workspaces.roles"))
     }
 
-    /// All, and the usual contenders; none for who may make no workspace.
+    /// Returns all profiles and the default contenders. Both are empty if the caller may not create
+    /// workspaces.
     pub(crate) fn profiles(&self, caller: &Caller) -> (Vec<Offer>, Vec<String>) {
         self.may_make_workspaces(caller)
             .map(|()| {
@@ -78,7 +80,7 @@ impl Service {
             .map(|it| self.workspace_view(it))
     }
 
-    /// Those that live, then the last that have ended; the newest first.
+    /// Lists the active workspaces and then the most recent ended ones, each newest first.
     pub(crate) fn workspaces(&self, caller: &Caller) -> Result<Vec<WorkspaceView>, Refusal> {
         Ok(self
             .listed(caller, |it| Some(it.id))?
@@ -112,7 +114,7 @@ impl Service {
         JobView::of(self.contenders(caller, id)).ok_or(Refusal::NoSuch("job"))
     }
 
-    /// Answers when nothing of it runs.
+    /// Cancels a workspace and returns once all of its processes have stopped.
     pub(crate) async fn cancel_workspace(
         &self,
         caller: &Caller,
@@ -137,7 +139,7 @@ impl Service {
         let Workspace { head, status } = self.own(caller, id, Scope::Submit)?;
         if status.has_ended() || status.started_at.is_none() || head.job.is_some() {
             return Err(Refusal::Conflict(
-                "only a workspace that runs, outside of a race, can be extended".to_owned(),
+                "only a running workspace that is not part of a race can be extended".to_owned(),
             ));
         }
         self.directory()
@@ -158,7 +160,7 @@ impl Service {
             .await;
         opened.map_err(|error| match error.kind() {
             std::io::ErrorKind::HostUnreachable => {
-                Refused::NotNow("the host that has the recording is away".to_owned()).into()
+                Refused::NotNow("the host that has the recording is unreachable".to_owned()).into()
             }
             _ => Refusal::NoSuch("recording"),
         })

@@ -1,7 +1,7 @@
-//! Accounts: people with a name and a password in a tenant.
+//! User accounts, each with a name and a password within a tenant.
 //!
-//! **Invariant**: an account's record is written once. Later rights and passwords have records of their own, so that a change at one
-//! gateway undoes neither a change of the other kind nor a removal at another.
+//! **Invariant**: an account's record is written only once. Later rights and passwords are separate
+//! records, so a change at one gateway cannot undo a different change or a removal at another.
 
 use judging::ids::Timestamp;
 use judging::records::{ACCOUNT, PASSWORD, RIGHTS, SITE};
@@ -17,44 +17,44 @@ use crate::service::{Caller, Refusal, Rights, Role, Scope};
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Account {
-    /// Tells it from an earlier account of the same name.
+    /// Distinguishes this account from an earlier one with the same name.
     pub(super) id: String,
     pub(super) tenant: String,
     pub(super) name: String,
     pub(super) rights: Rights,
-    /// argon2id, as a PHC string.
+    /// The argon2id hash, as a PHC string.
     pub(super) password: String,
     created_at: Timestamp,
 }
 
-/// An account to be made.
+/// A request to create an account.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct NewUser {
     /// 1 to 64 letters, digits, '.', '_', '-' or '@'.
     #[schema(example = "ada")]
     pub(crate) name: String,
-    /// The caller's own unless said otherwise.
+    /// Defaults to the caller's tenant.
     pub(crate) tenant: Option<String>,
-    /// `team` with a team, `judge` with contests, else `user`, unless said otherwise.
+    /// Defaults to `judge` if contests are given, `team` if a team is given, and otherwise `user`.
     pub(crate) role: Option<Role>,
     pub(crate) team: Option<String>,
     pub(crate) judge_of: Option<Vec<String>>,
-    /// At least 8 characters; without it one is made.
+    /// At least 8 characters. If omitted, a password is generated.
     pub(crate) password: Option<Secret>,
 }
 
-/// What of an account's rights is to be different.
+/// Changes to an account's rights.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema, clap::Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct NewRights {
-    /// What it is
+    /// Role of the account
     #[arg(long)]
     pub(crate) role: Option<Role>,
-    /// Its id in the contests of its tenant; empty for none
+    /// Team id in the tenant's contests; empty for none
     #[arg(long)]
     pub(crate) team: Option<String>,
-    /// The contests that it is judge of
+    /// Contests in which the account is a judge
     #[arg(long, value_name = "CONTEST", value_delimiter = ',')]
     pub(crate) judge_of: Option<Vec<String>>,
 }
@@ -65,18 +65,20 @@ pub(crate) struct NewRights {
 pub(crate) struct UserView {
     pub(super) tenant: String,
     name: String,
-    /// What it signs in as: its name, or `TENANT/NAME` where an older account has that. The long form always works.
+    /// The login name: the account's name, or `TENANT/NAME` if an older account has the same name.
+    /// The long form always works.
     login: String,
     #[serde(flatten)]
     rights: Rights,
     created_at: String,
-    /// A password that was just made; it is not shown again.
+    /// The newly generated password. It is shown only once.
     #[serde(skip_serializing_if = "Option::is_none")]
     password: Option<Secret>,
 }
 
 impl Account {
-    /// The name comes first, so that it is found without its tenant.
+    /// Returns the record key. The name comes first, so that an account can be found without its
+    /// tenant.
     pub(super) fn key_of(tenant: &str, name: &str) -> String {
         format!("{name}/{tenant}")
     }
@@ -85,7 +87,7 @@ impl Account {
         Self::key_of(&self.tenant, &self.name)
     }
 
-    /// Changes with each password that is set.
+    /// Returns a value that changes whenever the password is set.
     pub(super) fn stamp(&self) -> String {
         Hash::of(&self.password).to_string()
     }
@@ -106,12 +108,12 @@ impl NewRights {
         let is_id = |id: &String| id.len() <= 256 && !id.contains(char::is_control);
         if !new.team.iter().chain(&new.judge_of).all(is_id) {
             return Err(Refusal::invalid(
-                "the id of a team or a contest is one line of at most 256 bytes",
+                "a team or contest id must be one line of at most 256 bytes",
             ));
         }
         match new.role {
             Role::Public | Role::Service => Err(Refusal::invalid(
-                "an account is a user, team, judge, admin or operator; a service has a key",
+                "an account's role must be user, team, judge, admin or operator; create an API key for a service",
             )),
             Role::Team if new.team.is_none() => Err(Refusal::invalid("the role team needs a team")),
             _ => Ok(new),
@@ -120,7 +122,8 @@ impl NewRights {
 }
 
 impl Access {
-    /// Makes the first operator, which closes the server. Only who owns its data directory gets here.
+    /// Creates the first operator, which turns on authentication. Only the owner of the data
+    /// directory can call this.
     pub(super) async fn init(
         &self,
         name: String,
@@ -136,7 +139,7 @@ impl Access {
         let account = blank(OPERATOR.to_owned(), name, Role::Operator.into())?;
         self.write_tenant(OPERATOR, false).await?;
         let made = self.write_with(account, password).await?;
-        // Last, so that it can be repeated after a failure.
+        // Written last, so that a failed initialisation can be repeated.
         let site = Site {
             since: times::now(),
             heir: None,
@@ -146,7 +149,7 @@ impl Access {
         Ok(made)
     }
 
-    /// The accounts of the tenants that a caller manages.
+    /// Lists the accounts of the tenants that the caller manages.
     pub(crate) fn users(&self, caller: &Caller) -> Result<Vec<UserView>, Refusal> {
         caller.needs(Scope::Admin)?;
         let all = self.records.all::<Account>(ACCOUNT, "")?.into_iter();
@@ -155,7 +158,7 @@ impl Access {
             .collect()
     }
 
-    /// Makes an account.
+    /// Creates an account.
     pub(crate) async fn add_user(
         &self,
         caller: &Caller,
@@ -166,7 +169,7 @@ impl Access {
         self.write_with(account, new.password).await
     }
 
-    /// Changes what an account may.
+    /// Changes an account's rights.
     pub(crate) async fn set_user(
         &self,
         caller: &Caller,
@@ -183,7 +186,7 @@ impl Access {
         self.view(account, None)
     }
 
-    /// Sets a password, or makes one. The account's sessions end.
+    /// Sets or generates a password, which ends the account's sessions.
     pub(crate) async fn set_password(
         &self,
         caller: &Caller,
@@ -196,7 +199,7 @@ impl Access {
         self.write_with(account, password).await
     }
 
-    /// Removes an account with its keys; its submissions stay.
+    /// Removes an account and its keys. Its submissions are kept.
     pub(crate) async fn remove_user(&self, caller: &Caller, login: &str) -> Result<(), Refusal> {
         let _alone = self.changing.lock().await;
         let account = self.managed_account(caller, login)?;
@@ -206,7 +209,7 @@ impl Access {
         Ok(self.records.delete(PASSWORD, &account.id).await?)
     }
 
-    /// The account that would be made, without a password.
+    /// Validates a new account and returns it, without a password and without storing it.
     pub(super) fn check_user(&self, caller: &Caller, new: NewUser) -> Result<Account, Refusal> {
         caller.needs(Scope::Admin)?;
 
@@ -258,7 +261,8 @@ impl Access {
         Ok(all.into_iter().map(|(_, it)| it).collect())
     }
 
-    /// `TENANT/NAME`; a bare name is the oldest account that has it, so that no tenant can take another one's login away.
+    /// Looks up `TENANT/NAME`. A bare name refers to the oldest account with that name, so that one
+    /// tenant cannot take over another's login.
     pub(super) fn account_named(&self, login: &str) -> Result<Option<Account>, Refusal> {
         if let Some((tenant, name)) = login.split_once('/') {
             return self.account(&Account::key_of(tenant, name));
@@ -277,7 +281,7 @@ impl Access {
         {
             let (one, other) = (&one.tenant, &other.tenant);
             return Err(Refusal::invalid(format!(
-                "several accounts have this name: say {one}/{login} or {other}/{login}"
+                "several accounts have this name: use {one}/{login} or {other}/{login}"
             )));
         }
         let account = self
@@ -323,13 +327,14 @@ impl Access {
     }
 }
 
-/// HTTP Basic ends a name at a colon, and clients drop parts of a path that are dots.
+/// Validates a name. HTTP Basic authentication ends a name at a colon, and clients remove path
+/// segments that consist of dots.
 pub(super) fn check_name(name: &str) -> Result<(), Refusal> {
     if judging::submissions::is_name(name) && !name.contains(':') && !name.starts_with('.') {
         return Ok(());
     }
     Err(Refusal::invalid(
-        "a name is 1 to 64 letters, digits, '.', '_', '-' or '@'",
+        "a name must be 1 to 64 letters, digits, '.', '_', '-' or '@'",
     ))
 }
 
@@ -348,6 +353,6 @@ fn blank(tenant: String, name: String, rights: Rights) -> Result<Account, Refusa
 fn check_password(password: Option<&Secret>) -> Result<(), Refusal> {
     match password.map(|password| password.0.chars().count()) {
         None | Some(8..=256) => Ok(()),
-        Some(_) => Err(Refusal::invalid("a password has 8 to 256 characters")),
+        Some(_) => Err(Refusal::invalid("the password must be 8 to 256 characters long")),
     }
 }

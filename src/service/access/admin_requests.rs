@@ -1,4 +1,5 @@
-//! What `gavel admin` asks for, of a running server or of a store that it opened itself. Who can do either is an operator.
+//! Requests from `gavel admin`, executed by a running server or directly on the store. Access to
+//! either implies operator rights.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use super::tenants::TenantView;
 use super::{Access, Secret};
 use crate::service::{Caller, Refusal};
 
-/// One thing to do. Accounts are named as they sign in.
+/// An admin request. Accounts are identified by their login names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum AdminRequest {
     Init(String, Option<Secret>),
@@ -19,7 +20,7 @@ pub(crate) enum AdminRequest {
     RemoveTenant(String),
     Adopt(String),
     Users,
-    /// Refuses what `AddUser` would, and makes nothing.
+    /// Validates like `AddUser` but creates nothing.
     CheckUser(NewUser),
     AddUser(NewUser),
     SetUser(String, NewRights),
@@ -31,7 +32,7 @@ pub(crate) enum AdminRequest {
 }
 
 impl Access {
-    /// Does it; the answer is that of the same request over HTTP.
+    /// Executes a request and returns the same response as the HTTP API.
     pub(crate) async fn carry_out(&self, request: AdminRequest) -> Result<Value, Refusal> {
         self.informed(false).await?;
         let by = &Caller::command("admin");

@@ -1,4 +1,5 @@
-//! API keys: made, listed and revoked. A token is shown once; its SHA-256 is the key of its record.
+//! Creates, lists and revokes API keys. A token is shown only once, and its SHA-256 hash is the key
+//! of its record.
 
 use actors::admission::{BucketLimits, QuotaLimits, Rule};
 use judging::ids::{Timestamp, UserId};
@@ -19,9 +20,9 @@ use crate::service::{Caller, Refusal, Role, Scope};
 pub(super) struct Key {
     id: String,
     pub(super) tenant: String,
-    /// Its own, or that of its account.
+    /// The key's name, or its account's name.
     pub(super) name: String,
-    /// The id of the account that it acts as.
+    /// The id of the account that the key acts as.
     pub(super) account: Option<String>,
     pub(super) role: Role,
     scopes: Vec<Scope>,
@@ -30,75 +31,75 @@ pub(super) struct Key {
     expires_at: Option<Timestamp>,
 }
 
-/// Limits of a key, in place of the usual ones.
+/// Limits of an API key that override the defaults.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema, clap::Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct KeyLimits {
-    /// Submissions at once, of all its users together
+    /// Submissions allowed in a burst, shared by all users of the key
     #[arg(long, value_name = "N")]
     burst: Option<u32>,
-    /// Submissions a second after that
+    /// Submissions per second after the burst
     #[arg(long, value_name = "N")]
     per_second: Option<f64>,
-    /// Submissions of each of its users in any minute; 0: no limit
+    /// Submissions per user in any minute; 0 means no limit
     #[arg(long, value_name = "N")]
     per_minute: Option<u32>,
-    /// Submissions of each of its users in any 24 hours; 0: no limit
+    /// Submissions per user in any 24 hours; 0 means no limit
     #[arg(long, value_name = "N")]
     per_day: Option<u32>,
 }
 
-/// A key to be made.
+/// A request to create an API key.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema, clap::Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct NewKey {
-    /// What it is for; without X-Gavel-User it submits as key:NAME
+    /// Name of the key; without X-Gavel-User, it submits as key:NAME
     #[schema(example = "website")]
     #[arg(id = "label", value_name = "NAME")]
     name: Option<String>,
-    /// Whose it is; by default one's own tenant's
+    /// Tenant that owns the key; defaults to your own
     #[arg(long)]
     tenant: Option<String>,
-    /// service, admin or operator; by default service
+    /// Role of the key: service (the default), admin or operator
     #[arg(long)]
     role: Option<Role>,
-    /// An account that it acts as, in place of a name and a role
+    /// Account that the key acts as, instead of having its own name and role
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
-    /// What it may; by default all that its role may
+    /// Scopes of the key; defaults to all scopes of its role
     #[arg(long, value_delimiter = ',')]
     scopes: Option<Vec<Scope>>,
-    /// When it ends: 90d, or 2027-06-01T00:00:00Z
+    /// Expiry as a duration or a time: 90d, or 2027-06-01T00:00:00Z
     #[arg(long, value_name = "WHEN")]
     expires: Option<String>,
     #[serde(default)]
     #[command(flatten)]
     limits: KeyLimits,
-    /// A token of at least 20 characters that a site uses already
+    /// An existing token to import, at least 20 characters long
     #[arg(skip)]
     pub(crate) token: Option<Secret>,
 }
 
-/// A key.
+/// An API key.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct KeyView {
     id: String,
     pub(super) tenant: String,
-    /// Its own, or that of its account.
+    /// The key's name, or its account's name.
     name: String,
     role: Role,
     scopes: Vec<Scope>,
     limits: KeyLimits,
     created_at: String,
     expires_at: Option<String>,
-    /// A token that was just made; it is not shown again.
+    /// The newly generated token. It is shown only once.
     #[serde(skip_serializing_if = "Option::is_none")]
     token: Option<Secret>,
 }
 
 impl Key {
-    /// Holds a caller to this key's scopes, limits and end.
+    /// Restricts a caller to this key's scopes, limits and expiry.
     pub(super) fn narrow(&self, mut caller: Caller) -> Caller {
         let KeyLimits {
             burst,
@@ -120,7 +121,7 @@ impl Key {
                 per_day: per_day.unwrap_or(0),
             });
         }
-        // An account that is promoted does not take along the keys that an admin made for it.
+        // Promoting an account must not raise the role of keys that an admin created for it.
         caller.rights.role = caller.rights.role.min(self.role);
         caller.scopes.retain(|scope| self.scopes.contains(scope));
         caller.expires_at = self.expires_at;
@@ -154,23 +155,23 @@ impl NewKey {
         let rules = [
             (
                 self.user.is_none() || self.name.is_none() && self.role.is_none(),
-                "a key of a user has that user's name and role",
+                "a user's key has that user's name and role: omit the name and the role",
             ),
             (
                 self.user.is_some() || role >= Role::Service,
-                "a key without a user is a service, an admin or an operator",
+                "a key without a user must have the role service, admin or operator",
             ),
             (
                 self.scopes.as_ref().is_none_or(are_its),
-                "a key needs scopes, and only such that its role has",
+                "a key needs at least one scope, and can only have scopes of its role",
             ),
             (
                 self.token.as_ref().is_none_or(is_token),
-                "a token has 20 to 1024 characters of ASCII, and no space",
+                "the token must be 20 to 1024 printable ASCII characters without spaces",
             ),
             (
                 self.limits.burst != Some(0) && self.limits.per_second.is_none_or(is_rate),
-                "a burst and a rate are more than zero",
+                "the burst and the rate must be more than zero",
             ),
         ];
         match rules.into_iter().find(|(holds, _)| !holds) {
@@ -181,7 +182,7 @@ impl NewKey {
 }
 
 impl Access {
-    /// The keys of the tenants that a caller manages, the oldest first.
+    /// Lists the keys of the tenants that the caller manages, oldest first.
     pub(crate) fn keys(&self, caller: &Caller) -> Result<Vec<KeyView>, Refusal> {
         caller.needs(Scope::Admin)?;
         let mut all = self.records.all::<Key>(KEY, "")?;
@@ -190,7 +191,7 @@ impl Access {
         Ok(all.into_iter().map(|(_, key)| key.view(None)).collect())
     }
 
-    /// Makes a key.
+    /// Creates a key.
     pub(crate) async fn add_key(&self, caller: &Caller, new: NewKey) -> Result<KeyView, Refusal> {
         let _alone = self.changing.lock().await;
         let tenant = new.tenant.as_deref().or(caller.tenant.name());
@@ -218,7 +219,7 @@ impl Access {
         let made = Secret(format!("gvl_{id}_{}", random(32)));
         let hash = Hash::of(&new.token.as_ref().unwrap_or(&made).0).to_string();
         if self.records.get::<Key>(KEY, &hash)?.is_some() {
-            return Err(Refusal::Conflict("this token is a key already".to_owned()));
+            return Err(Refusal::Conflict("a key with this token already exists".to_owned()));
         }
         let key = Key {
             name: name.clone(),
@@ -235,7 +236,7 @@ impl Access {
         Ok(key.view(new.token.is_none().then_some(made)))
     }
 
-    /// Revokes a key; WebSockets that were opened with it are closed.
+    /// Revokes a key and closes the WebSockets that were opened with it.
     pub(crate) async fn revoke_key(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         caller.needs(Scope::Admin)?;
         let mut all = self.records.all::<Key>(KEY, "")?.into_iter();
@@ -257,7 +258,7 @@ impl Access {
 
 fn end(text: &str) -> Result<Timestamp, Refusal> {
     let at = parse_time(text).or_else(|| Some(after(parse_span(text).ok()?.0)));
-    let sentence = "expires is a time to come or a duration: 2027-06-01T00:00:00Z, 90d";
+    let sentence = "expires must be a future time or a duration, such as 2027-06-01T00:00:00Z or 90d";
     at.filter(|at| *at > times::now())
         .ok_or_else(|| Refusal::invalid(sentence))
 }

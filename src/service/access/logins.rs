@@ -1,7 +1,7 @@
-//! Passwords: hashing them with argon2id, and slowing down who guesses.
+//! Password hashing with argon2id, and rate limits against password guessing.
 //!
-//! **Invariants**: a name that no account has costs the same hash and the same tokens as a wrong password; memory does not grow with the
-//! names and addresses that are tried.
+//! **Invariants**: an unknown name costs the same hashing time and rate limit tokens as a wrong
+//! password. Memory use is bounded regardless of how many names and addresses are tried.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -17,53 +17,57 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::secrets::{Hash, Secret, random};
 use crate::service::Refusal;
 
-/// Wrong passwords for one name from one address.
+/// The limit on failed logins for one name from one address.
 const PAIR: BucketLimits = BucketLimits {
     burst: 5,
     refill_per_second: 1.0 / 30.0,
 };
-/// From one address, which may be a contest hall.
+/// The limit on failed logins from one address, which a whole contest hall may share.
 const ADDRESS: BucketLimits = BucketLimits {
     burst: 100,
     refill_per_second: 1.0,
 };
-/// For one name from everywhere.
+/// The limit on failed logins for one name from all addresses.
 const NAME: BucketLimits = BucketLimits {
     burst: 20,
     refill_per_second: 0.1,
 };
-/// How long a right password needs no new hash: contest tools send it with each request.
+/// How long a correct password is cached. Contest tools send it with every request.
 const REMEMBERED: Duration = Duration::from_secs(60);
-/// Pairs of a name and an address that are remembered to have had the right password.
+/// The maximum number of name and address pairs remembered after a successful login.
 const MAX_KNOWN: usize = 50_000;
 
 /// Checks passwords.
 pub(super) struct Logins {
-    /// A hash takes 19 MiB and a processor for some 20 ms, which programs under judgement need too: one at a time.
+    /// Allows one hash at a time. Each takes 19 MiB and about 20 ms of CPU, which competes with
+    /// judged programs.
     turn: Arc<Semaphore>,
-    /// Of each address one waits for its turn, so that many tries from one keep no others waiting.
+    /// Lets only one login per address wait for hashing, so that one address cannot delay the
+    /// others.
     address_queues: [tokio::sync::Mutex<()>; 256],
     tries: Mutex<Tries>,
-    /// Makes what is remembered of a password useless outside of this process.
+    /// Makes the cached password hashes useless outside this process.
     salt: String,
     began: Instant,
 }
 
-/// Who tried what. Pure: the time is an argument.
+/// Tracks login attempts. The time is always passed as an argument.
 #[derive(Default)]
 struct Tries {
-    /// Nobody outside can tell which names or addresses share a bucket.
+    /// A randomly seeded hasher, so that attackers cannot predict which names or addresses share a
+    /// bucket.
     places: RandomState,
     buckets: HashMap<(usize, u16), TokenBucket>,
-    /// The last right password of a name from an address, and when.
+    /// The hash and time of the last correct password for each name and address.
     known: HashMap<u64, (Hash, Duration)>,
 }
 
-/// A name, and the network that it is tried from.
+/// A login name and the network that the attempt comes from.
 type Who<'a> = (&'a str, Option<IpAddr>);
 
 impl Tries {
-    /// The buckets that count. Who has signed in from an address before cannot be locked out from elsewhere.
+    /// Returns the buckets that apply. After a successful login from an address, attempts from
+    /// elsewhere cannot lock that user out.
     fn buckets(&self, who: Who<'_>) -> impl Iterator<Item = ((usize, u16), BucketLimits)> + use<> {
         let pair = self.places.hash_one(who);
         let all = [
@@ -82,7 +86,8 @@ impl Tries {
             .map(|(kind, (place, limits))| ((kind, place as u16), limits))
     }
 
-    /// Whether this password was right a moment ago. Who has to wait is not told, or it could guess at any speed.
+    /// Whether this password was recently verified. The rate limit is checked first, because the
+    /// cache would otherwise allow unlimited guessing.
     fn remembers(&self, who: Who<'_>, tried: Hash, now: Duration) -> Result<bool, Refusal> {
         let wait = |(place, limits)| self.buckets.get(&place)?.wait(&limits, now);
         if let Some(wait) = self.buckets(who).filter_map(wait).max() {
@@ -105,7 +110,8 @@ impl Tries {
         self.known.insert(self.places.hash_one(who), (right, now));
     }
 
-    /// Forgets a password when another one is tried: that try may wait long for its hash, and until it counts all others would be free.
+    /// Clears the cached password when a different one is tried. That attempt may wait a long time
+    /// for its hash, and further guesses would be free until it is counted.
     fn doubt(&mut self, who: Who<'_>) {
         if let Some((right, _)) = self.known.get_mut(&self.places.hash_one(who)) {
             *right = Hash::of("");
@@ -126,14 +132,14 @@ impl Default for Logins {
 }
 
 impl Logins {
-    /// What is stored of a password.
+    /// Hashes a password for storage.
     pub(super) async fn hash(&self, password: &Secret) -> Result<String, Refusal> {
         let password = password.clone();
         let hash = in_turn(self.turn().await?, move || hash(&password)).await?;
         hash.map_err(|error| Refusal::failed("hash a password", &error))
     }
 
-    /// Whether a password is the one that is `stored` for a name, if any is.
+    /// Checks a password against the `stored` hash, which is `None` for an unknown name.
     pub(super) async fn check(
         self: &Arc<Self>,
         name: &str,
@@ -153,7 +159,7 @@ impl Logins {
             return Ok(true);
         }
         let (own, name) = (Arc::clone(self), name.to_owned());
-        // It counts although the client hangs up.
+        // The attempt is counted even if the client disconnects.
         let checked = in_turn(turn, move || {
             let is_right = verify(&password, stored.as_deref());
             own.tries.lock().note(
@@ -213,7 +219,7 @@ fn verify(password: &Secret, stored: Option<&str>) -> bool {
 mod tests {
     use super::*;
 
-    /// How many of a thousand guesses at one moment are looked at.
+    /// Returns how many of 1000 simultaneous guesses pass the rate limits.
     fn looked_at(tries: &mut Tries, who: impl Fn(u32) -> (String, u32)) -> usize {
         let guess = |(name, address): &(String, u32)| {
             let who = (name.as_str(), Some(IpAddr::V4((*address).into())));

@@ -1,4 +1,4 @@
-//! From what a request shows to who it is, and for how long that holds.
+//! Authenticates the credentials of a request and detects when they stop being valid.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -18,10 +18,11 @@ use crate::service::{Caller, Refusal, Rights, Role};
 
 const NO_KEY: Refusal = Refusal::Unauthorized("this key or token is unknown, revoked or expired");
 const NO_LOGIN: Refusal = Refusal::Unauthorized("the name or the password is wrong");
-/// Between two looks at a proof: when a hall signs in, each session changes the records, and each open socket looks.
+/// The minimum interval between rechecks of credentials. When a whole contest hall signs in, every
+/// new session changes the records and wakes every open WebSocket.
 const CALM: Duration = Duration::from_millis(200);
 
-/// What a request shows.
+/// The credentials that a request presents.
 pub(crate) enum Proof<'a> {
     Nothing,
     /// An API key or a JWT.
@@ -33,7 +34,8 @@ pub(crate) enum Proof<'a> {
     Unreadable,
 }
 
-/// What was proved, without the secret: enough to tell later whether it still holds.
+/// The result of authentication, without the secret. It is enough to check later whether the
+/// credentials are still valid.
 #[derive(Clone, Debug)]
 pub(crate) enum Grant {
     /// There are no accounts.
@@ -48,7 +50,8 @@ pub(crate) enum Grant {
 }
 
 impl Access {
-    /// Who shows a proof from an address. Without accounts proofs are not looked at: they may be meant for a proxy.
+    /// Authenticates a request. If there are no accounts, credentials are ignored, because they may
+    /// be meant for a proxy.
     pub(crate) async fn identify(
         &self,
         proof: Proof<'_>,
@@ -58,7 +61,7 @@ impl Access {
             _ if self.is_open()? => Grant::Open,
             Proof::Nothing => Grant::Public,
             Proof::Unreadable => {
-                return Err(Refusal::Unauthorized("Authorization is Bearer or Basic"));
+                return Err(Refusal::Unauthorized("invalid Authorization header: use Bearer or Basic"));
             }
             Proof::Bearer(token) => self.bearer(token)?,
             Proof::Basic(name, password) => {
@@ -69,23 +72,24 @@ impl Access {
         };
         match self.granted(&grant, address)? {
             Some(caller) => Ok((caller, grant)),
-            // A browser sends what it has; whose session is over is the public again.
+            // Browsers keep sending stale cookies, so an ended session is treated as anonymous.
             None if matches!(grant, Grant::Session(..)) => Ok((public(address), Grant::Public)),
             None => Err(NO_KEY),
         }
     }
 
-    /// Whom requests without a key count as where the configuration names an account. Anybody can be that one, so it has the rights of a user
-    /// whatever its role is.
+    /// Returns the caller for requests without a key, when the configuration names an account for
+    /// them. Anyone can act as this account, so it gets only user rights regardless of its role.
     pub(crate) fn stand_in(&self, name: &str) -> Result<Caller, Refusal> {
         let account = self.account_named(name)?;
         let caller = account.map(|it| self.inside(&it.tenant, &it.name, Role::User.into()));
         caller.transpose()?.flatten().ok_or(Refusal::Unauthorized(
-            "the account that the configuration names does not exist",
+            "the account configured for requests without a key does not exist",
         ))
     }
 
-    /// Lets a caller speak for a user, if it may. Others are who they are, whatever they say.
+    /// Lets a service, admin or operator act on behalf of `user`. It has no effect for other
+    /// callers.
     pub(crate) fn speak_for(&self, caller: &mut Caller, user: &str) -> Result<(), Refusal> {
         if caller.rights.role < Role::Service {
             return Ok(());
@@ -103,14 +107,14 @@ impl Access {
         Ok(())
     }
 
-    /// The service behind a user that the broker has verified.
+    /// Returns the caller for a user that the broker has authenticated.
     pub(crate) async fn producer(
         &self,
         producer: &TenantId,
         user: UserId,
     ) -> Result<Caller, Refusal> {
         self.informed(false).await?;
-        // Its name must not pass for a tenant's.
+        // A producer's name must not be confused with a tenant's.
         let own = TenantId::from(producer.as_str().trim_end_matches('/'));
         if self.is_open()? {
             return Ok(Caller::new(own, user, Role::Operator.into()));
@@ -120,7 +124,8 @@ impl Access {
         Ok(Caller::new(tenant, user, Role::Service.into()))
     }
 
-    /// Waits until a caller has other rights than it had, or none: revoked, expired, signed out, or the server is open no more.
+    /// Waits until a caller's rights change or end through revocation, expiry, sign-out or the
+    /// creation of the first account.
     pub(crate) async fn lapsed(&self, caller: &Caller, grant: &Grant) {
         if matches!(grant, Grant::Public) {
             return std::future::pending().await;
@@ -128,7 +133,8 @@ impl Access {
         let mut changes = self.records.watch();
         let rights = |of: &Caller| (of.rights.clone(), of.scopes.clone(), of.inherits);
         loop {
-            // A store that cannot be read counts as changed when it is back.
+            // If the store cannot be read, its recovery counts as a change and triggers another
+            // check.
             if let Ok(now) = self.granted(grant, caller.address)
                 && now.as_ref().map(rights) != Some(rights(caller))
             {
@@ -143,7 +149,7 @@ impl Access {
         }
     }
 
-    /// The account of a name and its password.
+    /// Returns the account for a name and password.
     pub(super) async fn login(
         &self,
         name: &str,
@@ -161,7 +167,7 @@ impl Access {
 
     fn bearer(&self, token: &str) -> Result<Grant, Refusal> {
         let hash = Hash::of(token);
-        // A key that a site brought along may look like anything.
+        // An imported API key can have any format, including that of a JWT.
         if token.matches('.').count() != 2 || self.of_key(hash)?.is_some() {
             return Ok(Grant::Key(hash));
         }
@@ -171,7 +177,7 @@ impl Access {
         )))
     }
 
-    /// Who has a grant now; `None` when it holds no more.
+    /// Returns the current caller for a grant, or `None` if the grant is no longer valid.
     pub(super) fn granted(
         &self,
         grant: &Grant,
@@ -192,7 +198,7 @@ impl Access {
         Ok(caller.map(|caller| Caller { address, ..caller }))
     }
 
-    /// The caller of an account, if it `is_meant`.
+    /// Returns the caller for an account, if the account satisfies `is_meant`.
     pub(super) fn of_account(
         &self,
         key: &str,
@@ -208,7 +214,7 @@ impl Access {
     fn of_token(&self, bearer: &Bearer) -> Result<Option<Caller>, Refusal> {
         let account = self.account(&Account::key_of(&bearer.tenant, &bearer.user))?;
         let rights = account.map_or_else(|| bearer.rights.clone(), |account| account.rights);
-        // Whoever can register the name of an admin with an issuer must not become one here.
+        // Registering an admin's name with an issuer must not grant admin rights here.
         if !(Role::User..=Role::Judge).contains(&rights.role) {
             return Ok(None);
         }
@@ -247,7 +253,7 @@ impl Access {
         Ok(Some(caller))
     }
 
-    /// Somebody of a tenant, while that exists.
+    /// Returns a caller in `tenant`, if that tenant exists.
     fn inside(&self, tenant: &str, user: &str, rights: Rights) -> Result<Option<Caller>, Refusal> {
         let site = self
             .site()?
@@ -258,7 +264,7 @@ impl Access {
         }))
     }
 
-    /// With the limits of a person.
+    /// Applies the per-user rate limit and quota.
     fn limited(&self, mut caller: Caller) -> Caller {
         caller.limits.bucket = Rule::Default;
         if self.quotas {
@@ -268,7 +274,7 @@ impl Access {
     }
 }
 
-/// An address as it is displayed, without the cost of formatting.
+/// Formats an address like `Display`, but faster.
 fn name_of(address: IpAddr) -> String {
     let IpAddr::V4(address) = address else {
         return address.to_string();

@@ -3,11 +3,11 @@
 use judging::records::{ACCOUNT, KEY, PASSWORD, RecordSet, SESSION};
 use serde_json::Value;
 
-/// In place of a password hash. No password matches it.
+/// A placeholder hash that no password matches.
 const NO_PASSWORD: &str = "!";
 
-/// The value with which a record no longer lets anybody in, or `None` if it never did. Keys and
-/// sessions are deleted. Accounts stay and need a new password.
+/// Returns the value that revokes a record's credentials, or `None` if it has none. Keys and
+/// sessions are deleted. Accounts remain but need a new password.
 pub(crate) fn revoked_value(record: &RecordSet) -> Option<String> {
     if record.value.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! Making secrets, and what is kept in their place.
+//! Generates and hashes secrets.
 
 use std::fmt;
 
@@ -7,10 +7,10 @@ use ring::rand::{SecureRandom, SystemRandom};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Five bits a letter, and none that is easily taken for another on paper.
+/// An alphabet with five bits per character, without characters that are easily confused in print.
 const LETTERS: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 
-/// A password or a token: no log can print it.
+/// A password or a token. It is redacted in logs.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 pub(crate) struct Secret(pub(crate) String);
 
@@ -20,7 +20,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// A SHA-256. The time that comparing two takes tells nothing of what was hashed.
+/// A SHA-256 hash. The timing of a comparison reveals nothing about the hashed secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Hash([u8; 32]);
 
@@ -38,7 +38,7 @@ impl fmt::Display for Hash {
     }
 }
 
-/// So many random letters.
+/// Returns a random string of the given length.
 pub(super) fn random(letters: usize) -> String {
     let letter = |byte: u8| char::from(LETTERS[usize::from(byte) % LETTERS.len()]);
     std::iter::repeat_with(random_bytes::<32>)
@@ -48,7 +48,7 @@ pub(super) fn random(letters: usize) -> String {
         .collect()
 }
 
-/// Bytes that nobody can guess.
+/// Returns cryptographically secure random bytes.
 pub(crate) fn random_bytes<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
     let filled = SystemRandom::new().fill(&mut bytes);

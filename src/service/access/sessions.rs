@@ -1,4 +1,5 @@
-//! Sessions of browsers: signing in and out. They are records, so each gateway knows them and none holds a secret that could make one.
+//! Browser sessions. They are stored as records, so every gateway knows them, and no gateway holds
+//! a secret that could forge one.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -12,20 +13,21 @@ use super::{Access, Grant, after};
 use crate::service::views::times;
 use crate::service::{Caller, Refusal};
 
-/// Sessions of one account; one more ends the oldest. Their keys are used again, so nothing has to be cleared away.
+/// The maximum number of sessions per account. A further one replaces the oldest. Record keys are
+/// reused, so no cleanup is needed.
 const PLACES: usize = 32;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Session {
     hash: String,
-    /// Of its account: a new password ends it.
+    /// The account's password stamp. A new password invalidates the session.
     stamp: String,
     expires_at: Timestamp,
 }
 
 impl Access {
-    /// Begins a session. Answers with who it is, the value of its cookie, and how long that lasts.
+    /// Creates a session. Returns the caller, the cookie value and the session lifetime.
     pub(crate) async fn sign_in(
         &self,
         name: &str,
@@ -52,7 +54,7 @@ impl Access {
         ))
     }
 
-    /// Ends the session, if it is one.
+    /// Ends the session, if `grant` is a session.
     pub(crate) async fn sign_out(&self, grant: &Grant) -> Result<(), Refusal> {
         if let Grant::Session(key, _) = grant {
             self.records.delete(SESSION, key).await?;
@@ -78,7 +80,8 @@ impl Access {
         }))
     }
 
-    /// A free place, by chance, lest two gateways take the same one at once; else that of the oldest session.
+    /// Returns a free session key, or else that of the oldest session. The choice is random so that
+    /// two gateways rarely pick the same key concurrently.
     fn place_for(&self, account: &str) -> Result<String, Refusal> {
         let taken = self
             .records

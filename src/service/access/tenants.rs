@@ -1,4 +1,4 @@
-//! Tenants, the users of the broker that are theirs, and who may manage them.
+//! Manages tenants and their broker users.
 
 use judging::ids::Timestamp;
 use judging::records::{PRODUCER, SITE, TENANT};
@@ -14,7 +14,8 @@ use crate::service::{Caller, Refusal, Role, Scope};
 #[serde(rename_all = "camelCase")]
 struct Tenant {
     created_at: Timestamp,
-    /// Its name stays taken: a new tenant of that name would see its submissions.
+    /// A removed tenant's name stays reserved, because a new tenant with that name would see its
+    /// submissions.
     removed: bool,
 }
 
@@ -22,17 +23,17 @@ struct Tenant {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, clap::Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct TenantView {
-    /// 1 to 36 small letters, digits, '_' or '-'
+    /// Tenant name: 1 to 36 lowercase letters, digits, '_' or '-'
     #[schema(example = "acme", pattern = "^[a-z0-9][a-z0-9_-]{0,35}$")]
     pub(crate) name: String,
-    /// The users of the broker whose messages are this tenant's
+    /// RabbitMQ users whose messages belong to this tenant
     #[serde(default)]
     #[arg(long = "broker-user", value_name = "USER", value_delimiter = ',')]
     pub(crate) broker_users: Vec<String>,
 }
 
 impl Access {
-    /// The tenants that a caller manages.
+    /// Lists the tenants that the caller manages.
     pub(crate) fn tenants(&self, caller: &Caller) -> Result<Vec<TenantView>, Refusal> {
         caller.needs(Scope::Admin)?;
         let all = self.records.all::<Tenant>(TENANT, "")?.into_iter();
@@ -46,7 +47,7 @@ impl Access {
             .collect()
     }
 
-    /// Makes a tenant.
+    /// Creates a tenant.
     pub(crate) async fn add_tenant(
         &self,
         caller: &Caller,
@@ -62,12 +63,12 @@ impl Access {
             || name.starts_with(['_', '-'])
         {
             return Err(Refusal::invalid(
-                "a tenant's name is 1 to 36 small letters, digits, '_' or '-'",
+                "a tenant's name must be 1 to 36 lowercase letters, digits, '_' or '-'",
             ));
         }
         if self.records.get::<Tenant>(TENANT, name)?.is_some() {
             return Err(Refusal::Conflict(format!(
-                "there is or was a tenant {name}"
+                "tenant {name} exists or was removed; choose another name"
             )));
         }
         self.check_producers(&new)?;
@@ -75,7 +76,7 @@ impl Access {
         self.name_producers(new).await
     }
 
-    /// Says anew which users of the broker are a tenant's.
+    /// Replaces a tenant's broker users.
     pub(crate) async fn set_tenant(
         &self,
         caller: &Caller,
@@ -88,7 +89,7 @@ impl Access {
         self.name_producers(new).await
     }
 
-    /// Removes a tenant that has no account and no key. Its submissions stay, for operators.
+    /// Removes a tenant that has no accounts or keys. Its submissions remain visible to operators.
     pub(crate) async fn remove_tenant(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
         let _alone = self.changing.lock().await;
@@ -98,7 +99,7 @@ impl Access {
             || self.keys(caller)?.iter().any(|key| key.tenant == name)
         {
             return Err(Refusal::Conflict(format!(
-                "tenant {name} has accounts or keys"
+                "tenant {name} has accounts or keys; remove them first"
             )));
         }
         let bare = TenantView {
@@ -109,7 +110,7 @@ impl Access {
             .await
     }
 
-    /// Gives a tenant what was stored before the first account, and takes it from the one that had it.
+    /// Assigns the data stored before the first account to a tenant, replacing any previous owner.
     pub(crate) async fn adopt(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
         let site = Site {
@@ -119,7 +120,8 @@ impl Access {
         Ok(self.records.set(SITE, "", &site).await?)
     }
 
-    /// The tenant that is `named`, else the caller's own, if the caller may manage somebody of a role there.
+    /// Returns the `named` tenant, or else the caller's own, if the caller may manage users with
+    /// `role` in it.
     pub(super) fn managed(
         &self,
         caller: &Caller,
@@ -164,9 +166,10 @@ impl Access {
             .await?)
     }
 
-    /// While a server is open everybody is an operator, so nothing is managed before its owner has closed it.
+    /// Fails until the first account exists. Before that every caller is an operator, so management
+    /// must be disabled.
     fn begun(&self) -> Result<Site, Refusal> {
-        let sentence = "there is no account yet: gavel admin init makes the first one";
+        let sentence = "there is no account yet: create the first one with gavel admin init";
         self.site()?
             .ok_or_else(|| Refusal::Conflict(sentence.to_owned()))
     }
@@ -181,7 +184,7 @@ impl Access {
     fn check_producers(&self, new: &TenantView) -> Result<(), Refusal> {
         for user in &new.broker_users {
             if !(1..=255).contains(&user.len()) {
-                return Err(Refusal::invalid("a user of the broker has 1 to 255 bytes"));
+                return Err(Refusal::invalid("a broker user name must be 1 to 255 bytes"));
             }
             let owner = self.records.get::<String>(PRODUCER, user)?;
             if let Some(other) = owner.filter(|owner| *owner != new.name) {

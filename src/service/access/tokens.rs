@@ -1,6 +1,7 @@
-//! JSON Web Tokens (RFC 7519) of the issuers that the configuration names.
+//! Verifies JSON Web Tokens (RFC 7519) from the configured issuers.
 //!
-//! **Invariant**: the key says how a token is signed, never the token; and no key comes from a token (RFC 8725, sections 3.1 and 3.10).
+//! **Invariant**: the key determines the signature algorithm, never the token, and keys are never
+//! taken from a token (RFC 8725, sections 3.1 and 3.10).
 
 mod key_sets;
 
@@ -15,11 +16,11 @@ use crate::config::access;
 use crate::process::renewed::{Renewed, Unusable};
 use crate::service::{Rights, Role};
 
-/// By how many seconds an issuer's clock may be ahead.
+/// The number of seconds by which an issuer's clock may be ahead.
 const LEEWAY: f64 = 30.0;
-const FORGED: &str = "this token is not signed by a key of an issuer that is known here";
+const FORGED: &str = "this token is not signed by a configured issuer";
 
-/// Who a token stands for.
+/// The identity in a verified token.
 #[derive(Clone, Debug)]
 pub(crate) struct Bearer {
     pub(super) tenant: String,
@@ -48,7 +49,7 @@ struct Issuer {
 }
 
 impl Issuers {
-    /// Reads their keys.
+    /// Loads the issuers' keys.
     pub(crate) fn open(configured: &[access::Issuer]) -> Result<Self, IssuerError> {
         configured
             .iter()
@@ -58,7 +59,8 @@ impl Issuers {
             .map(Self)
     }
 
-    /// Who a token stands for, or why for nobody. Only who has a genuine one is told more than that it is not.
+    /// Verifies a token and returns its identity. Errors are specific only if the signature is
+    /// valid.
     pub(super) fn verify(&self, token: &str, now: Timestamp) -> Result<Bearer, &'static str> {
         let (signed, signature) = token.rsplit_once('.').ok_or(FORGED)?;
         let (header, claims) = signed.split_once('.').ok_or(FORGED)?;
@@ -70,7 +72,8 @@ impl Issuers {
             .iter()
             .filter(|it| claims["iss"] == it.said.issuer && it.has(signs))
             .peekable();
-        // RFC 7515, 4.1.11: extensions that must be understood.
+        // RFC 7515, 4.1.11: `crit` lists extensions that must be understood, and none are
+        // supported.
         if genuine.peek().is_none() || header.get("crit").is_some() {
             return Err(FORGED);
         }
@@ -78,7 +81,7 @@ impl Issuers {
             .as_array()
             .map_or(std::slice::from_ref(&claims["aud"]), Vec::as_slice);
         let issuer = genuine.find(|it| audiences.iter().any(|one| *one == it.said.audience));
-        let issuer = issuer.ok_or("this token is for another audience")?;
+        let issuer = issuer.ok_or("this token is for another audience: check its `aud` claim")?;
         bearer(&claims, &issuer.said.tenant, now)
     }
 }
@@ -116,16 +119,17 @@ fn bearer(claims: &Value, tenant: &str, now: Timestamp) -> Result<Bearer, &'stat
     let ends = ends.ok_or("this token has expired, or has no exp")?;
     let has_begun = |begins: &Value| begins.as_f64().is_some_and(|begins| begins <= now + LEEWAY);
     if !claims.get("nbf").is_none_or(has_begun) {
-        return Err("this token does not count yet");
+        return Err("the token is not valid yet: check its `nbf` claim and the issuer's clock");
     }
-    // Issuers spell subjects in their own ways: `auth0|123`. Services submit as `key:NAME`.
+    // Issuers use various subject formats, such as `auth0|123`. `key:NAME` is reserved for
+    // services.
     let is_user = |name: &&str| {
         (1..=255).contains(&name.len())
             && !name.starts_with("key:")
             && name.bytes().all(|it| it.is_ascii_graphic() && it != b'/')
     };
     let user = claims["sub"].as_str().filter(is_user);
-    let user = user.ok_or("sub is 1 to 255 characters of ASCII without a space or a slash")?;
+    let user = user.ok_or("the `sub` claim must be 1 to 255 ASCII characters without spaces or slashes")?;
     let team = claims["team"].as_str().map(str::to_owned);
     let judge_of = Vec::<String>::deserialize(&claims["judge_of"]).unwrap_or_default();
     let role = Role::of_person(team.as_deref(), &judge_of);

@@ -1,4 +1,4 @@
-//! Reading runs for a caller, and waiting for their ends.
+//! Reads runs for a caller and waits for them to finish.
 
 use std::time::Duration;
 
@@ -17,10 +17,10 @@ use crate::service::views::shapes::Status;
 use crate::service::{Caller, Refusal, Scope, Service};
 
 const NO_RUN: Refusal = Refusal::NoSuch("run");
-/// Runs that are read at once for a list.
+/// The number of runs read per batch for a list.
 const PAGE: usize = 500;
 
-/// How far a run has come, without what its reader may not know.
+/// The state of a run, without the details that the caller may not see.
 pub(crate) struct Ran {
     pub(crate) id: SubmissionId,
     pub(crate) language: LanguageId,
@@ -31,7 +31,7 @@ pub(crate) struct Ran {
 }
 
 impl Ran {
-    /// The run on the first input that failed, else on the first.
+    /// Returns the first failed run, or the first run if none failed.
     pub(crate) fn deciding(&self) -> Option<&RunReport> {
         let runs = &self.report.as_ref()?.runs;
         runs.iter()
@@ -66,7 +66,7 @@ impl Ran {
 }
 
 impl Service {
-    /// A run when it has ended, or as it is after `wait`.
+    /// Returns a run as soon as it finishes, or its current state after `wait`.
     pub(crate) async fn ran(
         &self,
         caller: &Caller,
@@ -82,7 +82,8 @@ impl Service {
         self.with_report(found, audience).await
     }
 
-    /// Waits a moment for runs that another gateway may have just taken, for clients that cannot say `min_offset`.
+    /// Waits briefly for runs that another gateway may just have accepted. This serves clients that
+    /// cannot send `min_offset`.
     pub(crate) async fn arrival_of(&self, ids: impl IntoIterator<Item = &SubmissionId>) {
         let mut grown = self.parts.log.watch();
         let arrived = async {
@@ -96,7 +97,7 @@ impl Service {
         let _ = tokio::time::timeout(Duration::from_secs(1), arrived).await;
     }
 
-    /// What was handed in for a run.
+    /// Returns the submitted content of a run.
     pub(crate) async fn snippet(
         &self,
         caller: &Caller,
@@ -111,7 +112,7 @@ impl Service {
         read.await?.ok_or(NO_RUN)
     }
 
-    /// Shows `look` the runs that a caller sees, newest first.
+    /// Calls `look` for each run visible to the caller, newest first.
     pub(crate) async fn each_run(
         &self,
         caller: &Caller,
@@ -143,7 +144,7 @@ impl Service {
         }
     }
 
-    /// Shows a run to nobody any more. Its bytes go when its time is up.
+    /// Hides a run from all callers. Its data is deleted when the retention period ends.
     pub(crate) async fn withdraw(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
         caller.needs(Scope::Admin)?;
         self.find_run(caller, id)?;
@@ -178,7 +179,7 @@ impl Service {
 
     async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<Ran, Refusal> {
         let (mut session, mut inbox) = self.parts.hub.open();
-        // Before the store is asked, so that no verdict falls between.
+        // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
         loop {
             let (found, audience) = self.find_run(caller, id)?;

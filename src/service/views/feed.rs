@@ -1,4 +1,5 @@
-//! Events on the wire: `{"type", "seq", "at", "payload"}`, the same bytes for all sessions of one audience.
+//! The JSON representation of events: `{"type", "seq", "at", "payload"}`. All sessions of one
+//! audience receive the same bytes.
 
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
@@ -55,13 +56,14 @@ pub(crate) struct Started<'a> {
     testcase_count: u32,
 }
 
-/// The verdict. The runs and the compiler's words were events of their own; in a cluster those are not kept, so there it has both.
+/// The verdict of a submission. Runs and compiler output are sent as separate events. A cluster
+/// does not store those events, so there the verdict also includes both.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Verdict<'a> {
     verdict: &'static str,
     score: Option<f64>,
-    /// Of a run without a problem; `runs` has its outputs then.
+    /// The outcome of a run without a problem. `runs` then contains its output.
     #[serde(skip_serializing_if = "Option::is_none")]
     outcome: Option<&'static str>,
     #[schema(required = false)]
@@ -86,7 +88,8 @@ pub(crate) struct Verdict<'a> {
     cancelled: Option<CancelledView>,
 }
 
-/// Writes an event as an audience sees it. The public gets no progress, which would tell how far a program came.
+/// Serialises an event for an audience. The public gets no progress events, which would reveal how
+/// far a program got.
 pub(in crate::service) fn event(
     sequenced: &Sequenced,
     audience: Audience,
@@ -131,7 +134,7 @@ pub(in crate::service) fn event(
     })
 }
 
-/// Where a submission waits. It is no event of the log, and has no number.
+/// Serialises a queue position. It is not an event in the log and has no sequence number.
 pub(in crate::service) fn position(submission: SubmissionId, place: PlaceView) -> String {
     let judgement = JudgementId {
         submission,
@@ -140,7 +143,7 @@ pub(in crate::service) fn position(submission: SubmissionId, place: PlaceView) -
     envelope("queue_position", 0, times::now(), of(judgement, place))
 }
 
-/// Writes any message of the feed.
+/// Serialises any message of the feed.
 pub(crate) fn envelope(
     kind: &'static str,
     seq: u64,
@@ -153,7 +156,7 @@ pub(crate) fn envelope(
         at: times::iso(at),
         payload,
     };
-    // Only a map with keys that are no strings fails, and none of these has one.
+    // Serialisation fails only for maps with non-string keys, and no payload has one.
     serde_json::to_string(&message).unwrap_or_default()
 }
 

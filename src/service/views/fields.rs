@@ -1,13 +1,13 @@
-//! Who sees which field of a submission: alone, in lists, and in events.
+//! Defines which audience sees each field of a submission, in single views, lists and events.
 //!
-//! **Invariant**: a field without a line here is for staff alone, and fails a test.
+//! **Invariant**: a field that is not listed here is visible only to staff, and fails a test.
 
 use judging::audiences::Audience::{self, Owner, Public, Staff};
 use serde::ser::Error;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
-/// Each field by its path, with the first audience that sees it.
+/// Each field's path, with the least privileged audience that sees it.
 pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("id", Public),
     ("submissionId", Public),
@@ -76,7 +76,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("staffMessage", Staff),
     ("judgehost", Staff),
     ("attempt", Staff),
-    // It tells that somebody else has handed in the same source.
+    // A cache hit reveals that another user submitted the same source.
     ("compile.cached", Staff),
     ("runs.judgeMessage", Staff),
     ("runs.attachments", Staff),
@@ -95,11 +95,11 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("provenance.attempt", Staff),
 ];
 
-/// A view that is written with the fields of its audience only.
+/// A view that serialises only the fields visible to its audience.
 pub(crate) struct Seen<T> {
     whole: T,
     audience: Audience,
-    /// The beginning of the paths of its fields.
+    /// The path prefix of the view's fields.
     at: &'static str,
 }
 
@@ -108,7 +108,7 @@ impl<T> Seen<T> {
         Self::part(audience, "", whole)
     }
 
-    /// A part of a submission that is sent by itself: `runs.` or `compile.`.
+    /// Wraps a part of a submission that is sent separately. `at` is `runs.` or `compile.`.
     pub(super) fn part(audience: Audience, at: &'static str, whole: T) -> Self {
         Self {
             whole,
@@ -117,7 +117,7 @@ impl<T> Seen<T> {
         }
     }
 
-    /// All of it, if its audience is staff.
+    /// Returns the unfiltered view if the audience is staff.
     pub(crate) fn whole(self) -> Option<T> {
         (self.audience == Staff).then_some(self.whole)
     }

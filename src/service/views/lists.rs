@@ -1,4 +1,4 @@
-//! What lists of submissions, and their sources, look like on the wire.
+//! JSON representations of submission lists and sources.
 
 use actors::store::State;
 use judging::submissions::Submission;
@@ -8,16 +8,16 @@ use utoipa::ToSchema;
 use super::shapes::{CancelledView, Status};
 use super::{Seen, times};
 
-/// One page, newest first.
+/// One page of submissions, newest first.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SubmissionPage {
     #[schema(value_type = Vec<SubmissionLine>)]
     pub(crate) submissions: Vec<Seen<SubmissionLine>>,
-    /// Pass it as `before` to get the next page; null at the end.
+    /// Pass this as `before` to get the next page. Null on the last page.
     pub(crate) next: Option<String>,
 }
 
-/// A submission as lists show it.
+/// The summary of a submission in a list.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SubmissionLine {
@@ -31,7 +31,7 @@ pub(crate) struct SubmissionLine {
     team: Option<String>,
     #[schema(required = false)]
     user: String,
-    /// Whose it is, once there are accounts.
+    /// The owning tenant. Absent until accounts exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
     received_at: String,
@@ -40,7 +40,7 @@ pub(crate) struct SubmissionLine {
     /// CPU time of the slowest run.
     #[serde(skip_serializing_if = "Option::is_none")]
     cpu_ms: Option<f64>,
-    /// Peak memory of the hungriest run.
+    /// Peak memory of any run.
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_bytes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -53,7 +53,7 @@ pub(crate) struct Sources {
     pub(crate) files: Vec<SourceView>,
 }
 
-/// One file: `content` when it is UTF-8, else `contentBase64`.
+/// One source file. It has `content` if it is valid UTF-8, and `contentBase64` otherwise.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SourceView {

@@ -1,4 +1,5 @@
-//! What a submission, its judgement and its runs look like on the wire; also read by the client commands.
+//! JSON representations of a submission, its judgement and its runs. The client commands also parse
+//! them.
 
 use actors::admission::Place;
 use judging::evidence::{Evidence, Exit, Stop};
@@ -13,19 +14,19 @@ use utoipa::ToSchema;
 use super::snippets::{Outputs, text_or_base64};
 use super::times;
 
-/// How far a submission has come.
+/// The status of a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Status {
-    /// It waits for a slot.
+    /// Waiting for a slot.
     Queued,
-    /// A judgehost has it.
+    /// Being judged.
     Judging,
-    /// It has its verdict.
+    /// The verdict is available.
     Done,
 }
 
-/// A submission with everything known about it.
+/// The full details of a submission.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SubmissionView {
@@ -42,7 +43,7 @@ pub(crate) struct SubmissionView {
     pub(crate) team: Option<String>,
     #[serde(default)]
     pub(crate) user: String,
-    /// Whose it is, once there are accounts.
+    /// The owning tenant. Absent until accounts exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
     /// `high`, `normal` or `low`.
@@ -50,53 +51,54 @@ pub(crate) struct SubmissionView {
     pub(crate) priority: String,
     /// When it was received, ISO 8601 in UTC.
     pub(crate) received_at: String,
-    /// 1 for the first judging, one more for each rejudge.
+    /// 1 for the first judgement, incremented by each rejudge.
     pub(crate) generation: u32,
     /// `AC`, `WA`, `TLE`, `MLE`, `OLE`, `RTE`, `CE` or `JE`; null until it is done.
     pub(crate) verdict: Option<String>,
-    /// For scoring problems.
+    /// The score, for scoring problems.
     pub(crate) score: Option<f64>,
-    /// One sentence for the contestant.
+    /// A one-sentence explanation for the contestant.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) message: Option<String>,
-    /// For staff: the reason of a judge error.
+    /// Staff only: the reason for a judge error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) staff_message: Option<String>,
-    /// Null until compiling ended.
+    /// The compilation result. Null until compilation ends.
     pub(crate) compile: Option<CompileView>,
-    /// In judging order, those made so far.
+    /// The runs so far, in judging order.
     #[serde(default)]
     pub(crate) runs: Vec<RunView>,
-    /// Testcases of the problem; null until judging began.
+    /// Number of testcases in the problem. Null until judging starts.
     pub(crate) testcase_count: Option<u32>,
-    /// The CPU limit of a run that applied.
+    /// The CPU time limit applied to each run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) time_limit_ms: Option<f64>,
-    /// The memory limit of a run that applied.
+    /// The memory limit applied to each run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) memory_limit_bytes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) started_at: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) ended_at: Option<String>,
-    /// Where the verdict came from.
+    /// Where and how the submission was judged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) provenance: Option<ProvenanceView>,
-    /// Where it waits, while it does.
+    /// The queue position, while the submission is queued.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) queue: Option<PlaceView>,
-    /// Who cancelled it, and when; its verdict is `JE` then.
+    /// Who cancelled the submission, and when. Its verdict is then `JE`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cancelled: Option<CancelledView>,
 }
 
-/// Where a submission waits, as far as can be foreseen: more urgent ones and those of other tenants may still come before it.
+/// The estimated queue position of a submission. Submissions with higher priority or from other
+/// tenants may still overtake it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PlaceView {
-    /// 1 for the next to begin.
+    /// 1 for the next submission to start.
     pub(crate) position: usize,
-    /// Until it begins; null before the first verdict of this server.
+    /// Expected time until judging starts. Null until this server has produced a verdict.
     pub(crate) expected_wait_ms: Option<f64>,
 }
 
@@ -127,12 +129,12 @@ impl From<Cancellation> for CancelledView {
     }
 }
 
-/// How compiling went.
+/// The result of compilation.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct CompileView {
     pub(crate) success: bool,
-    /// What the compiler said, capped.
+    /// The compiler's output, possibly truncated.
     pub(crate) message: String,
     pub(crate) cpu_ms: f64,
     pub(crate) wall_ms: f64,
@@ -141,31 +143,31 @@ pub(crate) struct CompileView {
     pub(crate) cached: bool,
 }
 
-/// One testcase.
+/// The result of one testcase.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RunView {
     /// 1 for the first testcase in judging order.
     pub(crate) ordinal: u32,
-    /// `secret/group1/03`.
+    /// The testcase name, such as `secret/group1/03`.
     pub(crate) testcase: String,
     pub(crate) verdict: String,
     pub(crate) cpu_ms: f64,
     pub(crate) wall_ms: f64,
     pub(crate) memory_bytes: u64,
-    /// One sentence for the contestant.
+    /// A one-sentence explanation for the contestant.
     pub(crate) message: String,
-    /// For scoring problems.
+    /// The score, for scoring problems.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) score: Option<f64>,
-    /// For staff: what the validator said to judges.
+    /// Staff only: the validator's message for judges.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) judge_message: Option<String>,
     pub(crate) evidence: EvidenceView,
-    /// For staff: what was said in an interaction, the counters of each pass, pictures.
+    /// Staff only: interaction transcripts, the counters of each pass, and images.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) attachments: Vec<AttachmentView>,
-    /// What the program wrote, for a sample.
+    /// The program's output, for sample testcases.
     #[serde(flatten)]
     outputs: Outputs,
 }
@@ -179,21 +181,21 @@ impl RunView {
     }
 }
 
-/// A piece of evidence beside a run.
+/// A file attached to a run.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct AttachmentView {
-    /// `interaction.txt`, `judgeimage.png`.
+    /// The file name, such as `interaction.txt` or `judgeimage.png`.
     pub(crate) name: String,
-    /// The content; in base64 unless it is UTF-8 text.
+    /// The content, if it is UTF-8 text.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) text: Option<String>,
-    /// The content when it is not text.
+    /// The content in base64, if it is not text.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) base64: Option<String>,
 }
 
-/// The counters a verdict rests on, besides times and memory.
+/// The measurements behind a verdict, other than time and memory.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct EvidenceView {
@@ -201,28 +203,29 @@ pub(crate) struct EvidenceView {
     pub(crate) exit_code: Option<i32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) signal: Option<i32>,
-    /// Why the wall ended it: `cpuLimit`, `wallLimit`, `idle` or `outputLimit`.
+    /// Why the sandbox stopped the program: `cpuLimit`, `wallLimit`, `idle` or `outputLimit`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stopped: Option<String>,
-    /// Processes the kernel killed at the memory limit.
+    /// Number of processes that the kernel killed at the memory limit.
     pub(crate) oom_kills: u64,
     pub(crate) output_bytes: u64,
 }
 
-/// Where a verdict came from.
+/// Where and how a submission was judged.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ProvenanceView {
     pub(crate) judgehost: String,
-    /// The pool that ran it: `container`, `microvm` or `trusted`; empty in old verdicts.
+    /// The pool that ran the submission: `container`, `microvm` or `trusted`. Empty in old
+    /// verdicts.
     #[serde(default)]
     pub(crate) pool: String,
-    /// `native`, `docker`, `microvm` or `trusted`.
+    /// The sandbox backend: `native`, `docker`, `microvm` or `trusted`.
     pub(crate) wall: String,
-    /// Why it is not the pool the submission should have gone to.
+    /// Why a fallback pool was used instead of the intended one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fallback: Option<String>,
-    /// How many times as long as elsewhere programs take behind that wall; the time limit was multiplied with it.
+    /// The slowdown factor of the sandbox backend. The time limit was multiplied by it.
     #[serde(default = "one")]
     pub(crate) time_factor: f64,
     pub(crate) language_version: String,
@@ -240,7 +243,7 @@ fn one() -> f64 {
 }
 
 impl SubmissionView {
-    /// A submission nothing has happened to yet.
+    /// Builds the view of a queued submission.
     pub(crate) fn queued(submission: &Submission) -> Self {
         Self {
             id: submission.id.to_string(),
@@ -272,7 +275,7 @@ impl SubmissionView {
         }
     }
 
-    /// Adds what the verdict says.
+    /// Adds the verdict and its details.
     pub(crate) fn with_verdict(mut self, report: &VerdictReport) -> Self {
         self.status = Status::Done;
         self.generation = report.judgement.generation;

@@ -1,4 +1,4 @@
-//! What a run without a problem, and the outputs of any run, look like on the wire.
+//! JSON representations of runs without a problem and of program output.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -19,12 +19,13 @@ pub(crate) struct SnippetView {
     pub(crate) status: Status,
     language: String,
     received_at: String,
-    /// `OK` if it ended well and no output was expected, else the code of a verdict; null until it is done.
+    /// `OK` if the program succeeded and no expected output was given, otherwise a verdict code.
+    /// Null until the run is done.
     pub(crate) outcome: Option<String>,
-    /// The outcome in a sentence.
+    /// A one-sentence description of the outcome.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) message: Option<String>,
-    /// Null for a script that needed no check.
+    /// The compilation result. Null for a script that needed no check.
     pub(crate) compile: Option<CompileView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) exit_code: Option<i32>,
@@ -40,12 +41,12 @@ pub(crate) struct SnippetView {
     ended_at: Option<String>,
     #[serde(flatten)]
     pub(crate) outputs: Outputs,
-    /// Fields of the request that meant nothing.
+    /// Request fields that were ignored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) warnings: Vec<String>,
 }
 
-/// What a program wrote: as a text where it is UTF-8, else in base64.
+/// A program's output: as text if it is valid UTF-8, otherwise in base64.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Outputs {
@@ -53,17 +54,17 @@ pub(crate) struct Outputs {
     pub(crate) stdout: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stdout_base64: Option<String>,
-    /// Whether it wrote more.
+    /// Whether the standard output was truncated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stdout_truncated: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stderr: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stderr_base64: Option<String>,
-    /// Whether it wrote more.
+    /// Whether the standard error was truncated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stderr_truncated: Option<bool>,
-    /// Set when an output is kept no more.
+    /// Set if an output has been deleted after its retention period.
     #[serde(skip_serializing_if = "Option::is_none")]
     output_expired: Option<bool>,
 }
@@ -121,7 +122,7 @@ impl From<&Ran> for SnippetView {
     }
 }
 
-/// Bytes as a text where they are UTF-8, else in base64.
+/// Returns bytes as text if they are valid UTF-8, and otherwise in base64.
 pub(super) fn text_or_base64(bytes: &[u8]) -> (Option<String>, Option<String>) {
     match str::from_utf8(bytes) {
         Ok(text) => (Some(text.to_owned()), None),

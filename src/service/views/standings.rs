@@ -1,4 +1,4 @@
-//! What a contest's scoreboard looks like on the wire; also read by `gavel watch`.
+//! JSON representations of contests and scoreboards. `gavel watch` also parses them.
 
 use actors::scoreboard::BoardSnapshot;
 use judging::contests::{Contest, ContestProblem, Phase};
@@ -17,17 +17,17 @@ pub(crate) struct StandingsView {
     #[serde(default = "public")]
     pub(crate) view: View,
     pub(crate) name: String,
-    /// How often it changed; subscribe with it as `since` to miss nothing after it.
+    /// The number of changes so far. Subscribe with it as `since` to receive all later changes.
     pub(crate) seq: u64,
     /// `before`, `running`, `frozen` or `over`.
     pub(crate) phase: Phase,
     pub(crate) start_time: String,
     pub(crate) end_time: String,
-    /// Why some results are not shown.
+    /// Explains why some results are hidden.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) freeze_notice: Option<String>,
     pub(crate) problems: Vec<ContestProblem>,
-    /// By rank, then by name.
+    /// The rows, sorted by rank and then by name.
     pub(crate) rows: Vec<Row>,
 }
 
@@ -35,12 +35,12 @@ pub(crate) struct StandingsView {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "kind", rename_all = "camelCase")]
 pub(crate) enum ScoreboardMessage {
-    /// Everything.
+    /// The complete scoreboard.
     Snapshot {
         /// The whole board.
         standings: StandingsView,
     },
-    /// The rows that are different now, ranks included.
+    /// The rows that changed, including their ranks.
     #[serde(rename_all = "camelCase")]
     Delta {
         contest_id: String,
@@ -65,9 +65,9 @@ pub(crate) struct ContestView {
     /// `before`, `running`, `frozen` or `over`.
     phase: Phase,
     penalty_minutes: u32,
-    /// The tenant that it belongs to.
+    /// The tenant that owns the contest.
     tenant: String,
-    /// Whether those outside of it may watch.
+    /// Whether users outside the tenant may view the contest.
     public: bool,
     problems: Vec<ContestProblem>,
     teams: Vec<judging::contests::Team>,
@@ -92,12 +92,12 @@ impl From<&Contest> for ContestView {
     }
 }
 
-/// The board that is meant where none is named.
+/// Returns the default scoreboard view.
 pub(crate) fn public() -> View {
     View::Public
 }
 
-/// A snapshot with what the contest says about itself.
+/// Combines a scoreboard snapshot with the contest's details.
 pub(in crate::service) fn standings(
     contest: &Contest,
     snapshot: &BoardSnapshot,
@@ -120,28 +120,28 @@ pub(in crate::service) fn standings(
 /// All contests.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ContestList {
-    /// By id.
+    /// The contests, sorted by id.
     pub(crate) contests: Vec<ContestView>,
-    /// Files that describe no contest.
+    /// Contest files that could not be loaded.
     pub(crate) broken: Vec<BrokenContest>,
-    /// What somebody should know about those that are read, such as a problem that is not there.
+    /// Warnings about the loaded contests, such as a missing problem.
     pub(crate) warnings: Vec<ContestWarning>,
 }
 
-/// Something about a contest that may be a mistake.
+/// A possible error in a contest.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ContestWarning {
     /// The contest's id.
     pub(crate) contest: String,
-    /// What it is.
+    /// The warning text.
     pub(crate) message: String,
 }
 
-/// A file that describes no contest.
+/// A contest file that could not be loaded.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct BrokenContest {
-    /// Its name.
+    /// The file name.
     pub(crate) file: String,
-    /// What is wrong with it.
+    /// The reason why the file could not be loaded.
     pub(crate) message: String,
 }

@@ -1,4 +1,5 @@
-//! One submission as each audience sees it, and the table of fields against the types and the manual.
+//! Tests each audience's view of a submission, and checks the field table against the types and the
+//! manual.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,7 +62,7 @@ fn each_field_has_a_line_and_each_line_a_field() {
     assert_eq!(&fields ^ &lines, BTreeSet::new());
 }
 
-/// It names a field with all that is in it, unless another row says otherwise.
+/// The manual lists a field for all of its subfields, unless another row overrides that.
 #[test]
 fn the_manual_has_the_table() {
     let manual = include_str!("../../../docs/reference/http-api.md");

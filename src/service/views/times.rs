@@ -1,4 +1,5 @@
-//! Times on the wire: ISO 8601 in UTC with milliseconds, as the Contest API writes them; durations as milliseconds.
+//! Time formats of the API. Timestamps are ISO 8601 in UTC with milliseconds, as in the Contest
+//! API. Durations are in milliseconds.
 
 use std::time::Duration;
 

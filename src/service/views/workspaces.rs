@@ -1,4 +1,4 @@
-//! What workspaces and races look like on the wire.
+//! JSON representations of workspaces and races.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -13,21 +13,21 @@ use super::times;
 pub(crate) struct WorkspaceView {
     pub(crate) id: String,
     pub(crate) profile: String,
-    /// The beginning of its prompt, or its repository.
+    /// The start of the prompt, or the repository URL.
     pub(crate) title: String,
     user: String,
     host: String,
     pub(crate) job_id: Option<String>,
     pub(crate) state: State,
-    /// Per cent.
+    /// Progress in per cent.
     pub(crate) progress: u8,
-    /// What its generator reported last.
+    /// The generator's latest log messages.
     pub(crate) logs: Vec<String>,
-    /// Whether it has a port.
+    /// Whether the workspace serves an app on a port.
     pub(crate) app: bool,
-    /// Of its app, while that is ready.
+    /// The app's URL, while it is ready.
     pub(crate) url: Option<String>,
-    /// Whether its files are those of an earlier generation.
+    /// Whether the files were reused from an earlier generation.
     reused: bool,
     commit: Option<String>,
     created_at: String,
@@ -37,14 +37,14 @@ pub(crate) struct WorkspaceView {
     pub(crate) reason: Option<Reason>,
     pub(crate) message: Option<String>,
     pub(crate) exit_code: Option<i32>,
-    /// From its start to its first bell.
+    /// Time from the start to the first terminal bell.
     pub(crate) bell_seconds: Option<f64>,
-    /// From its start to its end.
+    /// Time from the start to the end.
     pub(crate) seconds: Option<f64>,
     pub(crate) cpu_ms: Option<f64>,
-    /// The peak, files included.
+    /// Peak memory, including files.
     pub(crate) memory_bytes: Option<u64>,
-    /// Where its asciicast is.
+    /// The URL path of the asciicast recording.
     recording: String,
 }
 
@@ -54,12 +54,13 @@ pub(crate) struct WorkspaceView {
 pub(crate) struct JobView {
     pub(crate) id: String,
     repository_url: String,
-    /// `queued`, `running`, `completed`, `cancelled`, or `failed` where no contender succeeded.
+    /// `queued`, `running`, `completed`, `cancelled`, or `failed` if no contender succeeded.
     pub(crate) status: String,
     created_at: String,
-    /// Who rang first and succeeded, as soon as that is certain.
+    /// The profile of the successful contender that rang the bell first, as soon as that is
+    /// certain.
     pub(crate) winner: Option<String>,
-    /// Each also stands beside this list, as `PROFILEResult`.
+    /// The contenders' results. Each also appears as a top-level field named `PROFILEResult`.
     pub(crate) results: Vec<WorkspaceView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     standard_result: Option<WorkspaceView>,
@@ -108,7 +109,7 @@ impl WorkspaceView {
 }
 
 impl JobView {
-    /// `None` without contenders.
+    /// Returns `None` if there are no contenders.
     pub(in crate::service) fn of(all: Vec<Workspace>) -> Option<Self> {
         let any = |reason| all.iter().any(|it| it.status.reason == reason);
         let status = match () {

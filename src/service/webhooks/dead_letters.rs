@@ -1,4 +1,5 @@
-//! Events that were given up: records in a ring for each tenant, since the key of a record stays for ever.
+//! Webhook events that could not be delivered. Each tenant has a ring buffer of records, because
+//! record keys are never removed.
 
 use judging::records::DELIVERY;
 use parking_lot::Mutex;
@@ -10,30 +11,30 @@ use super::tended;
 use crate::service::views::times;
 use crate::service::{Caller, Refusal, Scope, Service};
 
-/// Dead letters of one tenant; a further one takes the place of the oldest.
+/// The maximum number of dead letters per tenant. A further one replaces the oldest.
 const KEPT: u64 = 10_000;
 
-/// The number of a tenant's last dead letter, once it was needed.
+/// The id of a tenant's latest dead letter, loaded on first use.
 pub(super) type Numbers = Mutex<Option<u64>>;
 
-/// An event that was given up.
+/// A webhook event that could not be delivered.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub(crate) struct DeadLetter {
     id: u64,
     #[serde(flatten)]
     letter: Letter,
-    /// Why the last try failed.
+    /// Why the last attempt failed.
     reason: String,
-    /// When it was given up.
+    /// When delivery was abandoned.
     at: String,
 }
 
-/// What came of sending a dead letter again.
+/// The result of resending a dead letter.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Resent {
-    /// Then it is none any more.
+    /// Whether the event was delivered. If so, the dead letter is removed.
     delivered: bool,
-    /// Why not.
+    /// Why the delivery failed.
     reason: Option<String>,
 }
 
@@ -42,12 +43,12 @@ fn key(tenant: &str, id: u64) -> String {
 }
 
 impl Service {
-    /// Those of a caller's tenant, oldest first.
+    /// Lists the dead letters of the caller's tenant, oldest first.
     pub(crate) fn dead_letters(&self, caller: &Caller) -> Result<Vec<DeadLetter>, Refusal> {
         self.dead_of(tended(caller, Scope::Read)?)
     }
 
-    /// Tries one once more.
+    /// Makes one more attempt to deliver a dead letter.
     pub(crate) async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
         let key = key(tended(caller, Scope::Submit)?, id);
         let find = || {

@@ -1,4 +1,4 @@
-//! One letter from its first try to its last.
+//! Delivers one webhook event, retrying with exponential backoff.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,14 +11,16 @@ use super::sending::{Letter, SendError};
 use crate::service::Service;
 use crate::service::access::random_bytes;
 
-/// The shortest and the longest pause; between them it grows by half.
+/// The minimum and maximum retry delay. The delay grows by a factor of 1.5.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
-/// Letters of one tenant that wait, a kilobyte each. Further ones are dead letters at once.
+/// The maximum number of pending deliveries per tenant, about a kilobyte each. Further events
+/// immediately become dead letters.
 const WAITING: usize = 200_000;
-/// Tries under way for the webhooks of one tenant's requests, a thread each.
+/// The maximum number of concurrent attempts for one tenant's per-request webhooks. Each uses a
+/// thread.
 const AT_ONCE: usize = 32;
 
-/// What the letters of one tenant share.
+/// State shared by one tenant's deliveries.
 pub(super) struct Sender {
     tenant: String,
     waiting: Semaphore,
@@ -41,20 +43,20 @@ pub(super) struct Delivery {
     pub(super) service: Arc<Service>,
     pub(super) letter: Letter,
     pub(super) sender: Arc<Sender>,
-    /// Requests to its receiver that may be under way.
+    /// Limits the concurrent requests to the receiver.
     pub(super) receiver: Arc<Semaphore>,
-    /// Closes when the event before it, of the same submission, is settled.
+    /// Closes when the previous event of the same submission is settled.
     pub(super) after: Option<oneshot::Receiver<()>>,
 }
 
 impl Delivery {
-    /// Returns when the letter has arrived, or is a dead letter on disk.
+    /// Returns when the event has been delivered or stored as a dead letter.
     pub(super) async fn settle(mut self) {
         let Err(reason) = self.tries().await else {
             return;
         };
         metrics::counter!("gavel_webhook_dead_letters_total").increment(1);
-        tracing::warn!(submission = %self.letter.submission, "a webhook is a dead letter");
+        tracing::warn!(submission = %self.letter.submission, "webhook delivery failed; storing a dead letter");
         let Sender {
             tenant, numbers, ..
         } = &*self.sender;
@@ -70,7 +72,7 @@ impl Delivery {
     }
 
     async fn tries(&mut self) -> Result<(), String> {
-        let mut reason = "too many events waited".to_owned();
+        let mut reason = "too many deliveries were pending".to_owned();
         let Ok(_place) = self.sender.waiting.try_acquire() else {
             return Err(reason);
         };
@@ -83,7 +85,8 @@ impl Delivery {
         );
         let turn = || async {
             let own = self.receiver.acquire().await;
-            // What any user can name must not hold up the tenant's own webhooks, which are few.
+            // Any user can add per-request webhooks, so they must not delay the tenant's own few
+            // webhooks.
             let shared = self
                 .letter
                 .webhook

@@ -1,7 +1,8 @@
-//! Follows the log for webhooks, in a cluster at the leader. How far it has come is a record, so whoever leads next goes on there.
+//! Follows the event log and starts webhook deliveries. In a cluster only the leader does this. The
+//! cursor is stored as a record, so the next leader resumes from it.
 //!
-//! **Invariant**: the record never passes an event that has neither arrived nor is a dead letter. It names the receivers that are behind,
-//! so after a restart only they hear much twice.
+//! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter. It
+//! lists lagging receivers separately, so only they get many duplicates after a restart.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -23,24 +24,24 @@ use super::sending::Letter;
 use super::{MARGIN, owner};
 use crate::service::{Refusal, Service};
 
-/// Between two writes of the record.
+/// The interval between writes of the cursor.
 const EVERY: Duration = Duration::from_secs(1);
-/// Events without any letter after which it is written all the same.
+/// The number of events after which the cursor is written even without any delivery.
 const QUIET: u64 = 10_000;
-/// Receivers that it has room for.
+/// The maximum number of lagging receivers listed in the cursor.
 const NAMED: usize = 1000;
-/// Events that are read at once; each may have megabytes.
+/// The number of events read per batch. Each can be several megabytes.
 const PIECE: usize = 32;
-/// Requests to one receiver under way.
+/// The maximum number of concurrent requests to one receiver.
 const AT_ONCE: usize = 8;
 
-/// Up to which event all is settled.
+/// The log position up to which all events are delivered or dead letters.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Cursor {
     through: u64,
-    /// The same for receivers that are not as far.
+    /// The positions of lagging receivers.
     behind: BTreeMap<String, u64>,
-    /// The last event that its writer had read.
+    /// The last event that the cursor's writer had read.
     last: Option<(u64, SubmissionId)>,
 }
 
@@ -49,7 +50,8 @@ impl Cursor {
         *self.behind.get(receiver).unwrap_or(&self.through)
     }
 
-    /// After a repair of the stream gateways may count differently. One that does goes back far enough to lose nothing.
+    /// Adapts the cursor to this gateway's log. After a stream repair, gateways may number events
+    /// differently. In that case the cursor is rewound far enough to lose nothing.
     fn fit_to(self, log: &dyn EventLog) -> Result<Self, Refusal> {
         let Some((seq, id)) = self.last else {
             return Ok(self);
@@ -74,11 +76,11 @@ impl Cursor {
     }
 }
 
-/// A tenant's webhook, or a host that its requests name, while something waits for it.
+/// A receiver with pending deliveries: a tenant's webhook, or a host named by per-request webhooks.
 struct Receiver {
     unsettled: BTreeSet<u64>,
     under_way: Arc<Semaphore>,
-    /// Each closes when the first event of its submission is settled.
+    /// One channel per submission, which closes when its first event is settled.
     firsts: HashMap<SubmissionId, oneshot::Receiver<()>>,
 }
 
@@ -92,7 +94,7 @@ struct Following {
 }
 
 impl Service {
-    /// Delivers webhooks for ever, whenever this process `leads`.
+    /// Runs forever and delivers webhooks whenever this process `leads`.
     pub(crate) async fn deliver(self: Arc<Self>, leads: impl Fn() -> bool) {
         let mut changes = self.parts.records.watch();
         loop {
@@ -100,7 +102,7 @@ impl Service {
                 Ok(None) if changes.changed().await.is_ok() => continue,
                 Ok(Some(since)) if leads() => {
                     if let Err(error) = Following::run(&self, since, &leads).await {
-                        tracing::warn!(%error, "webhooks go on from their cursor");
+                        tracing::warn!(%error, "webhook delivery failed; resuming from the stored cursor");
                     }
                 }
                 _ => {}
@@ -247,7 +249,7 @@ impl Following {
 
     fn cursor(&self) -> Cursor {
         let through = self.read.max(self.resumed.through);
-        // While the log is read again, those that were behind still are.
+        // While the log is being replayed, lagging receivers keep their earlier positions.
         let before = self
             .resumed
             .behind

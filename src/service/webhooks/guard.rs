@@ -1,5 +1,8 @@
-//! Where webhooks may go: to public addresses, and to what the operator lists. The guard is the client's resolver, so a name is looked up
-//! once for a connection, and what was checked is what is connected to.
+//! Protects against server-side request forgery (SSRF) by restricting webhooks to public addresses
+//! and the operator's allow list.
+//!
+//! The guard is the HTTP client's resolver. A name is resolved once per connection, so the client
+//! connects to the address that was checked.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -8,7 +11,7 @@ use ureq::unversioned::resolver::{ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::NextTimeout;
 use url::{Host, Url};
 
-const NOT_PUBLIC: &str = "the address of a webhook is public, or listed in webhooks.allow";
+const NOT_PUBLIC: &str = "the webhook address must be public or listed in webhooks.allow";
 const LONGEST_URL: usize = 2000;
 
 /// The names and networks that are allowed although they are not public.
@@ -20,7 +23,7 @@ impl Guard {
         Self(allowed.to_vec())
     }
 
-    /// A URL in its one spelling, unless it is refused as it stands.
+    /// Validates a URL without resolving its host, and returns it in normalised form.
     pub(super) fn check(&self, text: &str) -> Result<String, &'static str> {
         let is_sound = |url: &Url| {
             ["http", "https"].contains(&url.scheme())
@@ -30,7 +33,7 @@ impl Guard {
         let url = Url::parse(text)
             .ok()
             .filter(is_sound)
-            .ok_or("the address of a webhook is a URL with http or https, of at most 2000 bytes")?;
+            .ok_or("the webhook address must be an http or https URL of at most 2000 bytes")?;
         let address = match url.host() {
             Some(Host::Ipv4(address)) => address.into(),
             Some(Host::Ipv6(address)) => address.into(),
@@ -51,7 +54,7 @@ impl Guard {
     }
 }
 
-/// A resolver that gives only the addresses that a guard admits.
+/// A resolver that returns only the addresses that a guard allows.
 #[derive(Debug)]
 pub(super) struct Guarded<R>(pub(super) Guard, pub(super) R);
 
@@ -78,7 +81,7 @@ impl<R: Resolver> Resolver for Guarded<R> {
 
 #[cfg(test)]
 mod tests {
-    //! Decisions only: nothing here connects to anything.
+    //! These tests check decisions only and open no connections.
 
     use ureq::unversioned::transport::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Signing secrets: their spelling, and their encryption (ChaCha20-Poly1305) under a key that is not in the store.
+//! Encodes webhook signing secrets and encrypts them (ChaCha20-Poly1305) with a key that is kept
+//! outside the store.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,16 +14,16 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use crate::service::Refusal;
 use crate::service::access::{Secret, random_bytes};
 
-/// The file of the key, in the data directory.
+/// The key file in the data directory.
 pub(crate) const KEY_FILE: &str = "webhooks.key";
 const PREFIX: &str = "whsec_";
 
-/// Where the key is.
+/// The source of the encryption key.
 pub(crate) enum KeySource {
     Known([u8; 32]),
-    /// In this directory, where it is made when it is first needed.
+    /// A key file in this directory, created on first use.
     Directory(PathBuf),
-    /// Gateways without a secret have none in common.
+    /// No key is available, because the gateways share no secret.
     Nowhere,
 }
 
@@ -53,7 +54,7 @@ impl Sealer {
         Ok(key)
     }
 
-    /// The secret that a tenant has without anything being stored.
+    /// Derives a tenant's default signing secret, which does not need to be stored.
     pub(super) fn of_tenant(&self, tenant: &str) -> Result<Vec<u8>, Refusal> {
         Ok(self.derived(&format!("tenant {tenant}"))?.to_vec())
     }
@@ -65,7 +66,7 @@ impl Sealer {
             .and_then(|it| from_base64(it).ok());
         let bytes = bytes.filter(|it| (24..=64).contains(&it.len()));
         let mut bytes = bytes
-            .ok_or_else(|| Refusal::invalid("a secret is whsec_ and 24 to 64 bytes in base64"))?;
+            .ok_or_else(|| Refusal::invalid("the secret must be whsec_ followed by 24 to 64 bytes in base64"))?;
         let nonce = random_bytes();
         let sealed = self.cipher()?.seal_in_place_append_tag(
             Nonce::assume_unique_for_key(nonce),
@@ -76,7 +77,7 @@ impl Sealer {
         Ok(STANDARD.encode([&nonce, &bytes[..]].concat()))
     }
 
-    /// `None` for what was sealed under another key.
+    /// Decrypts a secret. Returns `None` if it was encrypted with another key.
     pub(super) fn open(&self, sealed: &str) -> Option<Vec<u8>> {
         let mut bytes = from_base64(sealed).ok()?;
         let (nonce, rest) = bytes.split_first_chunk_mut()?;
@@ -98,7 +99,7 @@ impl Sealer {
     }
 }
 
-/// A secret as the libraries of Standard Webhooks take it.
+/// Encodes a secret in the format that Standard Webhooks libraries expect.
 pub(super) fn spelled(bytes: &[u8]) -> Secret {
     Secret(format!("{PREFIX}{}", STANDARD.encode(bytes)))
 }
@@ -110,5 +111,5 @@ fn kept_in(dir: &Path) -> io::Result<[u8; 32]> {
     }
     std::fs::read(path)?
         .try_into()
-        .map_err(|_| io::Error::other("it has not 32 bytes"))
+        .map_err(|_| io::Error::other("the key file is not 32 bytes long"))
 }

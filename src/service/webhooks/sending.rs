@@ -1,4 +1,5 @@
-//! One try to tell a receiver of one event, as Standard Webhooks 1.0 has it. The body is made of the store each time, so what waits is small.
+//! Makes one delivery attempt, following Standard Webhooks 1.0. The body is rebuilt from the store
+//! each time, so pending deliveries use little memory.
 
 use actors::store::{State, SubmissionView as Stored};
 use base64::Engine;
@@ -18,7 +19,8 @@ use crate::service::views::snippets::SnippetView;
 use crate::service::views::{Seen, times};
 use crate::service::{Refusal, Service};
 
-/// What is read of an answer; only then can its connection be used again.
+/// The maximum number of response bytes read. A connection can be reused only after its response
+/// has been read.
 const ANSWER_BYTES: u64 = 16 << 10;
 
 /// One event for one receiver.
@@ -28,18 +30,18 @@ pub(crate) struct Letter {
     #[schema(value_type = String)]
     pub(super) submission: SubmissionId,
     pub(super) event: Stage,
-    /// The id of a tenant's webhook; null for that of the request.
+    /// The id of the tenant's webhook, or null for a per-request webhook.
     pub(super) webhook: Option<String>,
 }
 
-/// Why a letter has not arrived.
+/// Why a delivery attempt failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SendError {
-    #[error("its submission or its webhook is gone")]
+    #[error("the submission or the webhook no longer exists")]
     Gone,
-    #[error("its secret was encrypted under another key")]
+    #[error("the webhook's secret was encrypted with another key")]
     Key,
-    #[error("the receiver answered {0}")]
+    #[error("the receiver returned status {0}")]
     Status(u16),
     #[error(transparent)]
     Transport(#[from] ureq::Error),
@@ -174,7 +176,8 @@ fn request(
 }
 
 impl Webhooks {
-    /// It follows no redirect and uses no proxy: either would lead past the guard.
+    /// Returns the HTTP client. It follows no redirects and uses no proxy, because either would
+    /// bypass the guard.
     fn agent(&self) -> &ureq::Agent {
         self.agent.get_or_init(|| {
             let config = ureq::Agent::config_builder()

@@ -1,4 +1,4 @@
-//! A workspace or a race as messages of `/ws`, and their keyboards.
+//! Streams a workspace or a race as `/ws` messages and provides its terminal input.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::service::views::workspaces::WorkspaceView;
 use crate::service::views::{feed, times};
 use crate::service::{Caller, Refusal, Scope, Service};
 
-/// How a follower wants terminals.
+/// The format in which a subscriber receives terminal output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     None,
@@ -29,19 +29,19 @@ pub(crate) enum Told {
 }
 
 pub(crate) struct Following {
-    /// Ends after the last of them has ended.
+    /// The messages. The stream ends after the last workspace has ended.
     pub(crate) messages: BoxStream<'static, Told>,
-    /// None for who may only read.
+    /// The terminal inputs. Empty for read-only callers.
     pub(crate) keyboards: Vec<(Source, Keyboard)>,
 }
 
-/// Which terminal.
+/// Identifies a terminal.
 #[derive(Clone, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Source {
     pub(crate) workspace_id: String,
     pub(crate) job_id: Option<String>,
-    /// Its profile.
+    /// The workspace's profile.
     pub(crate) tool: String,
 }
 
@@ -50,7 +50,8 @@ pub(crate) struct TerminalOutput<'a> {
     #[serde(flatten)]
     source: &'a Source,
     data: &'a str,
-    /// Whether `data` is the whole screen, for an empty terminal of `cols` and `rows`.
+    /// Whether `data` is a full screen, to be written to an empty terminal of size `cols` by
+    /// `rows`.
     snapshot: bool,
     cols: Option<u16>,
     rows: Option<u16>,
@@ -60,7 +61,7 @@ pub(crate) struct TerminalOutput<'a> {
 pub(crate) struct Build<'a> {
     #[serde(flatten)]
     source: &'a Source,
-    /// To the bell, or to the end.
+    /// Time until the bell or the end.
     seconds: Option<f64>,
     result: &'a WorkspaceView,
 }
@@ -78,7 +79,8 @@ impl Service {
         !self.contenders(caller, id).is_empty()
     }
 
-    /// `id` is a race's or a workspace's. All begins with how it stands, so following again misses nothing that lasts.
+    /// Subscribes to the race or workspace `id`. The stream starts with the current state, so
+    /// resubscribing loses no persistent state.
     pub(crate) fn follow_workspaces(
         self: &Arc<Self>,
         caller: &Caller,

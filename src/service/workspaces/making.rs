@@ -1,4 +1,5 @@
-//! Whether a workspace or a race is taken: its form, idempotency, how many its caller has, then admission.
+//! Creates workspaces and races after validation, idempotency, quota and admission checks, in that
+//! order.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,9 +19,10 @@ use crate::service::{Caller, Refusal, Role, Scope, Service};
 const MOST_FILES: usize = 1000;
 const LONGEST_PROMPT: usize = 32 << 10;
 
-/// What is asked for.
+/// A request for a workspace or a race.
 pub(crate) struct Asked {
-    /// By default those of the configuration for a race, `static-site` for a prompt or files, else `shell`.
+    /// Defaults to the configured contenders for a race, `static-site` for a prompt or files, and
+    /// otherwise `shell`.
     pub(crate) profiles: Option<Vec<String>>,
     pub(crate) is_race: bool,
     pub(crate) wish: Wish,
@@ -28,7 +30,8 @@ pub(crate) struct Asked {
 }
 
 impl Service {
-    /// The workspace, or the first contender, once it is durable.
+    /// Creates the workspaces. Returns the workspace, or a race's first contender, once it is
+    /// stored durably.
     pub(crate) async fn make_workspaces(
         &self,
         caller: &Caller,
@@ -75,7 +78,8 @@ impl Service {
             .clone()
             .or(wish.prompt.as_ref().map(|it| printable(it, 200)))
             .unwrap_or_default();
-        // What was generated within the hour lies with the host that did it.
+        // Prefer the host that generated the same prompt within the last hour, because it has the
+        // result.
         let is_alike = |it: &Head| {
             wish.prompt.is_some()
                 && it.title == title
@@ -113,7 +117,7 @@ impl Service {
         Ok(host.profiles.iter().cloned().zip(0..).map(head).collect())
     }
 
-    /// What the same key made before.
+    /// Returns the workspace created earlier with the same idempotency key.
     fn earlier(&self, new: &Head) -> Result<Option<Uuid>, Refusal> {
         let Some((key, hash)) = &new.request else {
             return Ok(None);
@@ -159,7 +163,7 @@ impl Service {
                     .min()
                     .map_or(0, |it| it.0.abs_diff(times::now().0));
                 let message =
-                    format!("A {who} has at most {most} workspaces at once; end one first.");
+                    format!("A {who} can have at most {most} active workspaces; end one first.");
                 return Err(admission::Refusal {
                     code: "too_many_workspaces",
                     kind: RefusalKind::TooManyRequests,
@@ -193,27 +197,27 @@ fn check(profiles: &[String], wish: &Wish) -> Result<(), Refusal> {
         (
             (1..=MOST_CONTENDERS.into()).contains(&profiles.len())
                 && BTreeSet::from_iter(profiles).len() == profiles.len(),
-            "a race has 1 to 8 contenders, each of another profile",
+            "a race must have 1 to 8 contenders, each with a different profile",
         ),
         (
             wish.prompt
                 .as_ref()
                 .is_none_or(|it| !it.trim().is_empty() && it.len() <= LONGEST_PROMPT),
-            "a prompt is a text of at most 32 KiB, and not empty",
+            "the prompt must be non-empty and at most 32 KiB",
         ),
         (
             wish.repository
                 .as_ref()
                 .is_none_or(|it| it.len() <= 2000 && !it.contains(char::is_control)),
-            "the address of a repository is one line of at most 2000 bytes",
+            "the repository URL must be one line of at most 2000 bytes",
         ),
         (
             wish.files.len() <= MOST_FILES && bytes as u64 <= MOST_FILE_BYTES,
-            "a workspace starts with at most 1000 files of 10 MiB together",
+            "a workspace can start with at most 1000 files totalling 10 MiB",
         ),
         (
             BTreeSet::from_iter(wish.files.iter().map(|it| &it.0)).len() == wish.files.len(),
-            "a file is there twice",
+            "a file path is listed twice",
         ),
     ];
     rules

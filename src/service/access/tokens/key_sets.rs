@@ -23,7 +23,7 @@ enum Material {
 }
 
 impl Key {
-    /// Whether the header of a token means this key, and the signature is this key's.
+    /// Whether the token header selects this key and the signature is valid for it.
     pub(super) fn signs(&self, header: &Value, signed: &[u8], signature: &[u8]) -> bool {
         let ids = header.get("kid").zip(self.id.as_ref());
         if header["alg"] != self.algorithm || ids.is_some_and(|(named, own)| named != own) {
@@ -38,7 +38,7 @@ impl Key {
     }
 }
 
-/// The one key of a file with a secret.
+/// Parses a file that contains an HS256 secret.
 pub(super) fn of_secret(content: &[u8]) -> Result<Vec<Key>, String> {
     Ok(vec![Key {
         id: None,
@@ -47,15 +47,16 @@ pub(super) fn of_secret(content: &[u8]) -> Result<Vec<Key>, String> {
     }])
 }
 
-/// The keys of a file with a set.
+/// Parses a JSON Web Key Set file.
 pub(super) fn of_file(content: &[u8]) -> Result<Vec<Key>, String> {
-    let (text, _) = judging::text::decode(content).map_err(|_| "it is no text")?;
+    let (text, _) = judging::text::decode(content).map_err(|_| "it is not a text file")?;
     let set: Value =
         serde_json::from_str(&text).map_err(|error| format!("it is not JSON: {error}"))?;
     of_list(&set["keys"])
 }
 
-/// Keys for other algorithms and for encryption are passed over: issuers publish them in the same set.
+/// Parses a list of keys. Keys for other algorithms or for encryption are skipped, because issuers
+/// publish them in the same set.
 pub(super) fn of_list(list: &Value) -> Result<Vec<Key>, String> {
     let list = list.as_array().ok_or("it has no list of keys")?;
     let keys = list.iter().filter_map(|key| read(key).transpose());
@@ -72,7 +73,7 @@ fn read(key: &Value) -> Result<Option<Key>, String> {
         let bytes = text.and_then(|text| URL_SAFE_NO_PAD.decode(text).ok());
         bytes.ok_or_else(|| format!("{member} of a key is missing or not base64url"))
     };
-    // Some libraries write numbers with a zero before them.
+    // Some libraries encode numbers with a leading zero byte.
     let number =
         |member| bytes(member).map(|it| it.into_iter().skip_while(|byte| *byte == 0).collect());
     let (algorithm, material) = match (key["kty"].as_str(), key["crv"].as_str()) {
@@ -103,10 +104,10 @@ fn read(key: &Value) -> Result<Option<Key>, String> {
     }))
 }
 
-/// RFC 7518, 3.2: no shorter than the hash.
+/// RFC 7518, 3.2: the secret must be at least as long as the hash.
 fn secret(bytes: &[u8]) -> Result<Material, String> {
     if bytes.len() < 32 {
-        return Err("a secret has at least 32 bytes".to_owned());
+        return Err("the secret must be at least 32 bytes long".to_owned());
     }
     Ok(Material::Secret(hmac::Key::new(hmac::HMAC_SHA256, bytes)))
 }
