@@ -5,8 +5,8 @@
 # shellcheck shell=bash disable=SC2154 # deploy/test sets $cache, $logs and the settings of the run
 
 MANUAL="docs README.md CHANGELOG.md"
-# No library crate depends on these.
-PROGRAM="src tests web"
+# The crates below the service layer do not depend on these.
+PROGRAM="src tests web api server service config"
 
 # The files and directories that cannot affect a part. A part that is not listed always runs.
 # tests/tidy checks that no crate excludes a crate that it depends on.
@@ -19,8 +19,14 @@ declare -A EXCLUDED=(
   [crate:workspaces]="$MANUAL $PROGRAM benches cluster"
   [crate:cluster]="$MANUAL $PROGRAM benches workspaces"
   [crate:benches]="$MANUAL $PROGRAM"
-  # Its unit tests compare the manual with the code.
-  [crate:gavel]="CHANGELOG.md"
+  # Their unit tests compare the manual with the code.
+  [crate:gavel-config]="CHANGELOG.md src tests web api server service"
+  [crate:gavel-service]="CHANGELOG.md src tests web api server"
+  [crate:gavel-server]="$MANUAL src tests web api"
+  [crate:gavel-api]="$MANUAL src tests"
+  [crate:gavel]="$MANUAL"
+  [simulation]="$MANUAL $PROGRAM benches workspaces"
+  [judging]="$MANUAL $PROGRAM benches cluster workspaces"
   [microvm]="$MANUAL web"
   [docker]="$MANUAL web"
   [hostile]="$MANUAL web tests"
@@ -43,7 +49,7 @@ note_tree() {
   local index=$logs/index objects=$logs/objects
   mkdir -p "$objects"
   cp -p "$(git rev-parse --git-path index)" "$index"
-  # What git has to write for it does not go into the repository.
+  # The objects that git writes for this stay out of the repository.
   GIT_INDEX_FILE=$index GIT_OBJECT_DIRECTORY=$objects GIT_ALTERNATE_OBJECT_DIRECTORIES=$(realpath "$(git rev-parse --git-path objects)") \
     git add --all -- .
   GIT_INDEX_FILE=$index git ls-files --stage >"$logs/tree"
@@ -55,7 +61,7 @@ note_tree() {
 # Records the settings of the run, so that a narrowed run does not count as a complete one.
 note_settings() {
   local names='(GAVEL|CRASH|NEXTEST|PROPTEST)_\w*|\w*_SEED|CHROMIUM|RUSTFLAGS'
-  names+='|only|leave_out|chosen_of|unchanged'
+  names+='|only|leave_out|chosen_of|unchanged|partition'
   { echo "$failures $faults ${seeds[*]}" && env | sed -nE "/^($names)=/p" | sort; } >"$logs/settings"
 }
 

@@ -3,8 +3,8 @@
 
 # Prints "BINARY TEST" for every test of the workspace.
 list_tests() {
-  cargo nextest list --workspace --locked --run-ignored all --message-format json |
-    jq -r '."rust-suites"[] | ."binary-name" + " " + (.testcases | keys[])'
+  cargo nextest list --workspace --locked --run-ignored all --message-format oneline |
+    sed -E 's|^[^ ]*[:/]||'
 }
 
 # require_matches [FRAGMENT]...: fails unless each fragment is part of a test name. Standard input
@@ -46,6 +46,7 @@ require_selection() {
 #   leave_out   name fragments; a test must contain none of them
 #   chosen_of   "BINARY NAME|NAME...": without --full, only these tests of that binary run
 #   unchanged   crates whose tests are left out
+#   partition   "M/N": only the M-th of N parts of the selection runs
 run_tests() {
   local name chosen='all()' files='none()' leave_out=${leave_out:-}
   require_selection "$@" || return
@@ -67,6 +68,7 @@ run_tests() {
     esac
   done
   cargo nextest run --workspace --locked --no-fail-fast --run-ignored all \
+    ${partition:+--partition "count:$partition"} \
     --status-level slow --final-status-level slow -E "($files) & ($chosen)"
 }
 

@@ -1,4 +1,4 @@
-# What each stage does. A function `check_STAGE` succeeds or fails as one; the tests of a `tests_STAGE` are counted one by one.
+# The stages. A `check_STAGE` counts as one test; the tests of a `tests_STAGE` count one by one.
 # Sourced by deploy/test.
 # shellcheck shell=bash disable=SC2154 # $cache, $logs, $failures, $seeds and $faults are the script's that sources this file
 
@@ -7,7 +7,7 @@ check_format() { cargo fmt --all --check; }
 check_typos() { "$cache/python/bin/typos"; }
 
 check_scripts() {
-  # Every tracked file that begins with a line for a shell, and what these files source.
+  # All shell scripts of the project, and the files that they source.
   git ls-files -z --cached --others --exclude-standard deploy .ci testdata ':!testdata/hostile' ':!testdata/problems' |
     xargs -0 grep -lE -m1 '^#!.*(bash|[ /]sh)$' | xargs shellcheck --external-sources deploy/machine.sh workspaces/profiles/*.sh
   deploy/systemd/check
@@ -20,7 +20,7 @@ check_documentation() { RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-de
 
 check_dependencies() {
   local deny=$cache/tools/deny/bin/cargo-deny
-  # It reads the manifests of all platforms' crates, which no build has fetched.
+  # cargo-deny reads the manifests of all platforms' crates, which no build has fetched.
   cargo fetch --locked --quiet
   "$deny" --offline --log-level error check bans licenses sources
 }
@@ -46,35 +46,48 @@ tests_tidy() {
   timing_tests | require_tests "$tests"
 }
 
+# Name fragments of the tests inside crates that run programs in real sandboxes.
+SANDBOXED="judge::real_ judge::interaction::tests:: a_health_check_is_answered"
+
+# These need neither root nor a language.
 tests_unit() {
-  run_tests_of unit judging statements runner sandboxes actors workspaces cluster benches gavel \
-    -- --lib --bins
+  leave_out=$SANDBOXED run_tests_of unit judging statements runner sandboxes actors workspaces \
+    cluster benches gavel-config gavel-service gavel-server gavel-api gavel -- --lib --bins
 }
 
-# Of each kind of toolchain one or two languages do all their deeds here; all others are compiled and run (tests `languages`), and do them
-# with --full.
-DEEDS="c|cpp|csharp|go|haskell|java|javascript|pascal|php|pypy3|python3|ruby|rust|every_packaged_language_is_proved"
+tests_simulation() {
+  is_full || export GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-300}
+  run_tests --test simulation
+}
+
+tests_judging() { only=$SANDBOXED run_tests --lib; }
+
+# One or two languages of each kind of toolchain run all their language tests. The others are only
+# compiled and run (the test binary `languages`), and run their language tests with --full.
+TESTED_LANGUAGES="c|cpp|csharp|go|haskell|java|javascript|pascal|php|pypy3|python3|ruby|rust"
+TESTED_LANGUAGES+="|every_packaged_language_is_proved"
 
 tests_integration() {
   local targets=()
   testdata/generate
   mapfile -t targets < <(test_files judging statements actors sandboxes)
-  leave_out="microvm:: docker_" chosen_of="deeds $DEEDS" run_tests_of integration judging statements actors sandboxes -- "${targets[@]}"
+  leave_out="microvm:: docker_" chosen_of="language_tests $TESTED_LANGUAGES" run_tests_of integration judging statements actors sandboxes -- "${targets[@]}"
 }
 
-# The cases of the conformance suite that a wall is held to here: with --full all of them, else a choice that has one of every kind,
-# without those whose bounds of time are tight.
+# The conformance cases that run on Docker and microVMs without --full: one of each kind, except
+# those with tight time limits.
 CASES=(exit_codes what_cannot_be_executed runs_can_be_cancelled ten_megabytes output_above memory_bombs cpu_of_orphans sandboxes_leave
   placed_files large_files_are_shown programs_share_no network_is dangerous_calls two_programs_talk)
-# A container does these in a way of its own. In a virtual machine the native wall does them, which stage integration holds to them.
+# Containers implement these in their own way. A microVM uses the native backend for them, which the
+# stage `integration` tests.
 CONTAINER_CASES=(daemons_are_dead no_descriptors runs_leave links_and programs_see_only new_namespaces programs_have_no)
-# cases_of WALL [CASE]...
+# cases_of BACKEND [CASE]...
 cases_of() {
   if is_full; then echo "$1::"; else printf "$1::%s " "${CASES[@]}" "${@:2}"; fi
 }
 
-# The microVM wall: its conformance suite and what is special about machines, on the images that deploy/microvm/build makes; with --full
-# also the whole program with such a pool: deaths in the middle of runs, and the same verdicts as behind the native wall.
+# The microVM backend, on the images that deploy/microvm/build creates: the conformance suite and
+# the tests that are specific to VMs. With --full also a whole server with such a pool.
 tests_microvm() {
   as_root deploy/microvm/build
   only=$(cases_of microvm) run_tests --test conformance
@@ -82,10 +95,11 @@ tests_microvm() {
   ! is_full || only="::microvm_" run_tests --test program
 }
 
-# The Docker wall, behind runc and behind gVisor, on a daemon of this project's own and the image that deploy/images/build makes there; then
-# the whole program with such a pool: the same verdicts, and deaths of containers, of what stands between, and of the daemon.
+# The Docker backend with runc and gVisor, on a private daemon and the image that
+# deploy/images/build creates. Then a whole server with such a pool, whose containers and daemon are
+# killed.
 tests_docker() {
-  # Stages run in shells of their own.
+  # Each stage runs in its own shell.
   trap 'deploy/docker stop' EXIT
   DOCKER_HOST=unix://$(deploy/docker start)
   export DOCKER_HOST
@@ -94,19 +108,20 @@ tests_docker() {
   only="::docker_" run_tests --test program
 }
 
-# Hostile programs behind containers: a few whose limits Docker has a part in; with --full all of them, also behind gVisor and in machines,
-# which takes an hour (stage integration has held them all against the native wall, and with --full against the trusted one). With --full
-# also hostile among honest ones, on two slots of the native wall: it compares medians of times, which a few runs cannot give.
+# Hostile programs in containers: those whose limits Docker helps to enforce. With --full all of
+# them, also with gVisor and in VMs, which takes an hour. The stage `integration` runs them all on
+# the native backend. --full also mixes hostile and honest programs on two native slots, which
+# compares median times and so needs many runs.
 IN_CONTAINERS=(fork_bomb.c left_settings.c raise_limits.c debug_neighbours.c namespaces.c left_files.c left_sockets.c)
 check_hostile() {
-  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--wall docker/runc) name
+  local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel form=(--backend docker/runc) name
   for name in "${IN_CONTAINERS[@]}"; do
     [ -e "testdata/hostile/$name" ] || die "testdata/hostile/$name does not exist"
     form+=(--submission "$name")
   done
   build_gavel
   if is_full; then
-    form=(--wall docker/runc --wall docker/runsc --wall microvm)
+    form=(--backend docker/runc --backend docker/runsc --backend microvm)
     as_root deploy/microvm/build
   fi
   trap 'deploy/docker stop' EXIT
@@ -114,50 +129,81 @@ check_hostile() {
   export DOCKER_HOST
   as_root env DOCKER_HOST="$DOCKER_HOST" deploy/images/build
   as_root env DOCKER_HOST="$DOCKER_HOST" "$gavel" verify --hostile "${form[@]}"
-  ! is_full || as_root "$gavel" verify --hostile --wall native --mixed 60
+  ! is_full || as_root "$gavel" verify --hostile --backend native --mixed 60
 }
 
 tests_whole-program() {
   local targets=()
   if is_full; then export OUTAGE_SECONDS=60; else export CRASH_MOMENTS=8; fi
   mapfile -t targets < <(test_files . | grep -vxE -e '--test=(tidy|cluster)')
-  # What needs a daemon or images is in the stages that make them.
+  # Tests that need a daemon or images run in the stages that create them.
   leave_out="::microvm_ ::docker_" run_tests "${targets[@]}"
 }
 
-# What deploy/rabbitmq and the files for a broker promise.
+# Tests deploy/rabbitmq and the broker's configuration files.
 check_broker() {
   deploy/rabbitmq.d/check without_streams definitions
   ! is_full || deploy/rabbitmq.d/check one_node
 }
 
-# The cluster on a real broker of its own: the crate, and the failure matrix on the built program. Killed gateways and judgehosts, lost
-# replicas and a broker that restarts are left to chaos here; with --full come all rows that need neither three nodes, nor a device to cut
-# the power of, nor minutes. --failures has them all, and nothing else.
+# The cluster crate and a few rows of the failure matrix, on a private broker. The stage `chaos`
+# covers killed members, lost replicas and broker restarts. --full adds the rows that need neither
+# three nodes, a simulated power cut nor minutes. --failures runs all rows and nothing else.
 ROWS=(row_02 row_14 row_24 the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: workspaces:: row_30_records_survive)
-tests_cluster() {
-  local name=test-cluster broker leave_out='' targets=()
-  # Tests run as root where the walls need it, and so must the broker that they end and start again.
+  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: workspaces:: row_30_records_survive
+  backups::)
+start_broker() {
+  local name=test-cluster broker
+  # The tests run as root, and so must the broker that they stop and restart.
   trap 'as_root deploy/rabbitmq wipe --name test-cluster' EXIT
   mkdir -p "$cache/rabbitmq"
   broker=$(as_root deploy/rabbitmq start --name "$name")
   export GAVEL_TEST_AMQP=$broker GAVEL_RABBITMQ_NAME=$name GAVEL_TEST_RABBITMQ_NAME=$name
+}
+
+tests_cluster() {
+  local leave_out='' targets=()
+  start_broker
   if [ "$failures" = quick ]; then
     leave_out='::slow::'
-    is_full || export GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-300}
-    mapfile -t targets < <(test_files cluster)
+    mapfile -t targets < <(test_files cluster | grep -vx -e --test=simulation)
     leave_out='' run_tests "${targets[@]}"
   fi
   rm -f "$logs/rows"
   local only=''
   [ "$failures" = all ] || is_full || only=${ROWS[*]}
-  # Three at once also on two CPUs: those that may run together wait for two thirds of their time.
+  # Three run in parallel even on two CPUs, because they wait for two thirds of their time.
   NEXTEST_TEST_THREADS=3 leave_out="$leave_out chaos:: released::" GAVEL_TEST_ROWS=$logs/rows run_tests --test cluster
 }
 
-# Members, nodes and lines of a cluster fail at random moments while clients submit: nothing is lost, nothing is judged twice. By itself
-# one seed, for two minutes, on the newest RabbitMQ; what was done and what came of it is printed.
+# The tests of a whole cluster that the stage `cluster` leaves to --full.
+tests_matrix() {
+  start_broker
+  NEXTEST_TEST_THREADS=3 leave_out="::slow:: chaos:: released:: ${ROWS[*]}" run_tests --test cluster
+}
+
+# The parts of the long tests that CI runs in turn, as STAGE or STAGE:PART/PARTS.
+SLICES=(matrix:1/3 matrix:2/3 matrix:3/3 doctests)
+SLICE_SECONDS=900
+LATEST_SLICE_START=$((55 * 60))
+
+# Runs the slice that TEST_SLICE names. With `rotate`, the hash of the commit chooses one.
+tests_slice() {
+  local slice=${TEST_SLICE:-rotate} status=0
+  [ "$slice" != rotate ] || slice=${SLICES[0x$(git rev-parse HEAD | cut -c1-7) % ${#SLICES[@]}]}
+  if [ "$SECONDS" -ge "$LATEST_SLICE_START" ]; then
+    not_checked "no time is left for the slice $slice"
+    return
+  fi
+  echo "slice: $slice"
+  partition=$(cut -sd: -f2 <<<"$slice") TEST_LOGS=$logs/slice \
+    timeout --kill-after 30 "$SLICE_SECONDS" deploy/test "${slice%%:*}" || status=$?
+  [[ $status == 124 || $status == 137 ]] || return "$status"
+  not_checked "the slice $slice was stopped after $SLICE_SECONDS seconds"
+}
+
+# Members, broker nodes and connections fail at random moments while clients submit. Nothing may be
+# lost or judged twice. By default one seed runs for two minutes on the newest RabbitMQ.
 tests_chaos() {
   local seed name=chaos::slow_chaos_loses_nothing_and_judges_nothing_twice failed=0
   [ -n "${GAVEL_RABBITMQ_VERSION:-}" ] || take_newest_rabbitmq
@@ -171,12 +217,12 @@ take_newest_rabbitmq() {
   if [ -x "$cache/tools/rabbitmq-$RABBITMQ_VERSION/lib/rabbitmq/sbin/rabbitmq-server" ] || deploy/rabbitmq start --name newest --version "$RABBITMQ_VERSION" >/dev/null; then
     export GAVEL_RABBITMQ_VERSION=$RABBITMQ_VERSION
   else
-    echo "!! NOT CHECKED: RabbitMQ $RABBITMQ_VERSION cannot be had here, so Debian's is taken."
+    echo "!! NOT CHECKED: RabbitMQ $RABBITMQ_VERSION is not available, so Debian's is used."
   fi
   deploy/rabbitmq wipe --name newest
 }
 
-# Row by row what the tests of the failure matrix noted. Fails when one did not hold or is missing.
+# Prints the result of each row of the failure matrix. Fails if a row failed or is missing.
 table_of_rows() {
   sort -s -n -k1,1 "$logs/rows" | awk -F'\t' '
     { key = $1 FS $2; if (!(key in held)) order[++count] = key; number[key] = $1; what[key] = $2; seconds[key] = $3; held[key] = $4 }
@@ -193,9 +239,10 @@ table_of_rows() {
     }'
 }
 
-# Every jury submission of the packages here keeps its promise, and packages too large to commit are judged within bounded memory. Most of
-# the time goes to nine packages, and to programs that run until their limit: of those, all but three packages' are left to --full.
-# So are single files in Java, which start a JVM for each testcase, but for six packages that start programs in ways of their own.
+# Every jury submission of the bundled packages gets its expected verdict, and packages that are too
+# large to commit are judged in bounded memory. The slow parts need --full: nine packages, the
+# programs that run until their time limit (except in three packages), and single Java files, which
+# start a JVM for each testcase (except in six packages that start programs in special ways).
 JAVA_PACKAGES='archive|golf|librarian|orchestra|tickets|watchmen'
 check_packages() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel testlib megabytes=500 quick=() packages=(testdata/problems/*)
@@ -217,15 +264,15 @@ check_packages() {
   as_root deploy/large-packages --gavel "$gavel" --megabytes "$megabytes"
 }
 
-# Rustdoc has every library compiled once more for it.
+# Rustdoc compiles every library again for these.
 tests_doctests() { cargo test --workspace --doc --locked --no-fail-fast; }
 
 # Every fuzz target for a few seconds, from its seeds (fuzz/Cargo.toml says how to run one for longer).
 check_fuzz() { cargo run --quiet --locked --manifest-path fuzz/Cargo.toml --bin brief -- 4 "$FUZZ_SEED"; }
 
-# The conformance suite of the native sandbox on a kernel whose only cgroup hierarchy is version 2: the cases about processes, time and
-# memory, which groups count and limit; with --full all of them. The machine has no compiler, so the suite's programs go in compiled; it is
-# emulated, so the suite's own bounds of time are wider there.
+# The conformance suite of the native backend on a kernel with only cgroup v2: the cases about
+# processes, time and memory, or all with --full. The emulated machine has no compiler, so the
+# suite's programs are compiled here, and its time limits are wider.
 GROUP_CASES=(exit_codes daemons_are_dead slots_do_not dropping_a_sandbox cpu_limit cpu_of_orphans sleepers memory_bombs tiny_limits
   fork_bomb small_programs big_output work_size)
 USER_CASES=(native::programs_ native::new_ native::pipes_ native::outputs_ native::exit_
@@ -247,8 +294,9 @@ tests_cgroup-v2() {
   deploy/vm/run --user --file "$suite:/suite/conformance" --memory 3072 --deadline 200 \
     -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
   is_full || return 0
-  # Once more as an ordinary user: with subordinate users what concerns users and files, and all that is not about resources with a
-  # single one, which is the user of the runner itself. Limits are enforced by the same groups in the same way. The test left_sockets needs root.
+  # Again as an ordinary user. With subordinate users, the cases about users and files run. With
+  # only the runner's own user, all cases run that are not about resources, because the same cgroups
+  # enforce the limits. The test left_sockets needs root.
   retry_timing_failures deploy/vm/run --user --file "$suite:/suite/conformance" --file "$programs:/suite/programs" --memory 3072 --deadline 600 \
     --env GAVEL_CONFORMANCE_PROGRAMS=/suite/programs --env GAVEL_CONFORMANCE_SLOWNESS=10 \
     -- sh -e -c '
@@ -257,8 +305,9 @@ tests_cgroup-v2() {
         --skip large_files --skip slow_ --skip floods --skip megabytes --skip left_sockets'
 }
 
-# Each bench once, quickly, in a debug build, the longest ones only with --full: they run, and every line says what it should. The figures
-# themselves are for a quiet machine and a release build (docs/reference/benchmarks.md).
+# Runs each benchmark briefly in a debug build and checks the format of its output. The longest ones
+# need --full. Real figures need a quiet machine and an optimised build
+# (docs/reference/benchmarks.md).
 check_benches() {
   local gavel=${CARGO_TARGET_DIR:-target}/debug/gavel broker='' name
   build_gavel
@@ -285,10 +334,10 @@ assert seen == set(names), f"no figures of: {set(names) - seen}"
 PYTHON
 }
 
-# The three ways to install, each in a clean system: only with --full, or by name.
+# The three ways to install, each in a clean system.
 check_install() { as_root deploy/install-check; }
 
-# The first released version, built from history, beside today's in one cluster: only with --full, or by name.
+# The first release, built from history, in one cluster with the current version.
 tests_upgrade() {
   GAVEL_TEST_RELEASED=$(deploy/released)
   export GAVEL_TEST_RELEASED
@@ -300,7 +349,7 @@ check_api() {
   as_root env PATH="$PATH" deploy/api-check "${CARGO_TARGET_DIR:-target}/debug/gavel" "$(if is_full; then echo 200; else echo 20; fi)"
 }
 
-# The page's format, lints and types; those of the API come from the built program.
+# The web UI's format, lints and types. The API's types are generated from the built program.
 check_page-lints() {
   build_gavel
   GAVEL=$(realpath "${CARGO_TARGET_DIR:-target}/debug/gavel") npm --prefix web run types

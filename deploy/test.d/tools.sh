@@ -1,36 +1,88 @@
-# The tools that the tests need beside cargo, and the languages, which come while the first stages run. Sourced by deploy/test.
+# Installs what the chosen stages need. Languages are installed in the background while the first
+# stages run. Sourced by deploy/test.
 # shellcheck shell=bash disable=SC2154 # $cache and $logs are the directories of the script that sources this file
 
 TYPOS_VERSION=1.52.0
-# One that conda-forge has too.
+# A version that conda-forge has too.
 DENY_VERSION=0.19.0
 # Installed if the machine has no nextest, or an older one than .config/nextest.toml requires.
 NEXTEST_VERSION=0.9.132
 
-install_tools() {
+# The stages that need each group of tools. Rust, nextest, git and a C compiler are always needed.
+SERVERS="microvm docker hostile whole-program page api cluster chaos packages benches upgrade matrix"
+declare -A NEEDED_BY=(
+  [root]="$SERVERS judging integration broker cgroup-v2 install slice"
+  [languages]="$SERVERS judging integration cgroup-v2 install slice"
+  [typos]=typos
+  [deny]="dependencies advisories"
+  [scripts]="scripts generated page-lints"
+  [web]="page-lints page api whole-program install"
+  [browser]=page
+  [images]="microvm docker hostile install"
+  [qemu]="microvm hostile cgroup-v2 install"
+  [docker]="docker hostile install"
+  [broker]="broker cluster chaos benches upgrade matrix slice"
+)
+
+# needs GROUP STAGE...: succeeds if one of the stages needs the group.
+needs() {
+  local stage
+  for stage in "${@:2}"; do [[ " ${NEEDED_BY[$1]} " != *" $stage "* ]] || return 0; done
+  return 1
+}
+
+# Provides what `--quick` needs, without root and without apt.
+require_rust_tools() {
   require_rust
-  need cc=gcc make=make git=git python3=python3 package:python3-venv=python3-venv package:libc6-dev=libc6-dev shellcheck=shellcheck curl=curl \
-    qemu-system-x86_64=qemu-system-x86 busybox=busybox-static cpio=cpio strip=binutils \
-    mksquashfs=squashfs-tools debootstrap=debootstrap dockerd=docker.io docker=docker.io runsc=runsc \
-    newuidmap=uidmap setpriv=util-linux systemd-analyze=systemd mkfs.ext4=e2fsprogs openssl=openssl \
-    pandoc=pandoc pdftocairo=poppler-utils "${CHROMIUM:-/usr/bin/chromium}=chromium" tmux=tmux amqp-publish=amqp-tools jq=jq zstd=zstd xz=xz-utils
-  deploy/page --tools
-  require_root "the tests of the native wall"
-  install_languages "$1" >"$logs/languages" 2>&1 &
-  languages=$!
+  local tool
+  for tool in cc make git; do has "$tool" || die "$tool is missing: install it and try again"; done
   if ! cargo fmt --version >/dev/null 2>&1 || ! cargo clippy --version >/dev/null 2>&1; then
     rustup component add rustfmt clippy
   fi
-  if [ "$("$cache/python/bin/typos" --version 2>/dev/null)" != "typos-cli $TYPOS_VERSION" ]; then
+  require_nextest
+}
+
+# Installs the system packages of these stages.
+install_system_packages() {
+  local wanted=(cc=gcc make=make git=git package:libc6-dev=libc6-dev)
+  if needs root "$@" || needs scripts "$@" || needs typos "$@"; then
+    wanted+=(python3=python3 package:python3-venv=python3-venv curl=curl)
+  fi
+  ! needs scripts "$@" || wanted+=(shellcheck=shellcheck systemd-analyze=systemd)
+  ! needs root "$@" || wanted+=(newuidmap=uidmap setpriv=util-linux strip=binutils openssl=openssl
+    mkfs.ext4=e2fsprogs pandoc=pandoc pdftocairo=poppler-utils tmux=tmux jq=jq zstd=zstd xz=xz-utils)
+  ! needs browser "$@" || wanted+=("${CHROMIUM:-/usr/bin/chromium}=chromium")
+  ! needs images "$@" || wanted+=(mksquashfs=squashfs-tools debootstrap=debootstrap)
+  ! needs qemu "$@" || wanted+=(qemu-system-x86_64=qemu-system-x86 busybox=busybox-static cpio=cpio)
+  ! needs docker "$@" || wanted+=(dockerd=docker.io docker=docker.io runsc=runsc)
+  ! needs broker "$@" || wanted+=(amqp-publish=amqp-tools)
+  need "${wanted[@]}"
+}
+
+# install_tools STAGE...
+install_tools() {
+  require_rust
+  install_system_packages "$@"
+  ! needs web "$@" || deploy/page --tools
+  ! needs root "$@" || require_root "the tests of sandboxes"
+  if needs languages "$@"; then
+    install_languages "$@" >"$logs/languages" 2>&1 &
+    languages=$!
+  fi
+  require_rust_tools
+  if needs typos "$@" &&
+    [ "$("$cache/python/bin/typos" --version 2>/dev/null)" != "typos-cli $TYPOS_VERSION" ]; then
     python3 -m venv "$cache/python" && "$cache/python/bin/pip" install -q "typos==$TYPOS_VERSION"
   fi
-  [ "$("$cache/tools/deny/bin/cargo-deny" --version 2>/dev/null)" = "cargo-deny $DENY_VERSION" ] ||
+  if needs deny "$@" &&
+    [ "$("$cache/tools/deny/bin/cargo-deny" --version 2>/dev/null)" != "cargo-deny $DENY_VERSION" ]; then
     install_cargo_tool cargo-deny "$DENY_VERSION" "$cache/tools/deny"
-  require_nextest
-  if [ "$(id -u)" != 0 ]; then
+  fi
+  if needs root "$@" && [ "$(id -u)" != 0 ]; then
     local triple
     triple=$(rustc -vV | sed -n 's/^host: //p' | tr 'a-z-' 'A-Z_')
-    # A script, for cargo splits the words; the variables by name, for sudo-rs ignores the option without names.
+    # It is a script because cargo splits a runner into words. The variables are named because
+    # sudo-rs ignores the option without names.
     cat >"$cache/as-root" <<'SCRIPT'
 #!/usr/bin/env bash
 exec sudo --preserve-env="$(compgen -e | paste -sd,)" -- env PATH="$PATH" "$@"
@@ -62,11 +114,10 @@ install_cargo_tool() {
 
 install_languages() {
   deploy/languages
-  [ "$1" = all ] || return 0
-  # Now, for a package that comes later has the servers of tests try out and prepare every language once more.
-  deploy/rabbitmq install
-  # What needs the tree makes it too, and says why it cannot.
-  as_root deploy/images/tree || true
+  # A package that is installed later makes the test servers check and prepare every language again.
+  ! needs broker "$@" || deploy/rabbitmq install
+  # A stage that needs the image tree builds it too, and reports a failure.
+  ! needs images "$@" || as_root deploy/images/tree || true
 }
 
 await_languages() {

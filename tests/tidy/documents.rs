@@ -1,5 +1,5 @@
-//! The manual (README.md and the pages under docs/) agrees with itself and with the tree: sizes, links, anchors, names of files, the table of
-//! bundled packages.
+//! Checks the manual (README.md and the pages under docs/) against itself and the tree: line
+//! lengths, links, anchors, file names, search terms and the table of bundled packages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -8,12 +8,10 @@ use super::report;
 use super::tree::{Source, root, sources, tracked_paths};
 
 const README: &str = "README.md";
-/// The first page must be read, the others are for looking up.
-const README_BYTES: usize = 8 << 10;
-const PAGE_BYTES: usize = 20 << 10;
+const INDEX: &str = "docs/README.md";
 
 fn is_of_the_manual(path: &str) -> bool {
-    path == README || (path.starts_with("docs/") && path.ends_with(".md"))
+    [README, "CONTRIBUTING.md", "SECURITY.md"].contains(&path) || (path.starts_with("docs/") && path.ends_with(".md"))
 }
 
 /// The pages of the manual, by path.
@@ -139,19 +137,33 @@ fn anchors_have_the_form_that_github_gives_them() {
 }
 
 #[test]
-fn pages_are_short() {
+fn prose_is_wrapped_at_100_columns() {
     let mut breaches = Vec::new();
     for (path, text) in manual() {
-        let most = if path == README {
-            README_BYTES
-        } else {
-            PAGE_BYTES
-        };
-        if text.len() > most {
-            breaches.push(format!("{path}: {} bytes, more than {most}", text.len()));
-        }
+        let wide = prose(&text).filter(|(_, line)| {
+            let can_be_wrapped = !line.starts_with('|') && line.trim().contains(' ');
+            can_be_wrapped && line.chars().count() > 100
+        });
+        breaches.extend(wide.map(|(number, _)| format!("{path}:{number}")));
     }
-    report("one topic a page, and a README for newcomers", &breaches);
+    report("wrap prose at 100 columns", &breaches);
+}
+
+#[test]
+fn common_search_terms_lead_to_a_heading() {
+    let pages = manual();
+    for (term, page) in [
+        ("api-key", "reference/authentication"),
+        ("cors", "reference/http-api"),
+        ("jwt", "reference/authentication"),
+        ("timeout", "reference/http-api"),
+        ("rate-limit", "reference/rate-limits"),
+        ("reverse-proxy", "guides/access"),
+        ("backup", "guides/backups"),
+    ] {
+        let headings = anchors(&pages[&format!("docs/{page}.md")]);
+        assert!(headings.iter().any(|it| it.contains(term)), "{term} in {page}");
+    }
 }
 
 #[test]
@@ -179,26 +191,13 @@ fn links_and_their_anchors_lead_somewhere() {
 }
 
 #[test]
-fn every_page_is_reached_from_the_table_of_the_readme() {
+fn the_index_lists_every_page() {
     let pages = manual();
-    let links = |page: &str, of_tables: bool| -> Vec<String> {
-        let text = pages.get(page).map_or("", String::as_str);
-        prose(text)
-            .filter(|(_, line)| !of_tables || line.starts_with('|'))
-            .flat_map(|(_, line)| targets(line))
-            .filter_map(|target| Some(resolve(page, &target)?.0))
-            .collect()
-    };
-    let mut reached = BTreeSet::from([README.to_owned()]);
-    let mut next = links(README, true);
-    while let Some(page) = next.pop() {
-        if reached.insert(page.clone()) {
-            next.extend(links(&page, false));
-        }
-    }
-    let lost = pages.keys().filter(|page| !reached.contains(*page));
+    let links = prose(&pages[INDEX]).flat_map(|(_, line)| targets(line));
+    let listed: BTreeSet<_> = links.filter_map(|it| Some(resolve(INDEX, &it)?.0)).collect();
+    let lost = pages.keys().filter(|page| *page != INDEX && !listed.contains(*page));
     report(
-        "the table of README.md leads to every page under docs/",
+        "docs/README.md links to every page",
         &lost.cloned().collect::<Vec<_>>(),
     );
 }

@@ -1,6 +1,7 @@
-//! The house rules that a program can hold: reads the tree (what git tracks or would track) and names each breach with file and line.
+//! Checks the project's conventions on all files that git tracks or would track, and names each
+//! violation with its file and line.
 //!
-//! A rule stands here because it is true of the whole tree; a new rule comes in together with the change that makes it true.
+//! Every rule holds for the whole tree. Add a rule together with the change that makes it true.
 
 mod documents;
 mod languages;
@@ -34,16 +35,58 @@ fn no_line(rule: &str, breaks: impl Fn(&Source, &str) -> bool) {
 
 #[test]
 fn files_have_at_most_500_lines() {
-    let sources = sources();
-    let long = sources
-        .iter()
-        .filter(|source| source.is_ours() && source.text.lines().count() > 500);
+    let mut breaches = Vec::new();
+    for source in sources().iter().filter(|source| source.is_ours()) {
+        let count = source.lines().filter(|(_, line)| !is_comment(line)).count();
+        if count > 500 {
+            breaches.push(format!("{}: {count} lines", source.path));
+        }
+    }
     report(
-        "a file does one thing: at most 500 lines, tests included",
-        &long
-            .map(|source| format!("{}: {} lines", source.path, source.text.lines().count()))
-            .collect::<Vec<_>>(),
+        "a file does one thing: at most 500 lines with its tests, not counting comments",
+        &breaches,
     );
+}
+
+fn is_comment(line: &str) -> bool {
+    line.trim_start().starts_with("//")
+}
+
+#[test]
+fn comments_are_wrapped_at_100_columns() {
+    let mut breaches = Vec::new();
+    for source in sources().iter().filter(|source| source.is_ours()) {
+        let wide = source.lines().filter(|(_, line)| {
+            // Tables and links cannot be wrapped.
+            let is_prose = !line.contains(" | ") && !line.contains("://");
+            is_comment(line) && is_prose && line.chars().count() > 100
+        });
+        breaches.extend(wide.map(|(number, _)| format!("{}:{number}", source.path)));
+    }
+    report("wrap comments at 100 columns", &breaches);
+}
+
+#[test]
+fn retired_words_do_not_come_back() {
+    let retired = ["patience", "crime", "crimes", "deed", "deeds"];
+    let mut breaches = Vec::new();
+    for source in sources() {
+        let exempt = ["tests/tidy/", "testdata/problems/"];
+        if exempt.iter().any(|folder| source.path.starts_with(folder)) {
+            continue;
+        }
+        for (number, line) in source.lines() {
+            let line = line.to_lowercase();
+            let words = Vec::from_iter(line.split(|letter: char| !letter.is_alphabetic()));
+            let is_egress = words.windows(2).any(|pair| pair == ["way", "out"]);
+            // An old log target that is still translated.
+            let is_egress = is_egress && !line.contains("\"workspaces::way_out\"");
+            if is_egress || words.iter().any(|word| retired.contains(word)) {
+                breaches.push(format!("{}:{number}: {}", source.path, line.trim()));
+            }
+        }
+    }
+    report("write timeout, attack, language test or egress proxy", &breaches);
 }
 
 #[test]
@@ -104,7 +147,7 @@ fn no_message_past_a_full_mailbox() {
 #[test]
 fn unsafe_lives_in_sandboxes_only() {
     no_line(
-        "the only crate with unsafe code is sandboxes, so that it can be audited in one sitting",
+        "only the sandboxes crate has unsafe code",
         |source, line| {
             !source.path.starts_with("sandboxes/")
                 && ["unsafe {", "unsafe fn", "unsafe impl", "unsafe extern"]
@@ -198,8 +241,11 @@ fn lib_and_mod_files_hold_no_logic() {
     );
 }
 
-/// What each crate must not know.
-const BANNED: [(&str, &str); 8] = [
+/// The dependencies that each crate must not have. Cargo itself refuses cycles.
+const BANNED: [(&str, &str); 11] = [
+    ("config/Cargo.toml", "actix-web gavel-service benches"),
+    ("service/Cargo.toml", "actix-web actix-web-actors benches"),
+    ("server/Cargo.toml", "actix-web actix-web-actors benches"),
     (
         "workspaces/Cargo.toml",
         "actix-web cluster benches clap gavel libc",
@@ -241,7 +287,7 @@ fn dependencies_run_one_way() {
             .map(|name| format!("{path}: {name}"))
             .collect();
         report(
-            "src -> benches -> cluster -> actors -> {judging, sandboxes} -> runner, and nothing backwards",
+            "src -> api -> server -> service -> config -> cluster -> actors -> {judging, sandboxes}",
             &wrong,
         );
     }

@@ -20,9 +20,7 @@ node() { :; }
 rustc() { :; }
 cargo() {
   case "$1 ${2:-}" in
-    "nextest list") echo '{"rust-suites": {
-      "a": {"binary-name": "one", "testcases": {"rows::first": {}}},
-      "b": {"binary-name": "two", "testcases": {"slow": {}}}}}' ;;
+    "nextest list") printf '%s\n' 'crate::one rows::first' 'crate::bin/two slow' ;;
     "nextest run") echo "Summary [ 1s] 1 test run: 1 passed" ;;
   esac
 }
@@ -246,4 +244,30 @@ fn seeds_are_fixed_and_printed() {
     repository.check("deploy/test", true, " CRASH_SEED=1 ");
     let command = "TEST_SEED=7 CRASH_SEED=3 deploy/test";
     repository.check(command, true, " CRASH_SEED=3 FUZZ_SEED=7 ");
+}
+
+#[test]
+fn the_quick_tier_installs_nothing_and_needs_no_root() {
+    let script = "install_tools() { exit 1; }; require_rust_tools() { :; }; check_example() { :; }
+        for stage in \"${QUICK_STAGES[@]}\"; do ! needs root $stage || exit 1; done
+        QUICK_STAGES=(example)";
+    Repository::new(script).check("deploy/test --quick", true, RAN);
+}
+
+#[test]
+fn a_slice_runs_only_in_time_and_its_failure_counts() {
+    let repository = Repository::new(
+        r#"
+check_example() { :; }
+tests_long() { sleep "${TAKES:-0}" && run_tests --test one && [ "$partition" = 1/2 ]; }
+SLICES=(long:1/2) SLICE_SECONDS=${LIMIT:-60} LATEST_SLICE_START=${LATEST:-600} EXCLUDED=()"#,
+    );
+    let check = |variables: &str, succeeds: bool, expected: &str| {
+        let command = format!("TEST_SLICE=rotate {variables} deploy/test");
+        repository.check(&command, succeeds, expected);
+    };
+    check("", true, "\n2 passed, 0 failed\n");
+    check("TEST_SLICE=long:2/2", false, "\n2 passed, 1 failed\n");
+    check("LATEST=0", true, "slice: no time is left");
+    check("LIMIT=1 TAKES=30", true, "was stopped after 1 seconds");
 }
