@@ -1,4 +1,4 @@
-//! Lets the benches know how they were optimised.
+//! Passes the optimisation level to the benchmarks as `OPT_LEVEL`.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -1,5 +1,8 @@
-//! `accept`: durable `202`s per second over 64 connections, against a bare actix server that echoes the same body.
-//! Judging is off, so that only accepting is measured, and 1,000 submissions wait before it begins. One server is open, one checks a key.
+//! `accept`: durable `202` responses per second over 64 connections. The baseline is a bare actix
+//! server that echoes the same body.
+//!
+//! Judging is off, so only accepting is measured, and 1,000 submissions are queued beforehand. One
+//! server runs without authentication and one checks an API key.
 
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ use super::problems;
 const CONNECTIONS: usize = 64;
 const ROUNDS: usize = 5;
 
-/// Measures the three servers in turns.
+/// Measures the three servers alternately.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dirs = [tempfile::tempdir()?, tempfile::tempdir()?];
     let [open, closed] = dirs.each_ref().map(|dir| {
@@ -61,7 +64,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     ] {
         output.show(&Figure::new("accept", case, "1/s", floor, rate))?;
     }
-    // the same answers, as latencies: floor and figure are medians
+    // The same requests as latencies. The baseline and the figure are medians.
     let [(.., floor), (.., open), _] = &mut all;
     let figure = Figure::new(
         "accept",

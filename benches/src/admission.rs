@@ -1,5 +1,5 @@
-//! `admission`: decisions a second with 100,000 known users, against bare look-ups of the same users in a sharded map. Each decision admits,
-//! which is the longest way through the checks.
+//! `admission`: decisions per second with 100,000 known users. The baseline looks up the same users
+//! in a sharded map. Every decision admits, which is the longest path through the checks.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -20,10 +20,11 @@ use super::http_load::drawn;
 
 const USERS: usize = 100_000;
 const SHARDS: usize = 64;
-/// So many are admitted, and then taken back while the clock stands: with more, load would be shed.
+/// The number of submissions that are admitted and then released with the timer stopped. A larger
+/// batch would trigger load shedding.
 const AT_ONCE: usize = 500;
 
-/// Measures both in turns, on one thread.
+/// Measures admission and the baseline alternately, on one thread.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let (dir, clock) = (tempfile::tempdir()?, SystemClock::shared());
     let supervision = Supervision::new(Faults::off(), |_| {});
@@ -78,7 +79,7 @@ fn rate(
     undo: impl Fn(&Submission),
 ) -> anyhow::Result<f64> {
     let mut took = Duration::ZERO;
-    // Copies, for a request that was just read is in the processor's cache.
+    // Use copies, because a request that was just read is in the CPU cache.
     for some in all.chunks(AT_ONCE).map(<[_]>::to_vec) {
         let began = Instant::now();
         ensure!(some.iter().all(&work), "a known user was refused");

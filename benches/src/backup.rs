@@ -29,7 +29,7 @@ const ROUNDS: usize = 3;
 /// The pause between the client's submissions.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Measures both in turns.
+/// Measures the backup and the baseline alternately.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let (data, file) = (dir.path().join("data"), dir.path().join("backup.tar"));

@@ -1,4 +1,5 @@
-//! The floors of HTTP and WebSocket: a bare actix-web server that echoes a body, broadcasts a message and carries a shell, nothing else.
+//! The baseline for HTTP and WebSocket: a bare actix-web server that only echoes a body, broadcasts
+//! a message and relays a shell.
 
 use std::os::fd::OwnedFd;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,17 +10,17 @@ use actix_web_actors::ws;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// What `gavel bench` is asked for to be this server, in a process of its own. It is not a bench.
+/// The name that makes `gavel bench` run this server, in a separate process. It is not a benchmark.
 pub(super) const SERVER: &str = "bare-server";
 
-/// The sessions, as the simplest hub there is.
+/// The sessions that receive a broadcast.
 type Hub = Arc<Mutex<Vec<Recipient<Broadcast>>>>;
 
 #[derive(Clone, Message)]
 #[rtype(result = "()")]
 struct Broadcast(web::Bytes);
 
-/// With a shell, from the first text that it is sent.
+/// A WebSocket session. It starts a shell when it receives its first text message.
 struct Session(Hub, Option<Arc<AsyncFd<OwnedFd>>>);
 
 impl Actor for Session {
@@ -80,7 +81,7 @@ impl Session {
     }
 }
 
-/// The frame's text; what comes in is JSON of our own client.
+/// Converts a frame's payload to text. The input is JSON from our own client.
 fn bytes_to_text(bytes: web::Bytes) -> bytestring::ByteString {
     bytestring::ByteString::try_from(bytes).unwrap_or_default()
 }
@@ -107,7 +108,7 @@ async fn broadcast(body: web::Bytes, hub: web::Data<Hub>) -> HttpResponse {
     HttpResponse::Accepted().finish()
 }
 
-/// Serves until the process is told to end.
+/// Serves until the process is terminated.
 pub(super) fn serve() -> anyhow::Result<()> {
     actix::System::new().block_on(async {
         let hub = web::Data::new(Hub::default());

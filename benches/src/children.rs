@@ -1,4 +1,4 @@
-//! Servers under measurement, each a process of its own that ends with its handle.
+//! The measured servers. Each is a child process that stops when its handle is dropped.
 
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
@@ -11,18 +11,20 @@ use anyhow::{Context, bail};
 /// A running server.
 pub(super) struct Server {
     child: Child,
-    /// Where it listens.
+    /// The listening address.
     pub(super) address: SocketAddr,
-    /// How long it took from spawn to its first answer on `/readyz`, where it has one.
+    /// The time from spawn to the first response on `/readyz`, if the server has that route.
     pub(super) started_in: Duration,
 }
 
 impl Server {
-    /// Starts `gavel serve` on a free port with its data below `dir` and further `KEY=VALUE` settings.
+    /// Starts `gavel serve` on a free port with its data below `dir` and further `KEY=VALUE`
+    /// settings.
     pub(super) fn gavel(dir: &Path, settings: &[&str]) -> anyhow::Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["serve", "--listen", "127.0.0.1:0"]);
-        // The sockets of `ws_load` answer no pings: on a slow machine the first would be closed before the last are open.
+        // The sockets of `ws_load` do not respond to pings. On a slow machine, the first would be
+        // closed before the last is open.
         command.args(["--set", "websocket.ping_interval=1h"]);
         for (flag, name) in [
             ("--data", "data"),
@@ -49,7 +51,7 @@ impl Server {
     ) -> anyhow::Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["gateway", "--listen", "127.0.0.1:0", "--name", name]);
-        // Not among the arguments, which everybody may read.
+        // The URL is not passed as an argument, because every user can read those.
         command.env("GAVEL_AMQP_URLS", url);
         command
             .arg("--data")
@@ -62,7 +64,7 @@ impl Server {
         Self::start(command, true)
     }
 
-    /// Starts `gavel judgehost` at the broker `url`, held to one CPU.
+    /// Starts `gavel judgehost` with the broker `url`, pinned to one CPU.
     pub(super) fn judgehost(
         url: &str,
         name: &str,
@@ -81,7 +83,7 @@ impl Server {
             .arg(data)
             .arg("--problems")
             .arg(problems);
-        // It does not say where it answers, so it is told.
+        // A judgehost does not print its address, so choose one for it.
         let free = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
         let health = format!("cluster.health={free}");
         for setting in settings.iter().copied().chain([health.as_str()]) {
@@ -94,7 +96,7 @@ impl Server {
             address: free,
             started_in: Duration::ZERO,
         };
-        lines.next().context("the judgehost ended at once")??;
+        lines.next().context("the judgehost exited immediately")??;
         std::thread::spawn(move || lines.for_each(drop));
         server.wait_ready(begin + Duration::from_secs(30))?;
         Ok(server)
@@ -165,14 +167,14 @@ impl Drop for Server {
 
 type Lines = std::io::Lines<BufReader<std::process::ChildStdout>>;
 
-/// Starts a server; also what it says.
+/// Starts a server and returns the process and its output lines.
 fn spawn(mut command: Command) -> anyhow::Result<(Child, Lines)> {
     let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::inherit())
         .env("GAVEL_LOG", "error")
-        // Ours, and none of a server's configuration.
+        // This variable is for the benchmark and is not a server setting.
         .env_remove("GAVEL_BENCH_AMQP")
         .spawn()
         .context("failed to start a server")?;
@@ -196,7 +198,7 @@ fn announced(mut lines: Lines) -> anyhow::Result<SocketAddr> {
     bail!("the server ended before it listened")
 }
 
-/// Runs `gavel admin` for the server whose data is below `dir`; what it prints.
+/// Runs `gavel admin` for the server whose data is below `dir`, and returns its output.
 pub(super) fn admin(dir: &Path, line: &str) -> anyhow::Result<String> {
     let mut command = Command::new(std::env::current_exe()?);
     command.arg("admin").args(line.split(' ')).env_clear();

@@ -1,5 +1,8 @@
-//! `cluster`: what the road over a broker costs, against the bare client library on the same broker in the same run. Everything lies
-//! in topologies of its own, deleted at the end, and nothing but programs of this bench judges. Only where judgehosts are counted do programs run in a wall.
+//! `cluster`: the cost of going through a broker. The baseline is the bare client library on the
+//! same broker in the same run.
+//!
+//! The benchmark uses its own topologies and deletes them at the end. Only processes of this
+//! benchmark judge. Programs run in a sandbox only in the part that compares numbers of judgehosts.
 
 mod bare;
 mod client;
@@ -19,7 +22,7 @@ use stand::Stand;
 
 const PARTS: [&str; 5] = ["latency", "throughput", "urgency", "judgehosts", "replay"];
 
-/// Measures one after the other on the broker of `output`.
+/// Runs the parts in sequence on the broker that `output` names.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     if let Some(part) = &output.part
         && !PARTS.contains(&part.as_str())

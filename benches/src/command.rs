@@ -9,7 +9,7 @@ use super::{
     sessions, siege, users, walls,
 };
 
-/// A bench: shows its figures one by one.
+/// A benchmark, which prints its figures one by one.
 type Bench = fn(&mut Output) -> anyhow::Result<()>;
 
 /// Every bench by name.
@@ -34,26 +34,26 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("cluster", cluster::run),
 ];
 
-/// Which bench, and how.
+/// The benchmark to run and its options.
 pub struct Options {
-    /// Its name; `list` names them all, `all` runs them all.
+    /// The benchmark's name. `list` prints all names and `all` runs all benchmarks.
     pub name: String,
-    /// One JSON object per case.
+    /// Prints one JSON object per case.
     pub json: bool,
-    /// A tenth of the length.
+    /// Runs for a tenth of the usual duration.
     pub quick: bool,
-    /// Only this part, of a bench that has parts.
+    /// Runs only this part of a benchmark that has parts.
     pub part: Option<String>,
-    /// The broker for `cluster`.
+    /// The broker URL for `cluster`.
     pub amqp: Option<String>,
     /// Finds the virtual machines that are installed here.
     pub machines: fn() -> anyhow::Result<MicroVmConfig>,
 }
 
-/// Runs the benches that `options` name.
+/// Runs the benchmarks that `options` selects.
 ///
 /// # Errors
-/// When there is no such bench, or it fails.
+/// Fails if the benchmark does not exist or does not succeed.
 pub fn run(options: &Options) -> anyhow::Result<()> {
     let names: Vec<&str> = BENCHES.iter().map(|(name, _)| *name).collect();
     if options.name == "list" {

@@ -1,4 +1,5 @@
-//! `compare`: the default validator against what nobody can avoid: reading both texts once, and for equal ones comparing memory.
+//! `compare`: the speed of the default validator. The baseline reads both texts once or, for
+//! identical texts, compares memory.
 
 use std::hint::black_box;
 use std::time::Instant;
@@ -7,19 +8,21 @@ use judging::validation::{Flags, compare, compare_readers};
 
 use super::figures::{Figure, Output, median, percentile};
 
-/// Each side runs this long in total, alternating, so that both see the same weather.
+/// The number of rounds. The two sides alternate, so that both see the same machine load.
 const ROUNDS: u32 = 40;
 
-/// Measures accepted outputs: some that differ from their answers in white space only, and equal ones, as files are read.
+/// Measures accepted outputs: some that differ from their answers only in white space, and
+/// identical ones that are read as files.
 ///
 /// # Errors
-/// When a figure cannot be shown.
+/// Fails if a figure cannot be printed.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     differing(output)?;
     equal(output)
 }
 
-/// Sizes are whole numbers of the validator's windows, or a little less; the last one has no white space.
+/// Measures identical texts. Their sizes are multiples of the validator's window, or slightly less.
+/// The last text has no white space.
 fn equal(output: &mut Output) -> anyhow::Result<()> {
     let lines = |bytes: usize| "1234567\n".repeat(bytes / 8).into_bytes();
     for (case, text) in [
@@ -71,7 +74,7 @@ fn differing(output: &mut Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Milliseconds of `work`.
+/// Returns the duration of `work` in milliseconds.
 fn timed(work: impl FnOnce()) -> f64 {
     let began = Instant::now();
     work();

@@ -1,5 +1,5 @@
-//! A contestant as a page serves one: submits over HTTP, and is told over a WebSocket. Asking again and again would take a fifth of a
-//! processor from the judge.
+//! A contestant who behaves like the web UI: it submits over HTTP and receives the verdict over a
+//! WebSocket. Polling would take a fifth of a CPU away from the judge.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -11,17 +11,17 @@ use serde_json::{Value, json};
 use super::http_load::{Connection, get, post_with};
 use super::ws_load::Socket;
 
-/// How long a verdict may take.
+/// The timeout for a verdict.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// How long a submission waited, was judged, and took from its request to its verdict.
+/// A submission's queue time, judging time and total time from request to verdict.
 pub(super) struct Times {
     pub(super) wait_ms: f64,
     pub(super) job_ms: f64,
     pub(super) whole_ms: f64,
 }
 
-/// Connected, and ready to submit once.
+/// A connected client that can submit once.
 pub(super) struct Contestant {
     connection: Connection,
     socket: Socket,
@@ -40,7 +40,7 @@ impl Contestant {
         self.until_accepted("", submission).await.map(drop)
     }
 
-    /// The same as a user; also reads the submission then.
+    /// Submits as the given user, and also fetches the submission afterwards.
     pub(super) async fn submit_as(
         mut self,
         user: &str,

@@ -1,30 +1,31 @@
-//! What a bench measured, as a line for people or a JSON object for programs.
+//! Benchmark results, printed as human-readable lines or as JSON objects.
 
 use anstream::println;
 use sandboxes::microvm::MicroVmConfig;
 use serde::Serialize;
 
-/// One case of a bench: what must be paid anyway, and what we pay.
+/// One case of a benchmark: the baseline and Gavel's result.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(super) struct Figure {
     /// Name of the bench.
     pub(super) bench: &'static str,
     /// Name of the case within it.
     pub(super) case: String,
-    /// Unit of floor, figure and p99: `us`, `1/s`, ...
+    /// Unit of the baseline, the figure and p99: `us`, `1/s`, ...
     pub(super) unit: &'static str,
-    /// The bare cost of what must be done, measured in the same run.
+    /// The baseline: the cost of the unavoidable work, measured in the same run.
+    #[serde(rename = "floor")]
     pub(super) floor: f64,
-    /// Ours.
+    /// Gavel's result.
     pub(super) figure: f64,
-    /// `figure / floor`.
+    /// The figure divided by the baseline.
     pub(super) ratio: f64,
-    /// 99th percentile of ours, where there is one.
+    /// The 99th percentile of Gavel's result, if measured.
     pub(super) p99: Option<f64>,
 }
 
 impl Figure {
-    /// Puts a floor and a figure side by side.
+    /// Creates a result and computes its ratio.
     pub(super) fn new(
         bench: &'static str,
         case: impl Into<String>,
@@ -43,28 +44,28 @@ impl Figure {
         }
     }
 
-    /// Adds the 99th percentile of ours.
+    /// Adds the 99th percentile of Gavel's result.
     pub(super) fn with_p99(mut self, p99: f64) -> Self {
         self.p99 = Some(p99);
         self
     }
 }
 
-/// Where figures go as soon as they are measured, and how long to measure.
+/// Prints figures as they are measured, and holds the options of the run.
 pub(super) struct Output {
     pub(super) json: bool,
-    /// Divides rounds and durations.
+    /// The divisor for round counts and durations.
     pub(super) divisor: u32,
-    /// The broker, for those who need one.
+    /// The broker URL, for benchmarks that need one.
     pub(super) amqp: Option<String>,
-    /// The only part to measure, for those who have parts.
+    /// The only part to measure, for benchmarks that have parts.
     pub(super) part: Option<String>,
     /// Finds the virtual machines that are installed here.
     pub(super) machines: fn() -> anyhow::Result<MicroVmConfig>,
 }
 
 impl Output {
-    /// Shows one.
+    /// Prints one figure.
     pub(super) fn show(&mut self, figure: &Figure) -> anyhow::Result<()> {
         if self.json {
             println!("{}", serde_json::to_string(figure)?);
@@ -81,7 +82,7 @@ impl Output {
         } = figure;
         let p99 = p99.map_or_else(String::new, |p99| format!("  p99 {p99:.1} {unit}"));
         println!(
-            "{bench:<10} {case:<32} floor {floor:>12.1} {unit}  figure {ours:>12.1} {unit}  ratio {ratio:.3}{p99}"
+            "{bench:<10} {case:<32} baseline {floor:>12.1} {unit}  figure {ours:>12.1} {unit}  ratio {ratio:.3}{p99}"
         );
         Ok(())
     }
@@ -97,7 +98,7 @@ pub(super) fn millis(nanos: &[u64]) -> Vec<f64> {
     nanos.iter().map(|nanos| *nanos as f64 / 1e6).collect()
 }
 
-/// The value below which the share `p` of `values` lies; 0 for none.
+/// Returns the quantile `p` (0 to 1) of `values`, or 0 if there are none.
 pub(super) fn percentile(values: &mut [f64], p: f64) -> f64 {
     if values.is_empty() {
         return 0.0;

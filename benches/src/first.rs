@@ -1,5 +1,6 @@
-//! `first`: from the request to the verdict of a source that was never seen, so has to be compiled; against the commands that a judge
-//! without anything prepared runs for it, by a shell script on one CPU as a submission has one. `--part` picks one language.
+//! `first`: the time from request to verdict for a new source, which has to be compiled. The
+//! baseline is a shell script that runs the commands of a judge with nothing precompiled. It gets
+//! one CPU, as a submission does. `--part` selects one language.
 
 mod others;
 mod programs;
@@ -20,9 +21,9 @@ use super::contestant::Contestant;
 use super::figures::{Figure, Output, median};
 use super::problems;
 
-/// A case has at least so many rounds, each of them the floor and ours.
+/// The minimum number of rounds per case. Each round measures the baseline and Gavel.
 const ROUNDS: usize = 10;
-/// More follow until they have taken this long: short rounds differ much.
+/// The minimum total duration of a case's rounds, because short rounds vary a lot.
 const SHORT: Duration = Duration::from_secs(4);
 
 /// Measures each program, first one at a time, then with one on every CPU.
@@ -44,7 +45,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The usual programs, then one in each other language; all of them, or those of one language. Writes their problems.
+/// Returns the typical programs, then one in each remaining language, and writes their problems.
+/// `only` restricts them to one language.
 async fn trials(dir: &Path, only: Option<&str>) -> anyhow::Result<Vec<Trial>> {
     let catalogue = Catalogue::load()?;
     let only = only
@@ -73,13 +75,13 @@ fn measure(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let cpus = std::thread::available_parallelism()?.get();
-    // Empty lines make another source in every language.
+    // Trailing empty lines make a distinct source in every language.
     let mut sources = (1..).map(|lines| trial.source.clone() + &"\n".repeat(lines));
     let judge = |sources: &[String]| {
         let verdicts = sources.iter().map(|source| verdict(gavel, trial, source));
         runtime.block_on(futures_util::future::try_join_all(verdicts))
     };
-    // What it needs is read from the disk once.
+    // Warm up, so that the toolchain has been read from disk once.
     judge(std::slice::from_ref(&trial.source))?;
     for (at_once, case) in [(1, "one at a time"), (cpus, "every CPU busy")] {
         let (mut floors, mut figures, begin) = (Vec::new(), Vec::new(), Instant::now());
@@ -99,7 +101,7 @@ fn is_enough(rounds: usize, taken: Duration, divisor: u32) -> bool {
     rounds * divisor as usize >= ROUNDS && taken * divisor >= SHORT
 }
 
-/// How long something takes.
+/// Returns the duration of `work` in milliseconds.
 fn millis(work: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<f64> {
     let begin = Instant::now();
     work()?;

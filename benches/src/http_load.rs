@@ -1,4 +1,5 @@
-//! A load client: keep-alive connections that send one prepared request over and over, for a bounded time.
+//! A load client: keep-alive connections that send one prepared request over and over, for a
+//! bounded time.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -7,7 +8,7 @@ use anyhow::{Context, bail};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// What a load produced.
+/// The results of a load run.
 #[derive(Debug, Default)]
 pub(super) struct Load {
     /// Requests per second.
@@ -17,7 +18,7 @@ pub(super) struct Load {
 }
 
 impl Load {
-    /// What was answered between `began` and now.
+    /// Summarises the requests that completed between `began` and now.
     pub(super) fn since(began: Instant, latencies_ms: Vec<f64>) -> Self {
         Self {
             per_second: latencies_ms.len() as f64 / began.elapsed().as_secs_f64(),
@@ -31,7 +32,7 @@ pub(super) fn post(path: &str, body: &str) -> Vec<u8> {
     post_with(path, "", body)
 }
 
-/// The same with more lines in its head.
+/// Builds a POST with a JSON body and extra header lines.
 pub(super) fn post_with(path: &str, lines: &str, body: &str) -> Vec<u8> {
     format!(
         "POST {path} HTTP/1.1\r\nHost: localhost\r\n{lines}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
@@ -40,10 +41,10 @@ pub(super) fn post_with(path: &str, lines: &str, body: &str) -> Vec<u8> {
     .into_bytes()
 }
 
-/// Sends `request` over `connections` connections for `duration`; every answer must have status `expected`.
+/// Sends `request` over `connections` connections for `duration`.
 ///
 /// # Errors
-/// When a connection breaks or an answer is another one.
+/// Fails if a connection breaks or a response's status is not `expected`.
 pub(super) fn run(
     address: SocketAddr,
     request: &[u8],
@@ -125,7 +126,7 @@ impl Connection {
         })
     }
 
-    /// Sends a request whose answer is JSON.
+    /// Sends a request and parses the response as JSON.
     pub(super) async fn json(
         &mut self,
         request: &[u8],
@@ -134,13 +135,13 @@ impl Connection {
         Ok((status, serde_json::from_slice(&body)?))
     }
 
-    /// The `Retry-After` of the last answer.
+    /// Returns the `Retry-After` of the last response.
     pub(super) fn retry_after(&self) -> Option<f64> {
         let mut lines = str::from_utf8(&self.buffer).ok()?.lines();
         lines.find_map(|line| line.strip_prefix("retry-after: ")?.parse().ok())
     }
 
-    /// Sends a request and reads the whole answer: status and body.
+    /// Sends a request and returns the status and body of the response.
     pub(super) async fn ask(&mut self, request: &[u8]) -> anyhow::Result<(u16, Vec<u8>)> {
         self.stream.write_all(request).await?;
         self.buffer.clear();
@@ -155,7 +156,7 @@ impl Connection {
     }
 }
 
-/// Status and body, once all of it is there.
+/// Returns the status and body once the response is complete.
 fn parse(bytes: &[u8]) -> anyhow::Result<Option<(u16, Vec<u8>)>> {
     let Some(end) = bytes.windows(4).position(|four| four == b"\r\n\r\n") else {
         return Ok(None);
@@ -182,7 +183,7 @@ pub(super) fn get(path: &str) -> Vec<u8> {
     format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").into_bytes()
 }
 
-/// Runs clients to their end.
+/// Runs clients to completion on the current thread.
 pub(super) fn on_this_thread<T>(
     clients: impl Future<Output = anyhow::Result<T>>,
 ) -> anyhow::Result<T> {
@@ -192,7 +193,7 @@ pub(super) fn on_this_thread<T>(
         .block_on(clients)
 }
 
-/// A number between 0 and 1 that looks like chance and is the same in each run.
+/// Returns a deterministic pseudorandom number between 0 and 1.
 pub(super) fn drawn(seed: impl std::hash::Hash) -> f64 {
     use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
     BuildHasherDefault::<DefaultHasher>::new().hash_one(seed) as f64 / u64::MAX as f64

@@ -1,4 +1,5 @@
-//! `idle`: resident memory, CPU and start-up time of a server that has nothing to do, against the bare actix server.
+//! `idle`: resident memory, CPU use and start-up time of an idle server. The baseline is the bare
+//! actix server.
 
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     std::thread::sleep(span);
     let after = (cpu_ms(gavel.pid())?, cpu_ms(bare.pid())?);
     let percent = |from: f64, to: f64| 100.0 * (to - from) / (span.as_secs_f64() * 1e3);
-    // the kernel counts in hundredths of a second: below that the floor is one of them
+    // The kernel counts CPU time in hundredths of a second, so the baseline is at least one tick.
     let resolution = 100.0 * 0.01 / span.as_secs_f64();
     let floor_percent = percent(before.1, after.1).max(resolution);
     let memory = (resident_mib(bare.pid())?, resident_mib(gavel.pid())?);
@@ -67,9 +68,10 @@ pub(super) fn wait_for_self_tests(server: &Server) -> anyhow::Result<()> {
     anyhow::bail!("self-tests did not end within five minutes")
 }
 
-/// Waits until a server has done what it put off, so that a floor has the CPUs to itself. A quick bench does not wait.
+/// Waits until a server has finished its deferred work, so that the baseline has the CPUs to
+/// itself. A quick run does not wait.
 pub(super) fn await_rest(server: &Server, output: &Output) -> anyhow::Result<()> {
-    /// Longer than the store waits before it gives sled the last commits.
+    /// Longer than the store's delay before it writes the last commits to sled.
     const QUIET: Duration = Duration::from_millis(700);
     /// The kernel counts user and system time in hundredths of a second each.
     const NOISE_MS: f64 = 20.0;

@@ -1,5 +1,6 @@
-//! `interactive`: 10,000 questions and answers of two bytes between two programs on one CPU: between two sandboxes, and with
-//! the recorder of transcripts in between. The floor is the same two programs joined by a bare pair of pipes.
+//! `interactive`: 10,000 two-byte exchanges between two programs on one CPU. It is measured between
+//! two sandboxes, with and without the transcript recorder. The baseline is the same two programs
+//! connected by a pair of pipes.
 
 use anyhow::Context;
 use sandboxes::bench::{compile_talk, dialogues};
@@ -12,7 +13,7 @@ use super::figures::{Figure, Output, median, percentile};
 const EXCHANGES: u32 = 10_000;
 const ROUNDS: u32 = 20;
 
-/// Measures the native wall.
+/// Measures the native sandbox backend.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let talk = compile_talk(dir.path()).context("failed to compile the measured program")?;

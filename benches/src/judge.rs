@@ -1,5 +1,6 @@
-//! `judge`: submissions per second over HTTP to verdict, a cached C program and 10 testcases on every CPU; against ten bare
-//! spawns per submission on the same CPUs and nothing else.
+//! `judge`: submissions per second from HTTP request to verdict, for a cached C program with 10
+//! testcases, using every CPU. The baseline is ten bare process spawns per submission on the same
+//! CPUs.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -19,7 +20,8 @@ const ROUNDS: usize = 5;
 const SUBMISSIONS: u32 = 400;
 const SENDERS: usize = 8;
 const ONE_AT_A_TIME: usize = 20;
-/// Between two questions for a verdict: each takes time from the judge, and hundreds are judged meanwhile.
+/// The polling interval for verdicts. Each poll takes CPU time from the judge, and hundreds of
+/// submissions are judged between polls.
 const PAUSE: Duration = Duration::from_millis(20);
 const TESTCASES: f64 = problems::SUM_TESTCASES as f64;
 
@@ -28,7 +30,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     problems::write_sum(&dir.path().join("problems"))?;
     let programs =
-        Programs::compile(dir.path()).context("failed to compile the floor's program")?;
+        Programs::compile(dir.path()).context("failed to compile the baseline program")?;
     let gavel = Server::gavel(dir.path(), problems::OPEN_ADMISSION)?;
     if output.divisor == 1 {
         super::idle::wait_for_self_tests(&gavel)?;
@@ -45,7 +47,7 @@ async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> an
         spawners.push(Floor::start(Slot { index: cpu, cpu }, &programs.nothing)?);
     }
     let submissions = (SUBMISSIONS / output.divisor) as usize;
-    // the first one compiles
+    // The first submission compiles the program.
     judge_all(gavel.address, 1).await?;
     judge_all(gavel.address, submissions / 2).await?;
     let (mut floors, mut figures) = (Vec::new(), Vec::new());
@@ -98,7 +100,7 @@ pub(super) async fn judge_all(address: SocketAddr, number: usize) -> anyhow::Res
     Ok(number as f64 / begin.elapsed().as_secs_f64())
 }
 
-/// Submits one at a time and waits for its verdict; milliseconds each.
+/// Submits one program at a time and returns the milliseconds to each verdict.
 async fn one_at_a_time(address: SocketAddr, number: usize) -> anyhow::Result<Vec<f64>> {
     let mut latencies = Vec::with_capacity(number);
     for _ in 0..number {

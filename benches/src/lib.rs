@@ -1,7 +1,9 @@
-//! `gavel bench`: measured numbers, floor and figure in one run, alternating. A file per bench; `command.rs` lists them, and
-//! docs/reference/benchmarks.md says what each floor is.
+//! The benchmarks of `gavel bench`. Each measures Gavel and a baseline alternately in the same run.
+//! There is one file per benchmark. `command.rs` lists them, and docs/reference/benchmarks.md
+//! describes each baseline.
 //!
-//! The program that calls [`run`] is `gavel` itself: servers that are measured are further processes of the same program.
+//! [`run`] is called by `gavel` itself, and the measured servers are child processes of the same
+//! executable.
 
 #![forbid(unsafe_code)]
 

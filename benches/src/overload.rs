@@ -1,5 +1,6 @@
-//! `overload`: for two minutes one tenant sends ten times what the judge can do, beside nine that use a tenth of it together. It fails when
-//! one of the nine is refused, or something that was accepted gets no verdict.
+//! `overload`: for two minutes, one tenant sends ten times the judge's capacity, while nine others
+//! together use a tenth of it. The benchmark fails if one of the nine is refused or an accepted
+//! submission gets no verdict.
 
 use std::collections::HashSet;
 use std::net::SocketAddr;
@@ -23,14 +24,14 @@ const SOURCE: &str = r#"#include <stdio.h>
 #include <time.h>
 int main(void) { long a, b; scanf("%ld %ld", &a, &b); while (clock() < 5000) {} printf("%ld\n", a + b); }"#;
 
-/// When the flood was answered, and with which id or `Retry-After`.
+/// The time of a response to the flooding tenant, and its submission id or `Retry-After`.
 type Answer = (Instant, Result<String, f64>);
 
-/// Measures the small ones alone, then beside the flood.
+/// Measures the small tenants alone, then during the flood.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     problems::write_sum(&dir.path().join("problems"))?;
-    // As for the key of a service: only shedding stands against it.
+    // As with a service's API key, only load shedding limits the flood.
     let server = Server::gavel(dir.path(), &["admission.user_bucket.burst=1000000000"])?;
     idle::wait_for_self_tests(&server)?;
     let length = Duration::from_secs(120) / output.divisor.min(4);
@@ -122,7 +123,7 @@ async fn small_ones(
         .collect())
 }
 
-/// One connection of the flood, which takes no notice of what it is told.
+/// Runs one connection of the flood, which ignores refusals and `Retry-After`.
 async fn flood(
     address: SocketAddr,
     first: u32,
@@ -151,7 +152,8 @@ async fn flood(
     Ok(answers)
 }
 
-/// How many refusals were followed by a `202`, and how many of these had named its time within a fifth or a second.
+/// Returns the number of refusals that were followed by a `202`, and how many of them predicted its
+/// time to within 20% or one second.
 fn honesty(answers: &[Answer]) -> (f64, f64) {
     let (mut next, mut refused, mut right) = (None, 0.0, 0.0);
     for (at, answer) in answers.iter().rev() {
@@ -168,7 +170,7 @@ fn honesty(answers: &[Answer]) -> (f64, f64) {
     (refused, right)
 }
 
-/// Waits for the verdicts of the flood: how many were accepted, and how many have one.
+/// Waits for the flood's verdicts. Returns the numbers of accepted and of judged submissions.
 async fn all_judged(address: SocketAddr, answers: &[Answer]) -> anyhow::Result<(f64, f64)> {
     let accepted = Vec::from_iter(answers.iter().filter_map(|(_, it)| it.as_ref().ok()));
     let (mut connection, mut judged) = (Connection::open(address).await?, HashSet::new());

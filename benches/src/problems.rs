@@ -4,16 +4,16 @@ use std::path::Path;
 
 use anyhow::Context;
 
-/// Its id.
+/// The problem's id.
 pub(super) const SUM: &str = "benchsum";
 
 /// An accepted solution in C.
 pub(super) const SUM_SOURCE: &str = "#include <stdio.h>\n\nint main(void) {\n    long a, b;\n    if (scanf(\"%ld %ld\", &a, &b) != 2)\n        return 1;\n    printf(\"%ld\\n\", a + b);\n    return 0;\n}\n";
 
-/// How many testcases it has.
+/// The number of testcases.
 pub(super) const SUM_TESTCASES: usize = 10;
 
-/// Its memory limit.
+/// The memory limit.
 pub(super) const MEMORY_MIB: u64 = 256;
 
 /// Settings under which nothing is refused.
@@ -30,13 +30,13 @@ pub(super) fn write_sum(dir: &Path) -> anyhow::Result<()> {
     write(dir, SUM, SUM_TESTCASES)
 }
 
-/// The same problem with another id and so many testcases.
+/// Writes the same problem with another id and number of testcases.
 pub(super) fn write(dir: &Path, id: &str, testcases: usize) -> anyhow::Result<()> {
     let sum = |case| (format!("{case} {}\n", case * 7), format!("{}\n", case * 8));
     write_cases(dir, id, 1, (1..=testcases).map(sum))
 }
 
-/// A problem with this time limit, and these inputs and answers.
+/// Writes a problem with the given time limit, inputs and answers.
 pub(super) fn write_cases(
     dir: &Path,
     id: &str,

@@ -1,4 +1,5 @@
-//! `runs`: small C++ programs over `POST /api/v1/runs?wait=`, against compiling and spawning them bare, with pipes for input and output.
+//! `runs`: small C++ programs over `POST /api/v1/runs?wait=`. The baseline compiles and spawns them
+//! without a sandbox, with pipes for input and output.
 
 use std::io::Write;
 use std::net::SocketAddr;
@@ -19,15 +20,15 @@ use super::problems;
 const ROUNDS: usize = 5;
 const SOURCE: &str = "#include <iostream>\nint main() { long a, b; std::cin >> a >> b; std::cout << a + b << std::endl; }\n";
 const COMPILE: &str = "-std=gnu++23 -O2 -pipe -static -o program main.cpp";
-/// Requests under way for each CPU: while one runs, others are stored.
+/// The number of requests in flight per CPU, so that some are being stored while one runs.
 const AHEAD: usize = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     New,
-    /// One user's program again and again, as with its tests.
+    /// One user runs the same program repeatedly, as when running its tests.
     Same,
-    /// The same program of another user each time, so that each run has a fresh sandbox.
+    /// A different user runs the same program each time, so each run gets a fresh sandbox.
     OfOthers,
 }
 
@@ -109,7 +110,7 @@ fn compile(dir: &Path, source: &str) -> anyhow::Result<()> {
         .args(COMPILE.split(' '))
         .current_dir(dir)
         .status()?;
-    ensure!(ended.success(), "the floor's program does not compile");
+    ensure!(ended.success(), "the baseline program does not compile");
     Ok(())
 }
 
@@ -128,12 +129,12 @@ pub(super) fn spawn(command: &mut Command) -> anyhow::Result<()> {
     let ended = child.wait_with_output()?;
     ensure!(
         ended.stdout == b"3\n",
-        "the floor's program failed: {ended:?}"
+        "the baseline program failed: {ended:?}"
     );
     Ok(())
 }
 
-/// Does `one` again and again on each of so many CPUs.
+/// Calls `one` repeatedly on each of the given CPUs.
 pub(super) fn bare(
     cpus: usize,
     time: Duration,

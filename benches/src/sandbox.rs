@@ -1,5 +1,6 @@
-//! `sandbox`: a statically linked C program that does nothing, behind the native wall and bare: vfork, exec, wait on the same
-//! CPU from an equally small parent. Also how exactly a CPU limit is enforced, and what a fresh sandbox costs.
+//! `sandbox`: the cost of running an empty, statically linked C program in the native sandbox. The
+//! baseline is vfork, exec and wait on the same CPU from an equally small parent. It also measures
+//! the accuracy of the CPU limit and the cost of a fresh sandbox.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ const SPACED_RUNS: u32 = 100;
 const GAP: Duration = Duration::from_millis(50);
 const LIMIT: Duration = Duration::from_secs(1);
 
-/// Measures the native wall.
+/// Measures the native sandbox backend.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let programs =

@@ -1,5 +1,6 @@
-//! `sessions`: 5,000 WebSocket sessions follow one contest, one event goes to all; against the same broadcast by a bare
-//! actix server. Time runs from the request that causes the event to its receipt by each session.
+//! `sessions`: one event is broadcast to 5,000 WebSocket sessions that follow a contest. The
+//! baseline is the same broadcast by a bare actix server. Latency is measured from the request that
+//! causes the event to its receipt by each session.
 
 use anyhow::bail;
 use serde_json::json;
@@ -72,7 +73,7 @@ async fn compare(
     ))
 }
 
-/// One event to all: who received it, when, and what it was.
+/// Broadcasts one event. Returns the sockets, their latencies and a sample message.
 async fn round(
     sockets: Vec<Socket>,
     connection: &mut Connection,
@@ -89,7 +90,7 @@ async fn round(
     receive_all(sockets, trigger, wanted).await
 }
 
-/// Whether a message is the scoreboard's answer to a new submission.
+/// Whether a message is the scoreboard update for a new submission.
 fn wanted(message: &str) -> bool {
     message.contains(r#""type":"scoreboard""#)
 }

@@ -1,5 +1,6 @@
-//! `siege`: the 99th percentile of a client's requests while somebody else misuses the server, against the same in between. No limit on an
-//! address helps here: the server is open.
+//! `siege`: the 99th percentile of a client's latency while another client abuses the server. The
+//! baseline is the same measurement between attacks. The server is in open mode, so per-address
+//! limits do not help.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,15 +30,15 @@ const STEP: Duration = Duration::from_millis(10);
 enum Misuse {
     /// Connections that send nothing.
     Silent,
-    /// Half a head or half a body, and then a byte every two seconds.
+    /// Half of the headers or half of the body, then one byte every two seconds.
     Slow,
     /// Bodies of 100 MB one after the other, with and without a length, at a gigabit a second.
     Large,
-    /// To submissions that wait, with their positions.
+    /// Subscriptions to queued submissions, including their queue positions.
     Subscriptions,
 }
 
-/// Measures calm and each misuse in turns.
+/// Measures the undisturbed server and each attack alternately.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let length = Duration::from_secs(4) / output.divisor;
     for (case, misuse) in [
@@ -56,7 +57,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         for _ in 0..ROUNDS {
             floors.push(on_this_thread(client(server.address, length))?);
             figures.push(besieged(server.address, misuse, length)?);
-            // Until the server has closed what was left to it.
+            // Wait until the server has closed the remaining connections.
             std::thread::sleep(length / 2);
         }
         output.show(&Figure::new(
@@ -94,7 +95,8 @@ async fn submit(connection: &mut Connection) -> anyhow::Result<String> {
         .to_owned())
 }
 
-/// Connects, submits, reads the submission and cancels it, again and again: the 99th percentile of that.
+/// Repeatedly connects, submits, reads the submission and cancels it. Returns the 99th percentile
+/// of that sequence's duration.
 async fn client(address: SocketAddr, length: Duration) -> anyhow::Result<f64> {
     let (until, mut times) = (Instant::now() + length, Vec::new());
     while Instant::now() < until {
@@ -139,7 +141,7 @@ impl Misuse {
         for step in (0..).take_while(|_| !is_over.load(Ordering::Relaxed)) {
             sleep(STEP).await;
             match self {
-                // The server ends such requests, which is its right.
+                // The server is allowed to close such requests.
                 Self::Slow => streams
                     .iter()
                     .skip(step % 200)

@@ -1,5 +1,6 @@
-//! `trainers`: 256 clients send new Python programs to SandboxFusion's route for five minutes, a connection for each, to a server with its
-//! default settings; against spawning Python bare. Any refusal or wrong outcome ends the bench.
+//! `trainers`: for five minutes, 256 clients send new Python programs to the SandboxFusion route of
+//! a server with default settings, using one connection per program. The baseline spawns Python
+//! without a sandbox. Any refusal or wrong outcome fails the benchmark.
 
 use std::net::SocketAddr;
 use std::process::Command;

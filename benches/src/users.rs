@@ -1,5 +1,5 @@
-//! `users`: a hundred clients for a minute. Each hands in a new program, reads its verdict, and thinks for 3 to 9 seconds. The floors are the
-//! goals.
+//! `users`: a hundred clients for a minute. Each submits a new program, reads its verdict and
+//! pauses for 3 to 9 seconds. The baselines are the target values.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use super::http_load::{drawn, on_this_thread};
 use super::{idle, problems};
 
 const CLIENTS: usize = 100;
-/// The problem of one testcase, which stands for a "Run" button.
+/// A problem with one testcase, which simulates a "Run" button.
 const RUN: &str = "run";
 
 /// Measures with the usual limits.

@@ -1,5 +1,6 @@
-//! `walls`: what one run and one fresh sandbox cost behind each wall that is installed here, against the same program started bare
-//! on the same CPU. A wall that is not installed is named, with the reason: it is not measured, and not forgotten.
+//! `walls`: the cost of one run and of one fresh sandbox with each installed sandbox backend. The
+//! baseline is the same program without a sandbox on the same CPU. A backend that is not installed
+//! is reported with the reason.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use super::figures::{Figure, Output, median, micros, millis, percentile};
 
 const GAP: Duration = Duration::from_millis(50);
 
-/// A wall, how many runs its figures take, and how many fresh sandboxes.
+/// A sandbox backend, with the numbers of runs and of fresh sandboxes to measure.
 struct Candidate {
     name: &'static str,
     make: fn(&Output) -> anyhow::Result<Box<dyn Wall>>,
@@ -24,7 +25,7 @@ struct Candidate {
     fresh: u32,
 }
 
-/// Every wall there is. A new one joins here.
+/// All sandbox backends. Add new ones here.
 const CANDIDATES: &[Candidate] = &[
     Candidate {
         name: "native",
@@ -70,7 +71,7 @@ fn docker(runtime: &str) -> anyhow::Result<Box<dyn Wall>> {
     })?))
 }
 
-/// Measures every wall that is installed.
+/// Measures every installed sandbox backend.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let programs =
@@ -89,7 +90,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
                     &programs,
                     output,
                 ))
-                .with_context(|| format!("failed to measure the wall {}", candidate.name))?,
+                .with_context(|| {
+                    format!("failed to measure the sandbox backend {}", candidate.name)
+                })?,
             Err(error) => {
                 anstream::eprintln!("!! NOT MEASURED: {}: {error:#}", candidate.name);
             }

@@ -1,4 +1,5 @@
-//! `workspaces`: their terminals, their apps, and what they cost judging. `--part` picks one of the three.
+//! `workspaces`: terminals, apps, and the effect of workspaces on judging. `--part` selects one of
+//! the three.
 
 mod apps;
 mod judging;

@@ -1,4 +1,5 @@
-//! Many WebSocket connections that wait for one message each, cheap enough that the server is what is measured.
+//! A WebSocket load client: many connections that each wait for one message. It is cheap enough
+//! that the server dominates the measurement.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -14,7 +15,8 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    /// Opens a WebSocket at `/ws`, sends `subscribe` if given and waits for the first answer to it.
+    /// Opens a WebSocket at `/ws`. If `subscribe` is given, sends it and waits for the first
+    /// response.
     pub(super) async fn open(address: SocketAddr, subscribe: Option<&str>) -> anyhow::Result<Self> {
         let mut stream = TcpStream::connect(address)
             .await

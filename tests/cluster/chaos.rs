@@ -1,7 +1,9 @@
-//! Chaos: thousands of submissions while members, nodes and lines fail at seeded random moments, and at the end nothing is lost.
+//! The chaos test: members, broker nodes and network links fail at seeded random times during
+//! thousands of submissions, and no submission may be lost.
 //!
-//! `deploy/test --chaos [SEED...]` runs it. By itself the test runs one short seed. What it reads from the environment:
-//! `CHAOS_SEED`, `CHAOS_FAULTS` (how many) and `CHAOS_RATE` (submissions per second).
+//! `deploy/test --chaos [SEED...]` runs it. By default, the test runs one short seed. It reads the
+//! environment variables `CHAOS_SEED`, `CHAOS_FAULTS` (the number of faults) and `CHAOS_RATE`
+//! (submissions per second).
 
 mod crew;
 mod crowd;
@@ -23,9 +25,10 @@ use faults::Chaos;
 use random::Random;
 use watcher::Watcher;
 
-/// What kills a judgehost that begins with it.
+/// The marker of a poison submission, which kills any judgehost that starts to judge it.
 const POISON: &str = "aqua tofana";
-/// Until everything accepted has its verdict: the last poison kills seven judgehosts one after the other.
+/// The timeout for all accepted submissions to get a verdict. The last poison submission kills
+/// seven judgehosts in sequence.
 const SETTLING: Duration = Duration::from_secs(400);
 
 fn wanted<T: FromStr>(name: &str, usual: T) -> T {
@@ -63,7 +66,7 @@ fn slow_chaos_loses_nothing_and_judges_nothing_twice() {
     let observed = watcher.stop();
     crowd.report();
     let replica = stand.nothing_lost(&gateways, &crowd.submitted);
-    // An accepted and a judged event for each, and no other: nobody got a second verdict.
+    // Each submission has exactly one accepted and one judged event, so none got a second verdict.
     let all = replica.submissions.len() as u64;
     assert_eq!(replica.last_seq, 2 * all, "events that do not belong here");
     judge_errors(&replica, &crowd.submitted);
@@ -84,7 +87,7 @@ fn slow_chaos_loses_nothing_and_judges_nothing_twice() {
     );
 }
 
-/// Poison, and nothing else, ends in a judge error.
+/// Asserts that exactly the poison submissions end in a judge error.
 fn judge_errors(replica: &crate::stand::replica::Replica, submitted: &Submitted) {
     let all = replica.submissions.iter();
     let errors = all.filter(|(_, whole)| whole["verdict"] == "JE");
@@ -105,7 +108,7 @@ fn judge_errors(replica: &crate::stand::replica::Replica, submitted: &Submitted)
     );
 }
 
-/// Waits until nothing is owed any more.
+/// Waits until no submission is pending.
 fn settle(stand: &Stand, crew: &Crew) {
     let (began, mut told) = (Instant::now(), Instant::now());
     loop {
@@ -124,7 +127,8 @@ fn settle(stand: &Stand, crew: &Crew) {
     eprintln!("settled {:.1?} after the last fault", began.elapsed());
 }
 
-/// Submissions that a gateway knows and that have no verdict; `None` when it does not answer.
+/// Returns the number of submissions without a verdict at a gateway, or `None` if it does not
+/// respond.
 fn pending_at(url: &str) -> Option<usize> {
     let (mut pending, mut before) = (0, String::new());
     loop {

@@ -1,7 +1,9 @@
-//! The failure matrix: every row one test, against the built program, a real broker (`deploy/rabbitmq`) and the native wall.
+//! The failure matrix. Each row is one test against the built program, a real broker
+//! (`deploy/rabbitmq`) and the native sandbox backend.
 //!
-//! A test is named `row_NN_what_happens`. Rows that need minutes or three nodes lie in modules named `slow`. `deploy/test cluster` runs a
-//! choice, with `--full` all but the slow ones; `deploy/test --failures` runs everything and prints the table.
+//! Tests are named `row_NN_what_happens`. Rows that need several minutes or three nodes are in
+//! modules named `slow`. `deploy/test cluster` runs a selection, or all but the slow rows with
+//! `--full`. `deploy/test --failures` runs everything and prints the table.
 
 #[cfg(test)]
 mod broker;

@@ -1,7 +1,9 @@
-//! A cluster of one test: a broker, gateways and judgehosts of the built program, clients, and what everybody must agree on in the end.
+//! The cluster fixture: a broker, gateway and judgehost processes, clients, and the final
+//! consistency checks.
 //!
-//! Tests share one broker and keep apart by the prefix of their topology. Most run alone all the same, because a slot measures
-//! CPU time, and because faults of a broker hit everybody on it; `.config/nextest.toml` names those that need not.
+//! Tests share one broker and are isolated by their topology prefix. Most still run alone, because
+//! slots measure CPU time and a broker fault affects all its users. `.config/nextest.toml` lists
+//! the tests that can run concurrently.
 
 pub(crate) mod broker;
 pub(crate) mod client;
@@ -29,16 +31,16 @@ use wire::Wire;
 /// One test at a time.
 static ALONE: Mutex<()> = Mutex::new(());
 
-/// How long what was accepted may take to its verdict once everything works again.
+/// The timeout for an accepted submission's verdict once all faults are over.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The cluster.
 pub(crate) struct Stand {
     pub(crate) broker: Arc<Broker>,
     pub(crate) topology: Topology,
-    /// Where the gateways are.
+    /// The gateways' addresses.
     pub(crate) directory: Directory,
-    /// Where everything of this test lies.
+    /// The directory for all of this test's files.
     pub(crate) dir: PathBuf,
     shared: bool,
     _temporary: tempfile::TempDir,
@@ -46,7 +48,7 @@ pub(crate) struct Stand {
 }
 
 impl Stand {
-    /// On the broker that the tests share, with a prefix of its own.
+    /// Creates a fixture on the shared broker, with a unique prefix.
     pub(crate) fn new() -> Self {
         let alone = ALONE.lock();
         let mut stand = Self::build(Broker::shared(), alone);
@@ -54,7 +56,7 @@ impl Stand {
         stand
     }
 
-    /// On a broker of its own with these options of `deploy/rabbitmq start`.
+    /// Creates a fixture on its own broker, with these options for `deploy/rabbitmq start`.
     pub(crate) fn with_broker(what: &str, options: &[&str]) -> Self {
         let alone = ALONE.lock();
         Self::build(Arc::new(Broker::own(what, options)), alone)
@@ -80,7 +82,7 @@ impl Stand {
         }
     }
 
-    /// How a member would be started; change it before [`Stand::start`].
+    /// Returns a member's start options, which can be changed before [`Stand::start`].
     pub(crate) fn member(&self, role: &'static str, name: &str) -> Start {
         let secret = self.dir.join("secret");
         let problems = if role == "judgehost" {
@@ -144,30 +146,31 @@ impl Stand {
         member
     }
 
-    /// A stranger's connection to the first node.
+    /// Opens a direct connection to the first broker node.
     pub(crate) fn wire(&self) -> Wire {
         Wire::connect(&self.broker.urls()[0], self.broker.authority())
     }
 
-    /// Submits until it is taken.
+    /// Submits, retrying until a gateway accepts.
     pub(crate) fn submit(&self, program: &client::Program) -> Acknowledged {
         let taken = client::submit_until_taken(&self.directory, 0, program, PATIENCE);
         taken.unwrap_or_else(|| panic!("nobody took {program:?}"))
     }
 
-    /// Waits until every one of these gateways shows the verdict that each of these submissions deserves, then compares all that
-    /// gateways know. Returns what they agree on.
+    /// Waits until every gateway shows the expected verdict for each submission, then compares the
+    /// gateways' replicas. Returns the common state.
     pub(crate) fn all_agree(&self, gateways: &[&Member], taken: &[Acknowledged]) -> Replica {
         agree(gateways, taken, Numbers::Same)
     }
 
-    /// What must hold after every fault: all that was acknowledged has the verdict it deserves, everywhere the same.
+    /// Asserts the invariant after any fault: every acknowledged submission has its expected
+    /// verdict at every gateway.
     pub(crate) fn nothing_lost(&self, gateways: &[&Member], submitted: &Submitted) -> Replica {
         whole(submitted);
         agree(gateways, &submitted.acknowledged, Numbers::Same)
     }
 
-    /// The same after the stream itself was lost.
+    /// Asserts the same after the stream was lost, when the order of events may differ.
     pub(crate) fn nothing_lost_but_order(
         &self,
         gateways: &[&Member],
@@ -180,7 +183,7 @@ impl Stand {
 
 impl Drop for Stand {
     fn drop(&mut self) {
-        // A broker of one's own goes as a whole.
+        // A private broker is removed as a whole.
         if !self.shared || std::thread::panicking() {
             return;
         }
@@ -227,7 +230,7 @@ fn agree(gateways: &[&Member], taken: &[Acknowledged], numbers: Numbers) -> Repl
     }
 }
 
-/// Everything that was offered was taken in, each once.
+/// Asserts that every submission was accepted exactly once.
 fn whole(submitted: &Submitted) {
     assert_eq!(submitted.given_up, 0, "some were never taken in");
     assert!(!submitted.acknowledged.is_empty());
@@ -264,7 +267,7 @@ pub(crate) fn verdict(gateway: &Member, id: &str, patience: Duration) -> String 
     }
 }
 
-/// Waits until something holds.
+/// Polls until a condition holds, and panics on timeout.
 pub(crate) fn until(what: &str, patience: Duration, mut holds: impl FnMut() -> bool) {
     let deadline = Instant::now() + patience;
     while !holds() {

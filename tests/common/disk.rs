@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A small disk of its own.
+/// A small, separate file system.
 pub(crate) struct Disk(tempfile::TempDir);
 
 impl Disk {
@@ -25,7 +25,7 @@ impl Disk {
         self.0.path().join("filler")
     }
 
-    /// Leaves so many bytes.
+    /// Fills the disk until `left` bytes are free.
     pub(crate) fn fill(&self, left: u64) {
         let disk = rustix::fs::statvfs(self.0.path()).unwrap();
         let free = disk.f_bavail * disk.f_frsize;
@@ -34,7 +34,7 @@ impl Disk {
             bytes.len() + usize::try_from(free.saturating_sub(left)).unwrap(),
             0,
         );
-        // The last page may be somebody else's by now.
+        // Another process may have taken the last page by now.
         fs::write(self.filler(), bytes).ok();
     }
 }

@@ -1,4 +1,4 @@
-//! The feed of a server, read as any client would read it.
+//! A client for a server's WebSocket feed.
 
 use std::time::{Duration, Instant};
 
@@ -25,12 +25,12 @@ impl Feed {
         Self::try_connect(base).expect("the server takes WebSocket connections")
     }
 
-    /// Connects, when the server is still there.
+    /// Connects, or returns `None` if the server is gone.
     pub(crate) fn try_connect(base: &str) -> Option<Self> {
         Self::with(base, &[])
     }
 
-    /// Connects with these headers, unless that is refused.
+    /// Connects with these headers, or returns `None` if the server refuses.
     pub(crate) fn with(base: &str, headers: &[(&'static str, &str)]) -> Option<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
@@ -62,7 +62,7 @@ impl Feed {
         self.send(&json!({"type": "subscribe", "payload": {"submissionId": id, "since": since}}));
     }
 
-    /// Follows a submission from its beginning, when the server is still there.
+    /// Follows a submission from the start. Returns `false` if the server is gone.
     pub(crate) fn try_follow_submission(&mut self, id: &str) -> bool {
         let message = json!({"type": "subscribe", "payload": {"submissionId": id, "since": 0}});
         self.send_raw(Message::text(message.to_string())).is_ok()
@@ -79,7 +79,8 @@ impl Feed {
             .unwrap_or_else(|| panic!("no message within {PATIENCE:?}"))
     }
 
-    /// The next message within `patience`: outer `None` when there was none, inner `None` when the connection is closed.
+    /// Returns the next message. The outer `None` means a timeout, and the inner `None` a closed
+    /// connection.
     pub(crate) fn next_within(&mut self, patience: Duration) -> Option<Option<Value>> {
         let deadline = Instant::now() + patience;
         loop {

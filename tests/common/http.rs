@@ -1,10 +1,10 @@
-//! Requests as any client would make them.
+//! An HTTP client for tests.
 
 use std::time::Duration;
 
 use serde_json::Value;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -26,7 +26,7 @@ impl Answer {
             .map(|(_, value)| value.as_str())
     }
 
-    /// Expects a refusal: its status and its code, and the form all refusals have.
+    /// Asserts an error response with this status and code, in the standard error format.
     pub(crate) fn refused(&self, status: u16, code: &str) {
         assert_eq!(self.status, status, "{self:?}");
         let body = self.json();
@@ -114,7 +114,7 @@ impl Client {
     }
 }
 
-/// Makes the request of a line like `GET /healthz`, with JSON unless `body` is null.
+/// Sends a request such as `GET /healthz`, with a JSON body unless `body` is null.
 pub(crate) fn ask(base: &str, line: &str, headers: &[(&str, &str)], body: &Value) -> Answer {
     let (method, path) = line.split_once(' ').unwrap();
     let mut request = ureq::http::Request::builder()

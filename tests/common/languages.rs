@@ -1,5 +1,5 @@
-//! What a server finds out about this machine's languages and prepares for them, kept between tests: it takes minutes of a processor, and
-//! every server of a test would begin with it.
+//! Caches language self-test results and precompiled files between tests. Otherwise, every test
+//! server would spend minutes of CPU time on them.
 
 use std::fs::File;
 use std::io;
@@ -27,14 +27,15 @@ const INPUTS: [&str; 10] = [
     "tests/common/languages.rs",
 ];
 
-/// Gives a server that will have its data in `data` what others found out; who comes first finds out for all.
+/// Copies the cached results into the data directory `data`. The first caller fills the cache.
 pub(crate) fn recall(data: &Path) {
     if data.join("languages").exists() {
         return;
     }
     let kept = kept();
     mirror(&kept.join("languages"), &data.join("languages"), copy).unwrap();
-    // Too large to be copied, and never changed. On another file system the server makes its own.
+    // These files are too large to copy and never change. On another file system, the server
+    // creates its own.
     let prepared = data.join("prepared");
     let link = |from: &Path, to: &Path| std::fs::hard_link(from, to);
     if let Err(error) = mirror(&kept.join("prepared"), &prepared, link) {
@@ -116,7 +117,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     std::fs::copy(from, to).map(drop)
 }
 
-/// Makes the same tree, each file by `bring`.
+/// Recreates a directory tree, using `bring` to transfer each file.
 fn mirror(from: &Path, to: &Path, bring: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
     std::fs::create_dir_all(to)?;
     std::fs::set_permissions(to, from.metadata()?.permissions())?;

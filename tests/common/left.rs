@@ -1,28 +1,29 @@
-//! What servers may leave on the host when they are gone: nothing. Everything of theirs is noted while they live.
+//! Leak checks. Records a server's resources while it runs, and asserts that none remain on the
+//! host after it exits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::walls;
 
-/// Whatever is told to end needs a moment.
+/// The timeout for processes and resources to disappear.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A process: its id, and when it started, because ids are used again.
+/// A process's id and start time. The start time is needed because ids are reused.
 type Process = (u32, u64);
 
-/// What servers of one test have had.
+/// The resources that one test's servers have used.
 #[derive(Default)]
 pub(crate) struct Left {
-    /// Whether they have containers.
+    /// Whether the servers use Docker containers.
     docker: bool,
     servers: BTreeSet<u32>,
     processes: BTreeMap<Process, String>,
-    /// Mounts of the daemon before anything was made.
+    /// The Docker daemon's mounts before the first server started.
     mounts: BTreeSet<String>,
 }
 
-/// Parent and start of a process (proc(5), `stat`); `None` for one that is dead.
+/// Returns a process's parent and start time (proc(5), `stat`), or `None` if it is dead.
 fn stat(pid: u32) -> Option<(u32, u64)> {
     let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let mut after = text.rsplit_once(") ")?.1.split(' ');
@@ -62,20 +63,20 @@ pub(crate) fn descendants(root: u32) -> Vec<(u32, String)> {
     pids.into_iter().map(|pid| (pid, line(pid))).collect()
 }
 
-/// Ends a process that may have ended already.
+/// Kills a process that may already have exited.
 pub(crate) fn kill(pid: u32) {
     let pid = rustix::process::Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
     let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
 }
 
-/// A container of a server: its first process and that one's parent, which is the daemon's for this container.
+/// A server's container: its first process, and that process's parent, the daemon's shim.
 #[derive(Debug)]
 pub(crate) struct Container {
     pub(crate) first: u32,
     pub(crate) shim: u32,
 }
 
-/// The containers that the server with this process has, dead ones with process 0.
+/// Returns the containers of the server with this process id. Dead containers have process id 0.
 pub(crate) fn containers(server: u32) -> Vec<Container> {
     let format = "{{.ID}} {{.Label \"gavel.instance\"}}";
     let filter = "label=gavel.instance";
@@ -96,7 +97,7 @@ pub(crate) fn containers(server: u32) -> Vec<Container> {
     let ids = listed.lines().filter(of_server);
     ids.map(|line| {
         let id = line.split(' ').next().unwrap_or_default();
-        // It may be going.
+        // The container may be disappearing.
         let pid = walls::try_docker(&["inspect", "--format", "{{.State.Pid}}", id]);
         let first = pid.and_then(|pid| pid.parse().ok()).unwrap_or(0);
         let shim = stat(first).map_or(0, |(parent, _)| parent);
@@ -118,7 +119,7 @@ fn mounts() -> BTreeSet<String> {
 }
 
 impl Left {
-    /// Before the first server is started.
+    /// Starts tracking. Call it before the first server starts.
     pub(crate) fn begin(wall: &str) -> Self {
         let docker = wall.starts_with("docker/");
         Self {
@@ -128,13 +129,13 @@ impl Left {
         }
     }
 
-    /// Notes what the server with this process has now.
+    /// Records the current resources of the server with this process id.
     pub(crate) fn note(&mut self, server: u32) {
         self.servers.insert(server);
         let mut roots = vec![server];
         if self.docker {
             let containers = containers(server);
-            // Not of one that is being made: its parent may be anybody.
+            // Skip containers that are being created, whose parent may be any process.
             let shims = containers
                 .iter()
                 .map(|container| container.shim)
@@ -151,7 +152,7 @@ impl Left {
         }
     }
 
-    /// The processes noted that still live.
+    /// Returns the recorded processes that are still running.
     fn alive(&self) -> Vec<String> {
         let lives = |(pid, started): &Process| stat(*pid).is_some_and(|(_, now)| now == *started);
         self.processes
@@ -161,7 +162,7 @@ impl Left {
             .collect()
     }
 
-    /// Waits until every process noted has ended.
+    /// Waits until every recorded process has exited.
     pub(crate) fn no_process(&self, what: &str) {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -174,7 +175,7 @@ impl Left {
         }
     }
 
-    /// Waits until nothing is left of the servers, which have ended.
+    /// Waits until all resources of the stopped servers are gone.
     pub(crate) fn nothing(&self, what: &str) {
         assert!(!self.processes.is_empty(), "{what}: nothing was noted");
         self.no_process(what);
@@ -199,7 +200,7 @@ impl Left {
         now.difference(&self.mounts).cloned().collect()
     }
 
-    /// What is there of one server: control groups, locks, directories, containers, volumes.
+    /// Lists a server's remaining cgroups, locks, directories, containers and volumes.
     fn of(&self, server: u32) -> Vec<String> {
         let mut left = Vec::new();
         for (directory, prefix) in [

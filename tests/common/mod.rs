@@ -1,4 +1,4 @@
-//! The harness: a running server, requests to it, its feed, problem packages to judge against.
+//! The test harness: a running server, HTTP and WebSocket clients, and problem packages.
 
 pub(crate) mod disk;
 pub(crate) mod feed;

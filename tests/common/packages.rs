@@ -1,4 +1,4 @@
-//! Small problem packages and contests of the tests' own.
+//! Small problem packages and contests for tests.
 
 use std::fs;
 use std::path::Path;

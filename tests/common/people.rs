@@ -1,4 +1,4 @@
-//! `gavel admin`, and callers with their proofs.
+//! Helpers for `gavel admin` and for callers with credentials.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -11,7 +11,7 @@ use super::feed::Feed;
 use super::http::{Answer, ask};
 use super::server::GAVEL;
 
-/// The program with the words of a line, and without what is said to the tests.
+/// Builds a `gavel` command from the words of `line`, without the tests' environment variables.
 pub(crate) fn gavel(line: &str) -> Command {
     let mut command = Command::new(GAVEL);
     let others = std::env::vars().filter(|(name, _)| !name.starts_with("GAVEL_"));
@@ -27,19 +27,19 @@ pub(crate) fn try_admin(data: &Path, line: &str) -> Output {
         .unwrap()
 }
 
-/// The same, where it must succeed.
+/// Runs `gavel admin`, which must succeed, and returns its JSON output.
 pub(crate) fn admin(data: &Path, line: &str) -> Value {
     let output = try_admin(data, &format!("{line} --json"));
     assert!(output.status.success(), "{line}: {output:?}");
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-/// Somebody, by the headers that it sends.
+/// A caller, identified by the headers that it sends.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Who(pub(crate) Vec<(&'static str, String)>);
 
 impl Who {
-    /// With the key or the account that `gavel admin` has made.
+    /// Returns a caller with the API key or account that `gavel admin` created.
     pub(crate) fn of(made: &Value) -> Self {
         match ["token", "login", "password"].map(|field| made[field].as_str()) {
             [Some(token), ..] => Self::bearer(token),
@@ -56,7 +56,7 @@ impl Who {
         Self::default().with("authorization", &format!("Basic {pair}"))
     }
 
-    /// With the cookie of a new session of an account; also the line that set it.
+    /// Signs in and returns a caller with the session cookie, and the header that set the cookie.
     pub(crate) fn signed_in(base: &str, made: &Value) -> (Self, String) {
         let login = json!({"name": made["login"], "password": made["password"]});
         let answer = Self::default().send(base, "POST /api/v1/session", &login);
@@ -81,12 +81,12 @@ impl Who {
         ask(base, line, &self.headers(), body)
     }
 
-    /// Reads what is below `/api/v1/`.
+    /// Sends a GET for a path below `/api/v1/`.
     pub(crate) fn get(&self, base: &str, path: &str) -> Answer {
         self.send(base, &format!("GET /api/v1/{path}"), &Value::Null)
     }
 
-    /// Its role, or the code of its refusal.
+    /// Returns the caller's role, or the error code if it is refused.
     pub(crate) fn role(&self, base: &str) -> String {
         let answer = self.get(base, "whoami").json();
         answer["role"]
@@ -96,7 +96,7 @@ impl Who {
             .to_owned()
     }
 
-    /// Hands in a wrong program for `sum`, unless `more` says otherwise.
+    /// Submits a wrong program for `sum`. Fields in `more` override the defaults.
     pub(crate) fn offer(&self, base: &str, more: &Value) -> Answer {
         let mut body = json!({"problem": "sum", "language": "bash", "source": "echo 0"});
         body.as_object_mut()
@@ -105,7 +105,7 @@ impl Who {
         self.send(base, "POST /api/v1/submissions", &body)
     }
 
-    /// The same, where it must be taken: its id.
+    /// Like `offer`, but expects acceptance and returns the id.
     pub(crate) fn submit(&self, base: &str, more: &Value) -> String {
         let answer = self.offer(base, more);
         assert_eq!(answer.status, 202, "{answer:?}");
@@ -124,7 +124,7 @@ impl Who {
     }
 }
 
-/// Expects the server to end a connection because its proof holds no more.
+/// Asserts that the server closes a connection because its credentials are no longer valid.
 pub(crate) fn is_thrown_out(mut feed: Feed) {
     assert_eq!(
         feed.until("error").pop().unwrap()["payload"]["code"],

@@ -1,6 +1,6 @@
-//! Numbers from a seed: SplitMix64, so that a seed says the same on every machine and in every year.
+//! Seeded random numbers. SplitMix64 gives the same sequence on every machine and in every version.
 
-/// The numbers.
+/// A random number generator.
 pub(crate) struct Random(u64);
 
 impl Random {
@@ -16,7 +16,7 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// 0 to 1.
+    /// Returns a number between 0 and 1.
     pub(crate) fn share(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1u64 << 53) as f64
     }

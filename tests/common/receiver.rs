@@ -1,4 +1,4 @@
-//! A receiver of webhooks on loopback, which misbehaves as it is told.
+//! A webhook receiver on loopback with configurable misbehaviour.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -15,7 +15,7 @@ pub(crate) const FAILS: &str =
     "HTTP/1.1 500 Broken\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
 pub(crate) const HANGS: &str = "";
 
-/// A request, and what was answered.
+/// A received request and the response to it.
 #[derive(Clone, Debug)]
 pub(crate) struct Heard {
     pub(crate) line: String,
@@ -36,7 +36,7 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    /// It holds its port, and refuses connections until it `answers`.
+    /// Reserves a port but refuses connections until `answers` is called.
     pub(crate) fn down() -> Self {
         let socket = rustix::net::socket_with(
             AddressFamily::INET,
@@ -62,7 +62,7 @@ impl Receiver {
         format!("http://{}/hook", self.socket.local_addr().unwrap())
     }
 
-    /// Answers with these bytes from now on.
+    /// Responds with these bytes from now on.
     pub(crate) fn answers(&self, answer: &'static str) {
         if self.state.lock().answer.replace(answer).is_some() {
             return;
@@ -77,7 +77,7 @@ impl Receiver {
         });
     }
 
-    /// All that it has given an answer to, once they are so many.
+    /// Waits until `count` requests have received the given response, and returns them.
     pub(crate) fn heard(&self, answer: &str, count: usize) -> Vec<Heard> {
         let began = Instant::now();
         loop {

@@ -1,4 +1,5 @@
-//! A `gavel serve` of one test: its own port, its own data, gone when the test ends.
+//! A `gavel serve` process for one test, with its own port and data. It is removed when the test
+//! ends.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -14,26 +15,27 @@ pub(crate) struct Server {
     child: Child,
     url: String,
     options: Options,
-    // last, so that the data outlives the process
+    // Declared last, so that the data outlives the process.
     dir: tempfile::TempDir,
 }
 
-/// How it is started, besides its port and its data.
+/// The server's start options.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Options {
     /// Directories with problem packages.
     pub(crate) problems: Vec<PathBuf>,
     /// Directories with contests.
     pub(crate) contests: Vec<PathBuf>,
-    /// A directory to start in, with nothing said of problems and contests; else the two above count, also when they are empty.
+    /// A working directory to start in, without flags for problems and contests. If unset, the two
+    /// fields above apply even when they are empty.
     pub(crate) started_in: Option<PathBuf>,
-    /// Where its data lies, when not beside its log.
+    /// The data directory. By default, it is next to the log.
     pub(crate) data: Option<PathBuf>,
     /// `key=value` for `--set`.
     pub(crate) set: Vec<String>,
     /// Environment variables.
     pub(crate) env: Vec<(String, String)>,
-    /// Tries out all languages by itself, as the first server on a machine does; else it knows what another one found.
+    /// Whether the server runs all language self-tests itself instead of using cached results.
     pub(crate) tests_languages: bool,
 }
 
@@ -50,12 +52,13 @@ impl Options {
 }
 
 impl Server {
-    /// Starts one and waits until it listens.
+    /// Starts a server and waits until it listens.
     pub(crate) fn start(options: Options) -> Self {
         Self::try_start(options).unwrap_or_else(did_not_start)
     }
 
-    /// Starts one and waits until it listens. Returns its exit status and its log if it ends first.
+    /// Starts a server and waits until it listens. Returns its exit status and log if it exits
+    /// first.
     pub(crate) fn try_start(options: Options) -> Result<Self, (ExitStatus, String)> {
         let dir = tempfile::tempdir().unwrap();
         if !options.tests_languages {
@@ -75,31 +78,31 @@ impl Server {
         &self.url
     }
 
-    /// Where its data is.
+    /// Returns the data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.options.data(self.dir.path())
     }
 
-    /// Ends it as a power cut would, and waits until it is gone.
+    /// Kills the process and waits for it to exit.
     pub(crate) fn kill(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
     }
 
-    /// Starts it again on the same data, on another port.
+    /// Restarts the server with the same data, on another port.
     pub(crate) fn start_again(&mut self) {
         let (child, url) = spawn(self.dir.path(), &self.options).unwrap_or_else(did_not_start);
         self.child = child;
         self.url = url;
     }
 
-    /// Sends SIGTERM and waits for the end.
+    /// Sends SIGTERM and waits for the process to exit.
     pub(crate) fn terminate(&mut self) -> ExitStatus {
         self.signal(rustix::process::Signal::TERM);
         self.wait(Duration::from_secs(30))
     }
 
-    /// Its process.
+    /// Returns the process id.
     pub(crate) fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -110,7 +113,7 @@ impl Server {
         rustix::process::kill_process(pid, signal).unwrap();
     }
 
-    /// Waits for the end of the process.
+    /// Waits for the process to exit.
     pub(crate) fn wait(&mut self, patience: Duration) -> ExitStatus {
         let deadline = Instant::now() + patience;
         loop {
@@ -126,7 +129,7 @@ impl Server {
         }
     }
 
-    /// What it logged so far.
+    /// Returns the log so far.
     pub(crate) fn log(&self) -> String {
         std::fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
@@ -147,7 +150,7 @@ impl Drop for Server {
     }
 }
 
-/// The flags for problems and contests; where there are none, an empty directory.
+/// Returns the flags for problems and contests, using an empty directory if there are none.
 fn directories(dir: &Path, options: &Options) -> Vec<PathBuf> {
     let empty = dir.join("none");
     std::fs::create_dir_all(&empty).unwrap();
@@ -173,7 +176,7 @@ fn spawn(dir: &Path, options: &Options) -> Result<(Child, String), (ExitStatus, 
         .append(true)
         .open(dir.join("log"))
         .unwrap();
-    // As a service: nobody else may read what it makes, unless it says so.
+    // Use a service's umask, so that files are private unless the server sets their mode.
     let mut command = Command::new("/bin/sh");
     command
         .args(["-c", "umask 077; exec \"$0\" \"$@\"", GAVEL])
@@ -186,7 +189,7 @@ fn spawn(dir: &Path, options: &Options) -> Result<(Child, String), (ExitStatus, 
     for set in &options.set {
         command.args(["--set", set]);
     }
-    // What is said to the tests is no key of the program, which refuses names it does not know.
+    // Remove the tests' own variables, because the program rejects unknown ones.
     let of_tests =
         |name: &String| name.starts_with("GAVEL_TEST_") || name.starts_with("GAVEL_RABBITMQ_");
     for name in std::env::vars().map(|(name, _)| name).filter(of_tests) {

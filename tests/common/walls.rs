@@ -1,4 +1,5 @@
-//! Servers with a single back end, and a check that such a server leaves nothing on the host.
+//! Servers with a single sandbox backend, and a check that such a server leaves nothing on the
+//! host.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,7 +12,8 @@ use super::server::Options;
 /// The image that `deploy/images/build` makes in the daemon of `DOCKER_HOST`.
 const IMAGE: &str = "gavel/languages:latest";
 
-/// Options of a server that judges everything behind `wall`: `native`, `trusted`, `microvm`, `docker/runc` or `docker/runsc`.
+/// Returns options for a server that uses one backend: `native`, `trusted`, `microvm`,
+/// `docker/runc` or `docker/runsc`.
 pub(crate) fn only(wall: &str, problems: &[PathBuf]) -> Options {
     let (pool, mut sets) = match wall {
         "native" => ("container", Vec::new()),
@@ -35,13 +37,14 @@ pub(crate) fn only(wall: &str, problems: &[PathBuf]) -> Options {
     with(problems, sets)
 }
 
-/// Options of a server that compiles in containers of the native back end and runs everything in virtual machines.
+/// Returns options for a server that compiles in the native backend and runs everything in virtual
+/// machines.
 pub(crate) fn compiled_outside(problems: &[PathBuf]) -> Options {
     let mut sets: Vec<String> = microvm()
         .iter()
         .map(|set| format!("pools.microvm.{set}"))
         .collect();
-    // What asks for more than half a CPU goes there, compiled languages anyway.
+    // Work that needs more than half a CPU goes to that pool. Compiled languages do so by default.
     sets.push("pools.cpu_demand=python3=1".to_owned());
     with(problems, sets)
 }
@@ -68,7 +71,8 @@ fn containers(wall: &str) -> Vec<String> {
     ]
 }
 
-/// What `deploy/microvm/build` made: where `GAVEL_MICROVM` says, else where it puts it.
+/// Returns the settings for the output of `deploy/microvm/build`, found at `GAVEL_MICROVM` or in
+/// the default location.
 fn microvm() -> Vec<String> {
     let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join(".cache/microvm");
     let directory = std::env::var_os("GAVEL_MICROVM").map_or(usual, PathBuf::from);
@@ -78,7 +82,7 @@ fn microvm() -> Vec<String> {
         .collect()
 }
 
-/// Asks the daemon of `DOCKER_HOST`.
+/// Runs `docker` against the daemon of `DOCKER_HOST`.
 pub(crate) fn docker(arguments: &[&str]) -> String {
     let output = Command::new("docker").args(arguments).output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
@@ -86,14 +90,15 @@ pub(crate) fn docker(arguments: &[&str]) -> String {
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
-/// Asks it about something that may be gone.
+/// Runs `docker` for an object that may be gone. Returns `None` on failure.
 pub(crate) fn try_docker(arguments: &[&str]) -> Option<String> {
     let output = Command::new("docker").args(arguments).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     output.status.success().then_some(said)
 }
 
-/// Breaks the only pool of the server at `host`: the one at `door` refuses submissions until that works again, and none is lost.
+/// Breaks the only pool of the server at `host`. Asserts that the server that takes submissions
+/// refuses them until the pool recovers, and that none is lost.
 pub(crate) fn break_and_mend(host: &str, door: &str) {
     let anybody = Who::default();
     let plant = |failures: u64| {

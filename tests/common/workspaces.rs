@@ -1,4 +1,4 @@
-//! Workspaces as their clients use them.
+//! Client helpers for workspaces.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ pub(crate) fn make(base: &str, body: &Value) -> String {
     made.json()["id"].as_str().unwrap().to_owned()
 }
 
-/// The workspace, once it has this state.
+/// Waits until a workspace has this state, and returns it.
 pub(crate) fn when(base: &str, id: &str, state: &str) -> Value {
     let began = Instant::now();
     loop {
@@ -32,7 +32,7 @@ pub(crate) fn when(base: &str, id: &str, state: &str) -> Value {
     }
 }
 
-/// A request to the app of a view, as a browser makes it that resolves `*.localhost`.
+/// Sends a request to a workspace's app, like a browser that resolves `*.localhost`.
 pub(crate) fn visit(view: &Value, line: &str, headers: &[(&str, &str)], body: &Value) -> Answer {
     let host = view["url"].as_str().unwrap().split('/').nth(2).unwrap();
     ask(
@@ -43,7 +43,7 @@ pub(crate) fn visit(view: &Value, line: &str, headers: &[(&str, &str)], body: &V
     )
 }
 
-/// Somebody at a terminal.
+/// A client of a workspace's terminal.
 pub(crate) struct Seat {
     pub(crate) feed: Feed,
     pub(crate) id: String,
@@ -65,7 +65,7 @@ impl Seat {
         );
     }
 
-    /// All output up to this.
+    /// Returns all output up to `wanted`.
     pub(crate) fn sees(&mut self, wanted: &str) -> String {
         let mut all = String::new();
         while !all.contains(wanted) {
@@ -83,7 +83,7 @@ impl Seat {
         all
     }
 
-    /// What a shell's command writes.
+    /// Runs a shell command and returns its output.
     pub(crate) fn runs(&mut self, command: &str) -> String {
         self.types(&format!("echo BEG''IN; {command}; echo DO''NE.\n"));
         let all = self.sees("DONE.");

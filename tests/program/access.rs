@@ -23,12 +23,12 @@ struct Site {
 }
 
 impl Site {
-    /// Without accounts so far.
+    /// Starts a server that has no accounts yet.
     fn open(set: &[&str]) -> Self {
         Self::of(tempfile::tempdir().unwrap(), set)
     }
 
-    /// It reads `gavel.toml` of `dir`, if there is one.
+    /// Starts a server that reads `gavel.toml` in `dir`, if it exists.
     fn of(dir: tempfile::TempDir, set: &[&str]) -> Self {
         let [problems, contests] = ["problems", "contests"].map(|name| dir.path().join(name));
         packages::sum(&problems);
@@ -66,7 +66,7 @@ impl Site {
         Self { server, dir }
     }
 
-    /// With accounts, and the tests as its proxy.
+    /// Starts a server with accounts that trusts the tests as its proxy.
     fn proxied(set: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
         make_tenants(&dir.path().join("data"));
@@ -86,7 +86,7 @@ impl Site {
         admin(&self.server.data(), line)
     }
 
-    /// Who the key or the account of this line is.
+    /// Creates the API key or account that `line` describes, and returns its caller.
     fn who(&self, line: &str) -> Who {
         Who::of(&self.admin(line))
     }
@@ -112,7 +112,7 @@ pub(crate) fn until(what: &str, holds: impl Fn() -> bool) {
     }
 }
 
-/// Runs `openssl` in a directory; what it prints.
+/// Runs `openssl` in a directory and returns its output.
 fn openssl(dir: &std::path::Path, line: &str) -> Vec<u8> {
     let output = std::process::Command::new("openssl")
         .args(line.split(' '))

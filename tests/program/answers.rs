@@ -1,4 +1,5 @@
-//! What may be handed in for a problem: answers without a language, in files or an archive, and as much as its package allows.
+//! Submitting answers without a language, as files or an archive, up to the size that the package
+//! allows.
 
 use std::io::Write;
 use std::path::Path;
@@ -15,7 +16,7 @@ use crate::common::server::{GAVEL, Options, Server};
 
 const SUBMISSIONS: &str = "/api/v1/submissions";
 
-/// The problem `sums`, whose two answers are handed in.
+/// Writes the problem `sums`, for which two answers are submitted.
 fn sums(dir: &Path) {
     let package = Package::new(dir, "sums", 64);
     package.testcase("secret/01", "20 22\n", "42\n");
@@ -139,7 +140,7 @@ fn a_package_may_allow_more_than_is_usual() {
     refused(&answer(2 << 20), "source_too_large");
 }
 
-/// Somebody who names no language for a program is told, as ever.
+/// A program without a language is still refused.
 #[test]
 fn a_program_still_needs_its_language() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! Input nobody should send: a 4xx with a stable code each, and the server goes on.
+//! Invalid input gets a 4xx with a stable error code, and the server keeps running.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Packages whose fault shows only when a submission is judged, and the life of a server that is given every bad package.
+//! Packages whose defect shows only during judging, and a server that is given every bad package.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! The program away from its checkout: it has problems of its own until somebody names others.
+//! Outside its checkout, the program uses built-in problems unless others are configured.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Cancelling at every stage of a submission's life: one verdict, and nothing left. `CANCEL_SEED` plays other moments.
+//! Cancelling a submission at any stage gives one verdict and leaks nothing. `CANCEL_SEED` varies
+//! the timing.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -64,7 +65,7 @@ fn until(what: &str, seconds: u64, holds: impl Fn() -> bool) {
     }
 }
 
-/// The answer to cancelling, what is read, and what a watcher sees tell of the same single verdict.
+/// Asserts that the cancel response, a later read and the feed all show the same single verdict.
 fn has_one_verdict(server: &Server, id: &str, answer: &Answer) {
     let view = get(server.url(), &format!("/api/v1/submissions/{id}")).json();
     if answer.status == 200 {
@@ -108,7 +109,7 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
         };
         let files = json!([{"name": name, "content": format!("{source} {round}")}]);
         let body = json!({"problem": problem, "language": language, "files": files});
-        // Several wait for each other's slots, and for one compilation.
+        // Several submissions compete for slots and wait for one compilation.
         let mut ids: Vec<_> = (0..=drawn[0] % 4).map(|_| submit(&server, &body)).collect();
         match (mark, round % 6) {
             (Some(mark), _) => until(mark, 60, || runs(mark)),

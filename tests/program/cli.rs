@@ -1,4 +1,4 @@
-//! The commands that need no server: `judge`, `validate-output`, `doctor`, and mistakes in their use.
+//! The commands that need no server (`judge`, `validate-output`, `doctor`) and their usage errors.
 
 use std::io::Write;
 use std::path::Path;
@@ -19,7 +19,7 @@ fn gavel(args: &[&str], dir: &Path, input: &[u8]) -> Output {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // A program that ends without reading its input is no failure of the test.
+    // The program may exit without reading its input.
     child.stdin.take().unwrap().write_all(input).ok();
     child.wait_with_output().unwrap()
 }
@@ -68,7 +68,7 @@ fn judge_prints_a_table_and_exits_by_the_verdict() {
     );
 }
 
-/// What a shell does with `"$0"` for `gavel`.
+/// Runs a shell script in which `"$0"` is `gavel`.
 fn from_shell(script: &str, dir: &Path) -> Output {
     Command::new("sh")
         .args(["-c", script, GAVEL])
@@ -78,7 +78,8 @@ fn from_shell(script: &str, dir: &Path) -> Output {
         .unwrap()
 }
 
-/// Each class is a file that the runner and the judge hold open while it is collected; a login shell allows few.
+/// The runner and the judge keep each class file open while collecting it, and a login shell has a
+/// low limit on open files.
 #[test]
 fn a_program_of_many_classes_is_judged_under_the_soft_limit_of_a_shell() {
     let dir = workshop();
@@ -90,7 +91,7 @@ fn a_program_of_many_classes_is_judged_under_the_soft_limit_of_a_shell() {
     check(&from_shell(script, dir.path()), 0, "AC: accepted", "");
 }
 
-/// `nohup`, and scripts that start something in the background, ignore signals for it.
+/// `nohup` and scripts that start background jobs make the child ignore some signals.
 #[test]
 fn programs_are_born_with_signals_that_work() {
     let dir = workshop();

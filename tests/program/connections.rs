@@ -1,4 +1,4 @@
-//! Whoever connects and says nothing, and whoever is kept waiting by a pause of the server.
+//! Timeouts for silent clients, and clients that are delayed because the server pauses.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -47,7 +47,7 @@ fn answer(mut stream: TcpStream) -> String {
 fn half_a_request_is_answered_and_closed() {
     let server = impatient();
     let halves = [0, 30].map(|length| connect(&server, &REQUEST[..length]));
-    // One that has spoken may be idle for longer.
+    // A connection that has sent a request may stay idle for longer.
     let mut idle = connect(&server, REQUEST_MORE);
     for half in halves {
         let answer = answer(half);
@@ -80,7 +80,7 @@ fn what_stops_half_way_holds_no_connection() {
     assert_eq!(second.matches("HTTP/1.1 ").count(), 1, "{second}");
 }
 
-/// Their bodies are first looked at when nothing is left to read.
+/// The bodies of pipelined requests are first polled when there is nothing left to read.
 #[test]
 fn requests_behind_each_other_are_answered_and_the_last_is_not_awaited_for_ever() {
     let dir = tempfile::tempdir().unwrap();
@@ -101,7 +101,7 @@ fn requests_behind_each_other_are_answered_and_the_last_is_not_awaited_for_ever(
     assert_eq!(Vec::from_iter(statuses), ["202", "202", "408"], "{answers}");
 }
 
-/// In twice the time that a request may be silent.
+/// The body takes twice as long as the timeout for a silent request.
 #[test]
 fn a_body_that_keeps_coming_is_taken() {
     let server = impatient();

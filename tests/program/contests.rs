@@ -1,4 +1,5 @@
-//! Contests as large as they get: the server answers while everybody submits, and the board is right afterwards.
+//! Very large contests: the server responds while all teams submit, and the scoreboard is correct
+//! afterwards.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -13,7 +14,7 @@ use crate::common::server::{Options, Server};
 const TEAMS: usize = 10_000;
 const CLIENTS: usize = 8;
 
-/// Seconds of submissions: two minutes with `deploy/test --full`.
+/// Returns the seconds for which teams submit. It is two minutes with `deploy/test --full`.
 fn seconds() -> u64 {
     match std::env::var("TEST_FORM").as_deref() {
         Ok("full") => 120,

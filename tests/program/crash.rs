@@ -1,7 +1,7 @@
-//! `kill -9` at seeded moments with 200 submissions in flight: after the restart every `202` ends in exactly one verdict, and a
-//! verdict somebody saw before the crash is the same after it.
+//! `kill -9` at seeded times with 200 submissions in flight. After the restart, every `202` ends in
+//! exactly one verdict, and verdicts that were seen before the crash are unchanged.
 //!
-//! `CRASH_SEED` (default 1) chooses the moments, and `CRASH_MOMENTS` their number.
+//! `CRASH_SEED` (default 1) chooses the times, and `CRASH_MOMENTS` their number.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -58,7 +58,8 @@ fn every_accepted_submission_survives_a_crash_with_one_verdict() {
     let mut random = Moments(seed);
     for moment in 0..moments {
         let delay = Duration::from_millis(random.below(700));
-        // Half of the moments are counted from the first request, half from the last answer: all of them are in flight then.
+        // Half of the kills are timed from the first request. The rest are timed from the last
+        // response, when all submissions are in flight.
         let from = if moment % 2 == 0 {
             From::FirstRequest
         } else {
@@ -89,7 +90,7 @@ fn submit(client: &Client, user: usize) -> Option<String> {
     (answer.status == 202).then(|| answer.json()["id"].as_str().unwrap().to_owned())
 }
 
-/// What a moment is counted from.
+/// The event from which a kill is timed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum From {
     FirstRequest,
@@ -146,7 +147,7 @@ fn one_crash(server: &mut Server, delay: Duration, from: From) {
     }
 }
 
-/// Follows what is accepted, as long as the server lives, and remembers each verdict.
+/// Follows accepted submissions until the server dies, and records each verdict.
 fn watch_until_the_crash(
     url: &str,
     accepted: &Mutex<Vec<String>>,
@@ -184,7 +185,8 @@ fn remember(message: &Value, seen: &Mutex<BTreeMap<String, String>>) {
     }
 }
 
-/// Waits until each of `ids` has its verdict, then reads the whole log again: none may have a second one.
+/// Waits until each of `ids` has its verdict, then reads the whole log again: none may have a
+/// second one.
 fn verdicts(server: &Server, ids: &[String]) -> BTreeMap<String, String> {
     let waited: Mutex<BTreeMap<String, String>> = Mutex::default();
     for some in ids.chunks(TOPICS) {

@@ -95,7 +95,7 @@ impl Site {
         options.with("pools.judging=false")
     }
 
-    /// The status and the body of each response that stored data decides.
+    /// Returns the status and body of each response that depends on stored data.
     fn responses(&self, server: &Server) -> BTreeMap<String, (u16, Value)> {
         let own = self
             .ids

@@ -1,5 +1,6 @@
-//! The same packages with every back end: what the jury handed in gets the same verdict everywhere, testcase by testcase. Needs root, and
-//! what `deploy/test` makes for the stages `docker` and `microvm`; with `deploy/test --full` it is more of the packages.
+//! Jury submissions get the same verdict on every testcase with every sandbox backend. This needs
+//! root and the files that `deploy/test` builds for the stages `docker` and `microvm`.
+//! `deploy/test --full` covers more packages.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,8 +12,8 @@ use crate::common::http::{get, post};
 use crate::common::server::{Options, Server};
 use crate::common::walls;
 
-/// A pass-fail problem, an interactive one, one in two passes with a validator of several files in Python. In the short form one
-/// submission of every verdict and language.
+/// A pass-fail problem, an interactive one, and a two-pass one with a multi-file Python validator.
+/// The short run uses one submission for each verdict and language.
 const SHORT: [(&str, &[&str]); 3] = [
     (
         "hello",
@@ -41,7 +42,8 @@ const SHORT: [(&str, &[&str]); 3] = [
     ),
 ];
 
-/// More problems of the full form: interactive and scored, several validators, large input, deep recursion.
+/// Extra problems for the full run: interactive and scored, several validators, large input, deep
+/// recursion.
 const FULL: [&str; 4] = ["coins", "aquarium", "luggage", "caves"];
 
 fn is_full() -> bool {
@@ -61,7 +63,7 @@ fn language(path: &Path) -> Option<&'static str> {
     }
 }
 
-/// What is handed in: problem and file.
+/// Returns the problem and file of each submission.
 fn submissions() -> Vec<(String, PathBuf)> {
     let of = |problem: &str| problems().join(problem).join("submissions");
     if !is_full() {
@@ -98,7 +100,7 @@ fn submit(server: &Server, problem: &str, path: &Path) -> String {
     answer.json()["id"].as_str().unwrap().to_owned()
 }
 
-/// The verdict, the score, and the verdict of every testcase that was judged; and what it came from.
+/// Returns the verdict, score and testcase verdicts, and the submission that they were taken from.
 fn judged(server: &Server, id: &str) -> (Value, Value) {
     let deadline = Instant::now() + Duration::from_secs(400);
     loop {
@@ -117,7 +119,8 @@ fn judged(server: &Server, id: &str) -> (Value, Value) {
     }
 }
 
-/// Every submission's verdicts on one server; each is judged by the back end that is meant.
+/// Returns every submission's verdicts on one server, and asserts that the intended backend judged
+/// it.
 fn verdicts(
     options: Options,
     wall: &str,
@@ -142,7 +145,7 @@ fn verdicts(
     found
 }
 
-/// Input and files go in, and both streams and a file come out.
+/// Checks that a run receives input and files, and returns both streams and a file.
 fn runs_without_a_problem(server: &Server) {
     let code = "open('b', 'w').write(open('d/a').read()); print(input()); exit('why')";
     let body = json!({"language": "python", "code": code, "stdin": "x", "run_timeout": 60,
@@ -156,7 +159,7 @@ fn runs_without_a_problem(server: &Server) {
     );
 }
 
-/// What `options` make judges as the native back end does.
+/// Asserts that a server with `options` judges like the native backend.
 fn same_as_native(options: Options, wall: &str, submissions: &[(String, PathBuf)]) {
     let native = verdicts(walls::only("native", &[problems()]), "native", submissions);
     let other = verdicts(options, wall, submissions);
@@ -209,7 +212,8 @@ fn docker_runsc_judges_as_the_native_wall() {
 
 #[test]
 fn microvm_judges_as_the_native_wall() {
-    // Compiling in an emulated machine takes its time: in the short form what is in Python, and one program in C.
+    // Compiling in an emulated machine is slow, so the short run uses the Python submissions and
+    // one in C.
     let mut chosen = submissions();
     chosen.retain(|(_, path)| {
         is_full() || language(path) == Some("python3") || path.ends_with("accepted/hello.c")

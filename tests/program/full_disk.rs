@@ -1,4 +1,5 @@
-//! A disk that fills up: what was accepted is judged, nothing new is taken, reading goes on, and all is well when there is room again.
+//! When the disk is full, accepted submissions are judged, new ones are refused and reads still
+//! work. The server recovers when space is freed.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -75,7 +76,7 @@ fn a_disk_that_fills_up_loses_nothing() {
     judged(&server, &late);
     until("it takes more", || submit(&server, sum).status == 202);
     assert!(server.terminate().success());
-    // A start on a full disk waits, and spoils nothing.
+    // A server that starts on a full disk waits and corrupts nothing.
     disk.fill(0);
     let filler = disk.filler();
     let room = std::thread::spawn(move || {

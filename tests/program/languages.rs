@@ -1,4 +1,5 @@
-//! A language is a file: one in a configured directory is offered, tried out and judged in, without building anything.
+//! A language definition in a configured directory is listed, self-tested and usable without
+//! rebuilding.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +9,7 @@ use crate::common::http::{get, post};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
-/// Adding machine: a program is lines of `add` or `say`, and awk plays the machine.
+/// A toy language whose lines are `add` or `say`, interpreted by awk.
 const DEFINITION: &str = r#"
 id = "adder"
 name = "Adding machine"
@@ -94,13 +95,13 @@ fn a_file_in_the_configured_directory_is_a_language() {
     let refused = verdict(&server, "adder", "shout\n").to_string();
     assert!(refused.contains("no such order: shout"), "{refused}");
     assert_eq!(state(&server, "adder"), "on");
-    // A restart knows what the last self-test found, before any could run again.
+    // After a restart, the last self-test result is available before any self-test can run again.
     server.kill();
     server.start_again();
     assert_eq!(state(&server, "adder"), "on");
 }
 
-/// Whether a program of this machine has such an argument.
+/// Whether any process on this machine has this argument.
 fn is_running(argument: &str) -> bool {
     let processes = std::fs::read_dir("/proc").unwrap().flatten();
     let mut lines =
@@ -108,7 +109,7 @@ fn is_running(argument: &str) -> bool {
     lines.any(|line| String::from_utf8_lossy(&line).contains(argument))
 }
 
-/// Somebody who starts a server and thinks better of it waits for no self-test.
+/// Shutdown does not wait for running self-tests.
 #[test]
 fn a_server_ends_at_once_while_it_tries_languages_out() {
     let (dir, mut server) = adder();
@@ -129,7 +130,7 @@ fn a_server_ends_at_once_while_it_tries_languages_out() {
     assert!(!log.contains("ERROR"), "{log}");
 }
 
-/// The line of the log that says that a language is off.
+/// Returns the log line that reports a language as disabled.
 fn logged_off(server: &Server, id: &str) -> Value {
     let log = server.log();
     log.lines()
@@ -138,11 +139,12 @@ fn logged_off(server: &Server, id: &str) -> Value {
         .unwrap_or_else(|| panic!("{id}: {log}"))
 }
 
-/// While a language is tried out it is taken and waits; afterwards everybody is told before they hand anything in.
+/// During a language's self-test, its submissions are accepted and wait. After it fails, they are
+/// refused.
 #[test]
 fn a_language_that_does_not_work_is_refused_where_it_is_handed_in() {
     let (dir, mut server) = adder();
-    // Tried out in the order of their names: these come early.
+    // Self-tests run in name order, so these run early.
     let broken = [
         ("absent", "/usr/bin/awk", "/usr/bin/no-such-awk"),
         ("adds-wrong", "sum += number[i]", "sum -= number[i]"),

@@ -1,5 +1,5 @@
-//! Tests of the whole program: each starts the built binary, talks to it as a user would, and stops it.
-//! One binary, so that the harness is built once and the program is linked once.
+//! Tests of the whole program: each starts the built binary, talks to it as a user would, and stops
+//! it. One binary, so that the harness is built once and the program is linked once.
 
 #[cfg(test)]
 #[path = "../common/mod.rs"]

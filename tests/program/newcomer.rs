@@ -1,5 +1,6 @@
-//! The newcomer's whole path over HTTP and WebSocket: right, wrong, too slow, too hungry, crashing, not compiling; events in
-//! order, resumed from another connection; two teams on a board that moves; a flood that harms nobody else.
+//! A new user's whole workflow over HTTP and WebSocket: each verdict, events in order and resumed
+//! on another connection, two teams on a live scoreboard, and a flood that does not affect other
+//! users.
 
 use std::time::{Duration, Instant};
 
@@ -80,7 +81,7 @@ fn each_program_gets_the_verdict_it_deserves() {
     }
 }
 
-/// What a verdict must rest on.
+/// Checks the evidence that a verdict must have.
 fn evidence(verdict: &str, read: &Value) {
     let runs = read["runs"].as_array().unwrap();
     if verdict == "CE" {
@@ -108,7 +109,7 @@ fn evidence(verdict: &str, read: &Value) {
     let evidence = &last["evidence"];
     match verdict {
         "AC" => assert_eq!(runs.len(), 3),
-        // On a machine that is busy with other things the wall clock runs out first.
+        // On a busy machine, the wall-clock limit is reached first.
         "TLE" if evidence["stopped"] == "wallLimit" => {
             assert!(last["wallMs"].as_f64().unwrap() >= 2_000.0, "{last:#}")
         }
@@ -127,7 +128,7 @@ fn evidence(verdict: &str, read: &Value) {
     }
 }
 
-/// The order events come in.
+/// Checks the order of events.
 fn order(verdict: &str, events: &[Value]) {
     let seqs = seqs(events);
     assert!(seqs.is_sorted_by(|a, b| a < b), "{seqs:?}");
@@ -218,7 +219,7 @@ fn a_flood_is_slowed_down_and_harms_nobody_else() {
     assert_eq!(submit("flood").status, 202, "Retry-After was not honest");
 }
 
-/// The first command anybody types: the file's extension says enough, although several languages read such files.
+/// The file extension is enough to choose a language, even if several languages accept it.
 #[test]
 fn a_file_is_submitted_by_its_extension() {
     let (dir, server) = server("admission.user_bucket.burst=100");

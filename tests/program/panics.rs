@@ -1,4 +1,4 @@
-//! A panic planted into each kind of actor: the work goes on, and the restart can be seen.
+//! A panic is injected into each kind of actor. Work continues and the restart is reported.
 
 use std::time::{Duration, Instant};
 
@@ -58,7 +58,8 @@ fn inject(server: &Server, name: &str, place: &str) -> bool {
     post(server.url(), "/api/v1/system/faults", &body, &[]).json()["hit"] == true
 }
 
-/// Panics `name`, with work under way and a session open for actors that live only as long as those.
+/// Makes the actor `name` panic. A submission and a session are active, because some actors exist
+/// only then.
 fn panic_one(server: &Server, name: &str, place: &str) {
     let before = restarts(server, name);
     let deadline = Instant::now() + Duration::from_secs(30);

@@ -1,4 +1,4 @@
-//! Several pools in one server: where work goes, what happens when a back end breaks, and that budgets hold.
+//! Several pools in one server: placement, backend failures and resource budgets.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,8 @@ use crate::common::server::{GAVEL, Options, Server};
 const PYTHON_RIGHT: &str = "import sys\nprint(sum(map(int, sys.stdin.read().split())))\n";
 const C_RIGHT: &str = "#include <stdio.h>\nint main(void) { int a, b; scanf(\"%d %d\", &a, &b); printf(\"%d\\n\", a + b); return 0; }\n";
 
-/// A server with a container pool and a trusted one, and the problems `sum` (64 MiB), `large` (1200 MiB), `huge` (100 GiB).
+/// A server with a container pool and a trusted one, and the problems `sum` (64 MiB), `large` (1200
+/// MiB), `huge` (100 GiB).
 fn server(more: &[&str]) -> (tempfile::TempDir, Server) {
     let dir = tempfile::tempdir().unwrap();
     packages::sum(dir.path());
@@ -60,7 +61,7 @@ fn judged(server: &Server, id: &str) -> Value {
     read
 }
 
-/// Judges and says verdict, pool, back end and why it is no other pool.
+/// Judges a submission. Returns the verdict, pool, backend and the reason for the placement.
 fn place(server: &Server, user: &str, problem: &str, language: &str) -> [String; 4] {
     let source = if language == "c" {
         C_RIGHT
@@ -122,7 +123,7 @@ fn every_submission_goes_where_the_rule_says_and_the_verdict_tells() {
     );
     check("ada", "sum", "python3", ["AC", "container", "native"], "");
     check("ada", "sum", "c", ["AC", "container", "native"], no_vm);
-    // More than any pool has: refused in clear words, and to staff only.
+    // The problem needs more than any pool has. Only staff see the explanation.
     let done = judged(
         &server,
         &submit(&server, "bob", "huge", "python3", PYTHON_RIGHT),
@@ -224,7 +225,7 @@ fn a_pool_never_uses_more_memory_than_its_budget() {
     }
 }
 
-/// Starts a server that cannot start, and gives what it says.
+/// Starts a server that must fail to start, and returns its error output.
 fn refused(dir: &std::path::Path, text: &str) -> String {
     let file = dir.join("gavel.toml");
     std::fs::write(&file, text).unwrap();
@@ -253,7 +254,7 @@ fn what_a_wall_refuses_names_the_line_to_change() {
     );
     assert!(said.contains("the container pool cannot start"), "{said}");
     assert!(said.contains("pools.container.docker (FILE:3)"), "{said}");
-    // Files that are there and are not what the manifest says.
+    // The files exist but do not match the manifest.
     for name in ["kernel", "initramfs", "root", "manifest.toml", "listing"] {
         std::fs::write(dir.path().join(name), "").unwrap();
     }

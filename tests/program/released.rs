@@ -1,5 +1,5 @@
-//! The data directories that released versions wrote open whole, and every response is what that
-//! version gave. `testdata/released/make` makes the archives.
+//! Data directories of released versions open without loss and give the same responses as in those
+//! versions. `testdata/released/make` creates the archives.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use crate::common::people::{Who, admin};
 use crate::common::server::{Options, Server};
 
-/// Whether `new` has all that `old` has.
+/// Whether `new` contains everything in `old`.
 fn keeps(old: &Value, new: &Value) -> bool {
     match (old, new) {
         (Value::Object(old), Value::Object(new)) => old
@@ -32,7 +32,7 @@ fn the_store_of_version_0_1_0_opens_whole() {
     opens_whole("d1dcec2");
 }
 
-/// Also after a backup that is taken before the new version has opened it.
+/// Checks one version's data, also after a backup that is taken before the new version opens it.
 fn opens_whole(commit: &str) {
     let dir = tempfile::tempdir().unwrap();
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released");

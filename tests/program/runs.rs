@@ -1,4 +1,5 @@
-//! Runs without a problem, and all that stands on them: batches, webhooks, the APIs of other judges.
+//! Runs without a problem, and the features built on them: batches, webhooks and the compatible
+//! APIs.
 
 mod batches;
 mod judge0;
@@ -48,7 +49,8 @@ impl Open {
         self.ask(&format!("GET {path}")).json()
     }
 
-    /// The ids of a batch of `runs` or `submissions`, all taken.
+    /// Submits a batch of `runs` or `submissions`, which must all be accepted, and returns their
+    /// ids.
     fn batch(&self, kind: &str, items: impl IntoIterator<Item = Value>) -> Vec<String> {
         let answer = self
             .post(
@@ -89,7 +91,7 @@ fn merged(mut usual: Value, more: &Value) -> Value {
     usual
 }
 
-/// The rows of a table: values of JSON, `N` for each.
+/// Parses a table with `N` JSON values per row.
 fn rows<const N: usize>(table: &str) -> Vec<[Value; N]> {
     let all: Vec<Value> = serde_json::Deserializer::from_str(table)
         .into_iter()
@@ -100,7 +102,7 @@ fn rows<const N: usize>(table: &str) -> Vec<[Value; N]> {
         .collect()
 }
 
-/// Expects what `wanted` names; a text that begins with `~` has to be contained.
+/// Asserts the fields in `wanted`. A string that starts with `~` matches as a substring.
 #[track_caller]
 fn has(found: &Value, wanted: &Value) {
     fn fits(found: &Value, wanted: &Value) -> bool {

@@ -1,4 +1,4 @@
-//! Starting, answering, stopping.
+//! Starting the server, serving requests and shutting down.
 
 use std::time::{Duration, Instant};
 
@@ -42,7 +42,7 @@ fn a_server_starts_answers_and_drains_on_sigterm() {
     assert!(server.terminate().success());
 }
 
-/// The names of a process's threads whose niceness is not 0, each with its own.
+/// Returns the name and niceness of each thread of a process whose niceness is not 0.
 fn threads_with_niceness(pid: u32) -> Vec<String> {
     let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
     let stats =

@@ -1,4 +1,4 @@
-//! WebSocket sessions: who may open one, what ends one, how many there are.
+//! WebSocket sessions: access, causes of disconnection and limits.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! What keeps a server from starting is said in one line, before anything runs that would have to be ended; and what a newcomer is told
-//! when it has started.
+//! Start-up messages. A start-up error is reported in one line, before anything that needs a
+//! shutdown has started. A successful start prints guidance for new users.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -13,7 +13,7 @@ fn gavel(dir: &Path, args: &[&str]) -> Output {
     command.current_dir(dir).output().unwrap()
 }
 
-/// The lines on stderr of a program that ended with our own failure.
+/// Returns the stderr lines of a process that exited with Gavel's own failure status.
 fn refusal(output: &Output) -> Vec<String> {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(2), "{said}");
@@ -62,7 +62,8 @@ fn a_data_directory_in_use_is_named() {
     assert_eq!(said, [&expected]);
 }
 
-/// What `deploy/run` hands the server's output to, once it has been given this.
+/// Starts the filter that `deploy/run` pipes the server's output to, and writes the given text to
+/// it.
 fn greeter(said: &str) -> Child {
     let greeter = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/greet"))
         .arg("./gavel")

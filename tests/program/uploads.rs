@@ -1,4 +1,5 @@
-//! Problem packages over HTTP: uploaded, judged with, replaced, verified, deleted, and refused when they break a rule.
+//! Problem packages over HTTP: uploaded, judged with, replaced, verified, deleted, and refused when
+//! they break a rule.
 
 use std::fs;
 use std::path::Path;
@@ -124,7 +125,7 @@ fn an_archive_names_its_problem_by_query_file_or_directory() {
     );
     assert_eq!(answer.json()["id"], "formed", "{answer:?}");
 
-    // Archives of different problems often have folders of one name.
+    // Archives of different problems often have the same directory name.
     let other = zipped(&dir.path().join("sum"), "inside/");
     let same = post_bytes(server.url(), PROBLEMS, &other, ZIP, &named).json();
     assert!(!same["warnings"].to_string().contains("replaces"), "{same}");
@@ -174,7 +175,7 @@ fn what_is_no_package_is_refused_with_file_and_rule_and_the_server_goes_on() {
     json.refused(415, "unsupported_media_type");
     let foreign = [("Origin", "https://evil.example")];
     post_bytes(server.url(), PROBLEMS, b"", ZIP, &foreign).refused(403, "forbidden_origin");
-    // What the configuration brought is still there, and not to be deleted.
+    // The configured problem still exists and cannot be deleted.
     delete(server.url(), "/api/v1/problems/sum").refused(409, "problem_not_uploaded");
     let versions = get(server.url(), "/api/v1/problems/sum/versions").json();
     assert_eq!(versions["versions"][0]["source"], "directory");

@@ -1,4 +1,4 @@
-//! `gavel verify` against small packages: what it prints, how it ends, and what it leaves behind.
+//! `gavel verify` on small packages: its output, exit code and leftover files.
 
 mod packages_themselves;
 
@@ -271,7 +271,7 @@ fn a_time_limit_that_is_left_open_is_found_first() {
     shop.submit("time_limit_exceeded/endless.py", SLOW);
     let (code, lines, said) = shop.verify(&["sum"]);
     assert_eq!(code, Some(0), "{lines:#?}\n{said}");
-    // Five times 0.3 s and a little: 1.5 s and more, rounded to whole seconds.
+    // Five times slightly over 0.3 s is at least 1.5 s, which is rounded to whole seconds.
     for name in [
         "accepted/sum.py",
         "accepted/busy.py",
@@ -383,7 +383,7 @@ fn what_may_change_a_verdict_is_said_beside_it() {
     assert!(said.contains("warning: sum/data/secret/a b.in"), "{said}");
 }
 
-/// Once "0 submissions: 0 violated" and an exit code of 0 looked like a package in order.
+/// Judging no submissions must not exit with 0, which would look like a valid package.
 #[test]
 fn nothing_judged_is_no_success() {
     let shop = Workshop::new();
@@ -394,7 +394,8 @@ fn nothing_judged_is_no_success() {
     assert_eq!(shop.verify(&["sum"]).0, Some(2), "none at all");
 }
 
-/// Python's submissions are measured with PyPy where there is one. It is still being tried out when the first of them is judged.
+/// Python submissions are timed with PyPy if it is available. Its self-test is still running when
+/// the first one is judged.
 #[test]
 fn a_missing_pypy_hides_no_broken_promise() {
     let shop = Workshop::new();
@@ -415,7 +416,7 @@ self_test.source = "print(sum(map(int, input().split())))"
     shop.submit("wrong_answer/sum.py", RIGHT);
     shop.submit("run_time_error/three.py", WRONG);
     shop.submit("time_limit_exceeded/sum.py", RIGHT);
-    // One that is not there, one that is no Python, one that ends at once.
+    // A missing program, one that is not Python, and one that exits immediately.
     for program in ["/nowhere/pypy3", "/usr/bin/cat", "/usr/bin/false"] {
         let definition = definition.replace("PROGRAM", program);
         fs::write(shop.path().join("languages/pypy3.toml"), definition).unwrap();
@@ -443,7 +444,7 @@ self_test.source = "print(sum(map(int, input().split())))"
     }
 }
 
-/// Contests keep what their problems share beside them.
+/// Contests keep shared files next to their problems.
 #[test]
 fn links_to_a_named_directory_are_followed() {
     let shop = Workshop::new();

@@ -1,5 +1,6 @@
-//! If a process of a back end, or the server itself, dies in the middle of a run, the work still ends in one verdict, and nothing is left
-//! on the host. Needs root, and what `deploy/test` makes for the stages `docker` and `microvm`.
+//! If a sandbox backend's process or the server dies during a run, the submission still gets one
+//! verdict and nothing is left on the host. This needs root and the files that `deploy/test` builds
+//! for the stages `docker` and `microvm`.
 
 use std::path::Path;
 use std::process::Command;
@@ -14,10 +15,11 @@ use crate::common::packages::Package;
 use crate::common::server::Server;
 use crate::common::walls;
 
-/// Submissions in flight when something dies: at work, and one that waits.
+/// The number of submissions in flight when a process dies. One of them is still queued.
 const IN_FLIGHT: usize = 3;
 
-/// A server whose only pool has `wall`, and the problem `sum` with a minute.
+/// Starts a server whose only pool uses the given backend, with a one-minute limit for the problem
+/// `sum`.
 fn server(wall: &str) -> (tempfile::TempDir, Server) {
     let dir = tempfile::tempdir().unwrap();
     let package = Package::new(dir.path(), "sum", 64);
@@ -28,7 +30,7 @@ fn server(wall: &str) -> (tempfile::TempDir, Server) {
     (dir, server)
 }
 
-/// Computes for two seconds, so that there is a middle of the run.
+/// A program that computes for two seconds, long enough to be interrupted.
 const SLOW: &str = "import sys, time\nwhile time.process_time() < 2: pass\nprint(sum(map(int, sys.stdin.read().split())))\n";
 
 fn submit(server: &Server) -> String {
@@ -38,7 +40,7 @@ fn submit(server: &Server) -> String {
     answer.json()["id"].as_str().unwrap().to_owned()
 }
 
-/// Submits some, and waits until the first of them runs its program.
+/// Submits several programs and waits until the first is running.
 fn in_mid_run(server: &Server) -> Vec<String> {
     let ids: Vec<String> = (0..IN_FLIGHT).map(|_| submit(server)).collect();
     let mut feed = Feed::connect(server.url());
@@ -48,7 +50,7 @@ fn in_mid_run(server: &Server) -> Vec<String> {
     ids
 }
 
-/// Waits for the verdicts, each of which there is one of.
+/// Waits for the verdicts and asserts that each submission has exactly one.
 fn one_verdict(server: &Server, ids: &[String], what: &str) {
     let deadline = Instant::now() + Duration::from_secs(240);
     for id in ids {
@@ -71,10 +73,10 @@ fn one_verdict(server: &Server, ids: &[String], what: &str) {
     assert!(!second, "{what}: a second verdict");
 }
 
-/// What dies, and how: it says which processes it ended.
+/// A fault's name, and a function that injects it and returns the ids of the killed processes.
 type Death = (&'static str, fn(&Server) -> Vec<u32>);
 
-/// Has each of `deaths` happen while submissions are in flight.
+/// Injects each of `deaths` while submissions are in flight.
 fn survives(wall: &str, deaths: &[Death]) {
     let mut left = Left::begin(wall);
     let (_dir, mut server) = server(wall);
@@ -92,7 +94,8 @@ fn survives(wall: &str, deaths: &[Death]) {
     left.nothing(wall);
 }
 
-/// The server itself dies with work under way. What it had dies with it, what that cannot take along goes at the next start.
+/// Kills the server during a run. Its processes must die with it, and the next start must remove
+/// its other resources.
 fn survives_the_server(wall: &str) {
     let mut left = Left::begin(wall);
     let (_dir, mut server) = server(wall);
@@ -108,7 +111,7 @@ fn survives_the_server(wall: &str) {
     left.nothing(wall);
 }
 
-/// Kills what is below the server and has `part` in its name or command line.
+/// Kills the server's descendants that have `part` in their name or command line.
 fn kill_below(server: &Server, part: &str) -> Vec<u32> {
     let found = descendants(server.pid()).into_iter();
     let hit: Vec<u32> = found
@@ -119,7 +122,7 @@ fn kill_below(server: &Server, part: &str) -> Vec<u32> {
     hit
 }
 
-/// Kills every container's first process, or what the daemon has beside each.
+/// Kills each container's first process or its shim.
 fn kill_of_containers(server: &Server, which: fn(&left::Container) -> u32) -> Vec<u32> {
     let found = left::containers(server.pid());
     let hit: Vec<u32> = found.iter().map(which).filter(|pid| *pid > 1).collect();
@@ -146,7 +149,7 @@ fn kill_containerd(_: &Server) -> Vec<u32> {
     hit
 }
 
-/// Away for longer than all attempts at a judgement take.
+/// Kills the daemon and keeps it down for longer than all attempts at a judgement take.
 fn kill_daemon(_: &Server) -> Vec<u32> {
     let pid = daemon();
     left::kill(pid);

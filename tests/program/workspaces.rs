@@ -1,4 +1,4 @@
-//! Servers with profiles and a repository of a test's own.
+//! Servers with test-specific workspace profiles and a repository.
 
 mod apps;
 mod command_line;
@@ -22,7 +22,7 @@ struct Yard {
 }
 
 impl Yard {
-    /// Its directory holds `files`, and is that of its profiles and repositories.
+    /// Starts a server whose directory of profiles and repositories contains `files`.
     fn with(files: &[(&str, &str)], set: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
         shell(dir.path(), "mkdir profiles tools repo");

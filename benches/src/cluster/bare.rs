@@ -1,4 +1,5 @@
-//! The bare client library: what must be paid to move these messages, with no rule of ours and nothing kept on disk here.
+//! The baseline: the bare client library moves the same messages, without Gavel's logic and without
+//! writing to the local disk.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,29 +18,30 @@ use super::client::{confirming, consume, publish};
 use super::producer;
 use super::stand::{Stand, facts, now};
 
-/// A slot that found no job looks again after this.
+/// The polling interval of a slot that found no job.
 const IDLE: Duration = Duration::from_millis(1);
-/// What each hop holds at once, like the intake of a gateway.
+/// The number of messages that each hop holds concurrently, like a gateway's intake.
 const AT_ONCE: u16 = 16;
-/// What is read ahead of the stream, like a replica does.
+/// The number of stream messages to prefetch, like a replica.
 pub(super) const READ_AHEAD: u16 = 1000;
 
-/// Sends one message that nobody confirms.
+/// Publishes one message without a publisher confirm.
 async fn send(channel: &Channel, key: &str, body: &[u8], properties: BasicProperties) {
     let options = BasicPublishOptions::default();
-    // Who waits for it would notice.
+    // The consumer that waits for the message would notice a failure.
     let _ = channel
         .basic_publish("".into(), key.into(), options, body, properties)
         .await;
 }
 
-/// The hops of a submission from the intake to the reply, each on a connection of its own; they end with this.
+/// The hops of a submission from the intake to the reply, each on its own connection. They stop
+/// when this value is dropped.
 pub(super) struct Hops {
     _works: JoinSet<anyhow::Result<()>>,
     _connections: Vec<Connection>,
 }
 
-/// What the hops publish: of the size that ours have.
+/// The payloads that the hops publish. They have the same size as Gavel's.
 #[derive(Clone)]
 struct Contents {
     accepted: Vec<u8>,
@@ -48,7 +50,8 @@ struct Contents {
 }
 
 impl Hops {
-    /// Starts them. Jobs are pulled by so many slots, each with one job at a time; with none the broker pushes them, as many as it likes.
+    /// Starts the hops. Each of the `slots` pulls one job at a time. With zero slots, the broker
+    /// pushes jobs without a limit.
     pub(super) async fn start(stand: &Stand, slots: usize) -> anyhow::Result<Self> {
         let [accepted, judged] = facts();
         let contents = Contents {
@@ -88,7 +91,8 @@ impl Hops {
     }
 }
 
-/// 0: from the intake to the jobs. 1: from the jobs to the facts. 2: from the facts to the replies. 3: the journal is emptied.
+/// One hop. Hop 0 goes from the intake to the jobs, 1 from the jobs to the events, and 2 from the
+/// events to the replies. Hop 3 drains the journal.
 struct Hop {
     topology: Topology,
     contents: Contents,
@@ -127,7 +131,7 @@ impl Hop {
                 own.step(delivery).await?;
                 continue;
             }
-            // As many at once as the broker hands out.
+            // Process as many concurrently as the broker delivers.
             under_way.spawn(async move { own.step(delivery).await });
             while let Some(done) = under_way.try_join_next() {
                 done??;
@@ -172,7 +176,7 @@ impl Hop {
     }
 }
 
-/// About what a reply has.
+/// The approximate size of a reply in bytes.
 const REPLY: usize = 300;
 
 fn is_verdict(delivery: &Delivery) -> bool {
@@ -180,7 +184,7 @@ fn is_verdict(delivery: &Delivery) -> bool {
     kind.is_some_and(|kind| kind.as_str() == producer::JUDGED)
 }
 
-/// Fills the stream of `topology` with so many facts of submissions that were judged.
+/// Fills the stream of `topology` with the given number of events of judged submissions.
 pub(super) async fn fill(
     stand: &Stand,
     topology: &Topology,
@@ -200,7 +204,7 @@ pub(super) async fn fill(
         }
         for confirm in confirms {
             let confirmed = confirm.await?;
-            ensure!(confirmed.is_ack(), "the broker did not store a fact");
+            ensure!(confirmed.is_ack(), "the broker did not store an event");
         }
     }
     connection

@@ -1,4 +1,4 @@
-//! What every user of the bare client library does: channels that confirm, publishing, consuming.
+//! Helpers for the bare client library: confirm channels, publishing and consuming.
 
 use anyhow::ensure;
 use lapin::options::{
@@ -7,7 +7,7 @@ use lapin::options::{
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection, Consumer};
 
-/// A channel that confirms.
+/// Opens a channel with publisher confirms.
 pub(super) async fn confirming(connection: &Connection) -> anyhow::Result<Channel> {
     let channel = connection.create_channel().await?;
     channel
@@ -36,7 +36,7 @@ pub(super) async fn publish(
     Ok(())
 }
 
-/// Begins to consume.
+/// Starts a consumer.
 pub(super) async fn consume(
     connection: &Connection,
     queue: &str,

@@ -1,5 +1,6 @@
-//! Two judgehosts against one, each held to a CPU of its own: submissions per second from the intake to the reply, of a program that works
-//! for a while in the native wall, as those of contests do. Everything else (broker, gateway, producer) runs on the same two CPUs.
+//! Compares two judgehosts with one, each pinned to its own CPU, in submissions per second from the
+//! intake to the reply. The program computes for a while in the native sandbox, as contest programs
+//! do. The broker, the gateway and the producer run on the same two CPUs.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,10 +14,10 @@ use super::stand::Stand;
 
 const ROUNDS: usize = 3;
 const SUBMISSIONS: u32 = 40;
-/// Under way at once: enough that nobody waits for work.
+/// The number of submissions in flight, enough to keep every judgehost busy.
 const WINDOW: usize = 16;
 
-/// Works for 50 ms of its own CPU time in each of the problem's testcases.
+/// A program that uses 50 ms of CPU time on each testcase.
 const SOURCE: &str = "#include <stdio.h>\n#include <time.h>\n\nint main(void) {\n    while (clock() < CLOCKS_PER_SEC / 20) {}\n    long a, b;\n    if (scanf(\"%ld %ld\", &a, &b) != 2)\n        return 1;\n    printf(\"%ld\\n\", a + b);\n    return 0;\n}\n";
 
 pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
@@ -37,7 +38,7 @@ pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Resul
         producer.all(4, WINDOW).await?;
         floors.push(producer.all(number, WINDOW).await?);
         let second = host(stand, &known, other, round).await?;
-        // Who comes compiles the program once.
+        // Warm up: a new judgehost compiles the program once.
         producer.all(8, WINDOW).await?;
         figures.push(producer.all(2 * number, WINDOW).await?);
         drop((first, second));
@@ -47,13 +48,13 @@ pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Resul
     output.show(&Figure::new("cluster", case, "1/s", floor, figure))
 }
 
-/// Lets a server of its own find out which languages work here, so that nobody does so while something is measured.
+/// Runs the language self-tests in a separate server, so that they do not run during a measurement.
 fn test_languages(dir: &Path) -> anyhow::Result<()> {
     let server = Server::gavel(dir, &[])?;
     idle::wait_for_self_tests(&server)
 }
 
-/// A judgehost that knows the languages already, on one CPU.
+/// Starts a judgehost on one CPU, with cached language self-test results.
 async fn host(stand: &Stand, known: &Path, cpu: u32, round: usize) -> anyhow::Result<Server> {
     let name = format!("cpu{cpu}-{round}");
     let data = stand.dir(&name)?;

@@ -1,5 +1,6 @@
-//! From a request to its 202, one at a time, against one confirmed publish of the same message into the same two kinds of queue: our
-//! answer also waits until the message came back through the stream and lies on this machine's disk.
+//! The latency from a request to its 202, one request at a time. The baseline is one confirmed
+//! publish of the same message to the same two kinds of queue. Gavel's response also waits until
+//! the message has returned through the stream and is stored on the local disk.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +15,7 @@ use super::stand::{Stand, facts, now};
 
 const ROUNDS: usize = 5;
 const REQUESTS: u32 = 400;
-/// Until all channels are open and the store has grown warm.
+/// The number of warm-up requests, which open all channels and warm the store.
 const WARM: usize = 50;
 
 pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {

@@ -1,4 +1,5 @@
-//! A judgehost's half as it is, with a judge that says AC at once, or after a while in which its slot is busy.
+//! The real broker side of a judgehost with a stub judge. The stub returns AC immediately, or after
+//! occupying its slot for a given time.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,23 +22,24 @@ use tokio::task::JoinSet;
 use super::stand::{Stand, verdict};
 
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
-/// When nothing says that jobs came.
+/// The polling interval when no notification of new jobs arrives.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// A judgement began.
+/// A notification that a judgement has started.
 pub(super) struct Begun {
     pub(super) submission: SubmissionId,
     pub(super) priority: Priority,
     pub(super) at: Instant,
 }
 
-/// The half; it ends with this.
+/// The stub judgehost. It stops when it is dropped.
 pub(super) struct NoopHost {
     _works: JoinSet<()>,
 }
 
 impl NoopHost {
-    /// Starts one with so many slots; `begun` is told of each judgement. Its outbox is a new one at `outbox`.
+    /// Starts a host with the given number of slots and a new outbox at `outbox`. It notifies
+    /// `begun` of each judgement.
     pub(super) fn start(
         stand: &Stand,
         outbox: PathBuf,
@@ -72,7 +74,7 @@ impl NoopHost {
     }
 }
 
-/// Fetches with a free slot in hand, as the scheduler's pumps do.
+/// Fetches jobs while holding a free slot, as the scheduler's pumps do.
 async fn pump(
     jobs: AmqpJobs,
     free: Arc<Semaphore>,
@@ -97,7 +99,7 @@ async fn pump(
             let _ = tokio::time::timeout(LOOK, wake.notified()).await;
             continue;
         };
-        // Who asked may know enough.
+        // The receiver may already have enough samples and be gone.
         let _ = begun.send(Begun {
             submission: job.submission.id,
             priority: job.submission.priority,

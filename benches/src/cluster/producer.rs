@@ -1,4 +1,5 @@
-//! A producer of another service: orders go into the intake, verdicts come back to its queue.
+//! An external producer. It publishes submissions to the intake and receives verdicts on its reply
+//! queue.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -17,7 +18,7 @@ use uuid::Uuid;
 use super::super::problems;
 use super::client;
 
-/// The type of the message with a verdict, also of the reply.
+/// The message type of a verdict, which replies also use.
 pub(super) const JUDGED: &str = "submission.judged.v1";
 /// The longest wait for the next reply.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -36,7 +37,7 @@ pub(super) struct Producer {
 }
 
 impl Producer {
-    /// One that hands in at `topology`.
+    /// Creates a producer that submits to `topology`.
     pub(super) async fn new(
         url: &str,
         connection: Connection,
@@ -74,13 +75,13 @@ impl Producer {
         })
     }
 
-    /// The same with another program, in C.
+    /// Replaces the submitted program with another C source.
     pub(super) fn of(mut self, source: &str) -> Self {
         self.order["source"] = json!(source);
         self
     }
 
-    /// Hands one in; 0 is the least urgent, 9 the most.
+    /// Submits one program. An `urgency` of 0 is the lowest and 9 is the highest.
     pub(super) async fn submit(&mut self, urgency: u8) -> anyhow::Result<SubmissionId> {
         let submission = SubmissionId(Uuid::now_v7());
         let id = submission.0.to_string();
@@ -129,7 +130,8 @@ impl Producer {
         }
     }
 
-    /// Hands in so many, `window` of them under way at once, and waits for all verdicts; verdicts per second.
+    /// Submits `number` programs with `window` of them in flight, and waits for all verdicts.
+    /// Returns verdicts per second.
     pub(super) async fn all(&mut self, number: usize, window: usize) -> anyhow::Result<f64> {
         let begun = Instant::now();
         for sent in 0..number {

@@ -1,5 +1,6 @@
-//! A new gateway reads the stream from its beginning: facts per second into an empty replica, each group on disk before the next,
-//! against the bare client that reads and acknowledges the same messages and forgets them.
+//! A new gateway replays the stream from the start into an empty replica, writing each group to
+//! disk before the next. The figure is events per second. The baseline is the bare client, which
+//! reads, acknowledges and discards the same messages.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,7 +27,7 @@ const FACTS: u32 = 100_000;
 
 pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
     let facts = (FACTS / output.divisor) as usize;
-    // What the cases before left in both streams does not belong here.
+    // Discard the messages that earlier cases left in both streams.
     for topology in [&stand.topology, &stand.bare] {
         stand.renew_stream(topology).await?;
     }

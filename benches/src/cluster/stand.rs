@@ -1,4 +1,4 @@
-//! The broker, two topologies on it (ours, and one for the bare client), and what is put into them.
+//! The fixture: a broker, one topology for Gavel and one for the bare client, and sample messages.
 
 use std::time::Duration;
 
@@ -22,18 +22,18 @@ use super::super::figures::Output;
 use super::super::problems;
 use super::producer::Producer;
 
-/// The broker of a run.
+/// The broker and topologies of a run.
 pub(super) struct Stand {
     pub(super) broker: Broker,
-    /// Where ours runs.
+    /// Gavel's topology.
     pub(super) topology: Topology,
-    /// Where the bare client runs.
+    /// The bare client's topology.
     pub(super) bare: Topology,
     url: String,
     dir: tempfile::TempDir,
 }
 
-/// Where the broker is.
+/// Returns the broker URL.
 pub(super) fn url(output: &Output) -> anyhow::Result<String> {
     let url = output.amqp.clone().filter(|url| !url.is_empty());
     url.context("bench cluster needs a broker: --amqp URL or GAVEL_BENCH_AMQP; deploy/rabbitmq start makes one and prints its URL")
@@ -59,20 +59,20 @@ impl Stand {
         Ok(stand)
     }
 
-    /// A directory that goes with the stand.
+    /// Creates a directory that is deleted with the fixture.
     pub(super) fn dir(&self, name: &str) -> anyhow::Result<std::path::PathBuf> {
         let dir = self.dir.path().join(name);
         std::fs::create_dir_all(&dir)?;
         Ok(dir)
     }
 
-    /// A connection of the bare client.
+    /// Opens a connection for the bare client.
     pub(super) async fn connect(&self) -> anyhow::Result<Connection> {
         let connected = Connection::connect(&self.url, ConnectionProperties::default()).await;
         connected.context("the bare client could not connect")
     }
 
-    /// A gateway in a process of its own, over HTTP on a free port.
+    /// Starts a gateway process that serves HTTP on a free port.
     pub(super) async fn gateway(&self, name: &str) -> anyhow::Result<Server> {
         let problems = self.dir.path().join("problems");
         let (data, url) = (self.dir(name)?, self.url.clone());
@@ -85,7 +85,7 @@ impl Stand {
         started.await?
     }
 
-    /// A judgehost in a process of its own that may use one CPU.
+    /// Starts a judgehost process that is pinned to one CPU.
     pub(super) async fn judgehost(
         &self,
         name: &str,
@@ -102,12 +102,12 @@ impl Stand {
         started.await?
     }
 
-    /// A producer that hands in at `topology`.
+    /// Creates a producer that submits to `topology`.
     pub(super) async fn producer(&self, topology: &Topology) -> anyhow::Result<Producer> {
         Producer::new(&self.url, self.connect().await?, topology).await
     }
 
-    /// Throws away the jobs that nobody took.
+    /// Discards the jobs that are still queued.
     pub(super) async fn empty_jobs(&self) -> anyhow::Result<()> {
         let connection = self.connect().await?;
         let channel = connection.create_channel().await?;
@@ -121,7 +121,7 @@ impl Stand {
         Ok(())
     }
 
-    /// An empty stream in place of the one that is there.
+    /// Replaces the stream with an empty one.
     pub(super) async fn renew_stream(&self, topology: &Topology) -> anyhow::Result<()> {
         let connection = self.connect().await?;
         let channel = connection.create_channel().await?;
@@ -148,7 +148,7 @@ impl Stand {
     }
 }
 
-/// A submission as gateways make it.
+/// Builds a submission as a gateway would.
 pub(super) fn submission(id: SubmissionId) -> Submission {
     Submission {
         id,
@@ -170,7 +170,7 @@ pub(super) fn submission(id: SubmissionId) -> Submission {
     }
 }
 
-/// The verdict of a judge that does nothing.
+/// Builds the verdict of the stub judge.
 pub(super) fn verdict(judgement: JudgementId, host: &str) -> VerdictReport {
     let now = now();
     VerdictReport {
@@ -200,7 +200,7 @@ pub(super) fn verdict(judgement: JudgementId, host: &str) -> VerdictReport {
     }
 }
 
-/// A fact of a fresh submission: that it was accepted, and its verdict.
+/// Builds the two events of a new submission: its acceptance and its verdict.
 pub(super) fn facts() -> [StreamMessage; 2] {
     let id = SubmissionId(Uuid::now_v7());
     let (of, _) = Envelope::pack(submission(id));
@@ -219,7 +219,7 @@ pub(super) fn facts() -> [StreamMessage; 2] {
     ]
 }
 
-/// Now, by the wall clock.
+/// Returns the current wall-clock time.
 pub(super) fn now() -> Timestamp {
     SystemClock::new().now()
 }

@@ -1,6 +1,9 @@
-//! Submissions per second from the intake over a gateway and a judgehost that judges nothing back to the producer, against the bare
-//! client that moves the same messages over the same hops: with jobs pulled by as many slots, which is how they must be moved, and with
-//! jobs pushed by the broker, which is the fastest way there is and parks urgent jobs behind long ones.
+//! Submissions per second from the intake, through a gateway and a stub judgehost, back to the
+//! producer.
+//!
+//! The baseline is the bare client, which moves the same messages over the same hops in two ways.
+//! In one, the same number of slots pull the jobs, as Gavel must. In the other, the broker pushes
+//! them, which is the fastest way but leaves urgent jobs waiting behind long ones.
 
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ use super::stand::Stand;
 
 const ROUNDS: usize = 3;
 const SUBMISSIONS: u32 = 3000;
-/// Under way at once; more than a gateway takes at once.
+/// The number of submissions in flight. It is more than a gateway processes concurrently.
 const WINDOW: usize = 128;
 const SLOTS: usize = 8;
 

@@ -1,5 +1,6 @@
-//! How long the most urgent submissions wait for a slot while every slot works on the least urgent and many more of those wait. The
-//! floor is how long one such job runs: then a slot is free at last.
+//! The time that top-priority submissions wait for a slot while all slots run lowest-priority jobs
+//! and many more are queued. The baseline is the duration of one such job, after which a slot must
+//! be free.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -12,8 +13,9 @@ use super::super::figures::{Figure, Output, percentile};
 use super::noop_host::{Begun, NoopHost};
 use super::stand::Stand;
 
-/// How many slots, how long each job runs, and how many urgent submissions are timed. With a single slot the 95th percentile comes 5 % of
-/// a job before the slot is free: handing in and pulling have only that.
+/// The number of slots, the duration of each job, and the number of urgent submissions to time.
+/// With a single slot, the submission at the 95th percentile arrives 5% of a job's duration before
+/// the slot is free, so submitting and pulling have only that much time.
 const CASES: [(usize, Duration, u32); 3] = [
     (1, Duration::from_millis(100), 200),
     (1, Duration::from_millis(1000), 60),
@@ -35,7 +37,7 @@ pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Resul
     Ok(())
 }
 
-/// Milliseconds from handing in to the begin of judging.
+/// Returns the milliseconds from each submission to the start of its judging.
 async fn waits(
     stand: &Stand,
     name: &str,
@@ -48,7 +50,7 @@ async fn waits(
     let mut high = stand.producer(&stand.topology).await?;
     let outbox = stand.dir(name)?.join("outbox");
     let _host = NoopHost::start(stand, outbox, slots, work, begun)?;
-    // More than can be judged meanwhile.
+    // Queue more jobs than can be judged during the measurement.
     let gap = (work * 3).min(Duration::from_secs(1));
     let lows = slots * (urgent as usize + 20) * 3;
     for _ in 0..lows {
@@ -59,7 +61,8 @@ async fn waits(
     let mut sent: HashMap<SubmissionId, Instant> = HashMap::new();
     let mut waits = Vec::new();
     for turn in 0..urgent {
-        // Spread evenly over the time that a job runs: of ten moments, one would be the 95th percentile.
+        // Spread the submissions evenly over a job's duration. With only ten offsets, a single one
+        // would decide the 95th percentile.
         let shift = work * (turn * 37 % 100) / 100;
         tokio::time::sleep(gap + shift).await;
         let at = Instant::now();

@@ -1,4 +1,5 @@
-//! The languages without a usual program: each one's self-test, and the commands of its definition without anything prepared.
+//! Trials for the languages that have no typical program. Each uses the language's self-test and
+//! the commands of its definition, with nothing precompiled.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,10 +15,11 @@ use sandboxes::sandbox::{BOX_DIR, Slot, WORK_DIR, Wall};
 use super::trial::{Trial, quoted};
 use crate::problems;
 
-/// The time limit of their problems, seconds: some languages take a whole one to start.
+/// The time limit of these problems in seconds. Some languages take a whole second to start.
 const SECONDS: u32 = 10;
 
-/// Sandboxes in which to find out how each language compiles here.
+/// Creates the sandbox backend that is used to find each language's compile commands on this
+/// machine.
 pub(super) fn wall(catalogue: &Catalogue) -> anyhow::Result<NativeWall> {
     let mut config = NativeConfig::new(RootPlan::default());
     let account = Account {
@@ -28,7 +30,8 @@ pub(super) fn wall(catalogue: &Catalogue) -> anyhow::Result<NativeWall> {
     Ok(NativeWall::new(config)?)
 }
 
-/// Writes a problem for the language's self-test below `dir`; `None` when the language does not work here.
+/// Writes a problem for the language's self-test below `dir`; `None` when the language does not
+/// work here.
 pub(super) async fn trial(
     dir: &Path,
     wall: &NativeWall,
@@ -45,7 +48,7 @@ pub(super) async fn trial(
     let test = &language.self_test;
     let sources = toolchain.single_source(test.source.as_str());
     let plan = toolchain.compile_plan(&sources, &CompileBounds::default())?;
-    // Only the compiled program tells which class is started.
+    // The main class is known only after compiling.
     let mut sandbox = wall.prepare(slot).await?;
     let compiled = compile(&mut *sandbox, &plan).await?.result;
     let compiled = compiled.map_err(|failure| anyhow!("{}: {failure}", language.name))?;
@@ -85,7 +88,7 @@ pub(super) async fn trial(
     }))
 }
 
-/// A command of a sandbox as a line of a shell outside.
+/// Converts a sandbox command to a shell command line for the host.
 fn command(language: &Language, env: &[String], args: &[String]) -> String {
     let env = env.iter().filter_map(|variable| variable.split_once('='));
     let env = env.map(|(name, value)| format!("{name}={}", word(language, value)));
@@ -93,7 +96,7 @@ fn command(language: &Language, env: &[String], args: &[String]) -> String {
     env.chain(args).collect::<Vec<_>>().join(" ")
 }
 
-/// An argument with the places of the script for those of a sandbox.
+/// Replaces the sandbox paths in an argument with the script's paths.
 fn word(language: &Language, argument: &str) -> String {
     let mut word = quoted(argument)
         .replace(BOX_DIR, r#"'"$box"'"#)

@@ -1,4 +1,5 @@
-//! A usual program in each language that `first` measures, and how it is compiled and run without anything prepared.
+//! A typical program for each language that `first` measures, and the commands that compile and run
+//! it with nothing precompiled.
 
 use sandboxes::languages::Catalogue;
 use sandboxes::root::Host;
@@ -8,22 +9,22 @@ use crate::problems;
 
 /// A program that prints the sum of two numbers, and its commands.
 pub(super) struct Program {
-    /// What it is, for people.
+    /// The display name.
     name: &'static str,
     /// The language's id.
     pub(super) language: &'static str,
-    /// What the source is called for the compiler.
+    /// The source file name.
     file: &'static str,
-    /// Its source.
+    /// The source code.
     source: &'static str,
-    /// Compiles it.
+    /// The compile command.
     compile: &'static str,
-    /// Runs it.
+    /// The run command.
     run: &'static str,
 }
 
 impl Program {
-    /// How it is measured.
+    /// Builds the trial that measures this program.
     pub(super) fn trial(&self, catalogue: &Catalogue) -> Trial {
         let path = rust(catalogue).map_or_else(String::new, |rust| format!("PATH={rust}:$PATH"));
         Trial {
@@ -39,7 +40,8 @@ impl Program {
     }
 }
 
-/// The directory of the Rust compiler that sandboxes use, for a shell; under `sudo` the one of rustup is in no search path.
+/// Returns the directory of the Rust compiler that sandboxes use. Under `sudo`, rustup's directory
+/// is not in the shell's `PATH`.
 fn rust(catalogue: &Catalogue) -> Option<String> {
     let language = catalogue.get("rust")?;
     let mut places = language.programs.get("rustc")?.iter();
@@ -49,7 +51,7 @@ fn rust(catalogue: &Catalogue) -> Option<String> {
 
 const CXX: &str = "g++ -x c++ -std=gnu++23 -O2 -pipe -DONLINE_JUDGE -DDOMJUDGE -fmax-errors=50 -I. -o program main.cpp -static";
 
-/// All of them.
+/// All typical programs.
 pub(super) const PROGRAMS: &[Program] = &[
     Program {
         name: "C++, <bits/stdc++.h>",

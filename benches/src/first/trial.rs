@@ -1,32 +1,33 @@
-//! What `first` measures of one program, and its floor: a shell script that compiles it and runs it with all testcases.
+//! One program that `first` measures, and its baseline: a shell script that compiles it and runs it
+//! on all testcases.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 
-/// A program, its problem, and its commands for a shell.
+/// A program, its problem and its shell commands.
 pub(super) struct Trial {
-    /// What it is, for people.
+    /// The display name.
     pub(super) name: String,
     /// The language's id.
     pub(super) language: String,
     /// The problem's id.
     pub(super) problem: String,
-    /// What the source is called for the compiler.
+    /// The source file name.
     pub(super) file: String,
-    /// Its source.
+    /// The source code.
     pub(super) source: String,
-    /// Compiles it. It starts in the source's directory; `../work/out` is there too.
+    /// The compile command. It starts in the source's directory, and `../work/out` exists.
     pub(super) compile: String,
-    /// Runs it.
+    /// The run command.
     pub(super) run: String,
-    /// Compares two files.
+    /// The command that compares two files.
     pub(super) compare: String,
 }
 
 impl Trial {
-    /// Each source on a CPU of its own, all at once.
+    /// Runs the baseline for all sources concurrently, each on its own CPU.
     pub(super) fn by_scripts(&self, dir: &Path, sources: &[String]) -> anyhow::Result<()> {
         std::thread::scope(|scope| {
             let sources = sources.iter().enumerate();
@@ -52,7 +53,8 @@ impl Trial {
             compare,
             ..
         } = self;
-        // Each output has a file of its own: ext4 waits for the disk when one is overwritten, which would raise the floor.
+        // Each output has its own file. Overwriting a file makes ext4 wait for the disk, which
+        // would inflate the baseline.
         let script = format!(
             r#"{compile}
 for input in "$1"/*.in; do
@@ -64,7 +66,8 @@ done"#
         let ended = Command::new("taskset")
             .args(["--cpu-list", &cpu.to_string(), "sh", "-euc", &script, "sh"])
             .arg(testcases)
-            // The toolchains that sandboxes show, and no substitutes that come first in a shell.
+            // Use the same toolchains as the sandboxes, not others that come earlier in the user's
+            // `PATH`.
             .env("PATH", "/usr/bin:/bin:/usr/local/go/bin")
             .current_dir(sources)
             .stdin(Stdio::null())
@@ -82,7 +85,8 @@ done"#
     }
 }
 
-/// A text as one word of a shell, always in single quotes, so that a caller can close them for a variable. `shlex` chooses its quotes.
+/// Quotes text as one shell word. It always uses single quotes, so that a caller can close them to
+/// insert a variable. `shlex` does not guarantee the kind of quotes.
 pub(super) fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }

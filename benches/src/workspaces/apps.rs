@@ -1,4 +1,4 @@
-//! Apps of the bundled profile against its server outside of a sandbox.
+//! Apps of the bundled profile. The baseline is the profile's server outside a sandbox.
 
 use std::net::{SocketAddr, TcpListener};
 use std::process::{Child, Command};

@@ -1,4 +1,5 @@
-//! The loads of `judge` and `sandbox` beside two workspaces that spin, against the same beside two that wait; by turns.
+//! The `judge` and `sandbox` workloads next to two busy workspaces. The baseline, measured
+//! alternately, is the same next to two idle workspaces.
 
 use std::time::Duration;
 

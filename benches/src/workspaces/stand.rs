@@ -1,4 +1,4 @@
-//! A server with workspaces, and what they hold of memory.
+//! The fixture: a server with workspaces, and measurement of their memory use.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ impl Stand {
         Ok(view)
     }
 
-    /// A shell at its first prompt, and its id.
+    /// Opens a shell and waits for its first prompt. Returns its socket and id.
     pub(super) async fn shell(&self) -> anyhow::Result<(Socket, String)> {
         let id = self.ask(&post(ALL, "{}")).await?["id"]
             .as_str()
@@ -57,7 +57,7 @@ impl Stand {
         Ok((socket, id))
     }
 
-    /// The host of an app that is ready.
+    /// Starts an app and returns its host name once it is ready.
     pub(super) async fn app(&self, body: &Value) -> anyhow::Result<String> {
         let own = format!(
             "{ALL}/{}",
@@ -95,7 +95,7 @@ pub(super) fn figure(case: impl Into<String>, unit: &'static str, floor: f64, ou
     Figure::new("workspaces", case, unit, floor, ours)
 }
 
-/// The proportional set sizes of a process and all below it, MiB.
+/// Returns the total proportional set size of a process and its descendants, in MiB.
 pub(super) fn tree_mib(pid: u32) -> f64 {
     let read = |path| std::fs::read_to_string(path).unwrap_or_default();
     let own = read(format!("/proc/{pid}/smaps_rollup").into())

@@ -1,4 +1,4 @@
-//! Terminals against the same shell on a bare PTY behind a bare WebSocket.
+//! Workspace terminals. The baseline is the same shell on a bare PTY behind a bare WebSocket.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -19,10 +19,10 @@ use crate::ws_load::Socket;
 const CHATTER: &str =
     "perl -e '$|=1; $t=(\"x\"x78 .\"\\n\")x125; print $t until select $a,$a,$a,.1'\n";
 
-/// The floor's first, then ours.
+/// The baseline's shells, then Gavel's.
 type Shells = [Vec<(Socket, String)>; 2];
 
-/// For the bare server. The shell ends with its master.
+/// Starts a shell for the bare server. The shell exits when the PTY master is closed.
 pub(crate) fn bare_shell() -> io::Result<AsyncFd<OwnedFd>> {
     let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
     let master = openpt(flags)?;
@@ -105,7 +105,7 @@ pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()
     Ok(())
 }
 
-/// Milliseconds to each prompt.
+/// Opens shells and measures the milliseconds to each prompt.
 async fn open(
     stand: &Stand,
     bare: &Server,
@@ -122,7 +122,7 @@ async fn open(
         let began = Instant::now();
         shells[1].push(stand.shell().await?);
         times[1].push(began.elapsed().as_secs_f64() * 1e3);
-        // For the next spare.
+        // Give the server time to prepare the next spare.
         sleep(Duration::from_millis(120)).await;
     }
     Ok(times)
@@ -141,7 +141,8 @@ pub(super) async fn press((socket, id): &mut (Socket, String), text: &str) -> an
     Ok(())
 }
 
-/// Microseconds, by turns, in lines of fifty keys.
+/// Measures echo latency in microseconds, alternating between the servers, in lines of fifty
+/// keystrokes.
 async fn echoes(shells: &mut Shells, lines: u32) -> anyhow::Result<[Vec<f64>; 2]> {
     let mut times = [Vec::new(), Vec::new()];
     for key in 0..=lines * 50 {

@@ -1,4 +1,4 @@
-//! A broker that takes nothing because it is short of memory or disk.
+//! A broker that blocks publishers because of a memory or disk alarm.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use crate::stand::client::{self, Program};
 use crate::stand::rows::row;
 use crate::stand::{PATIENCE, Stand, until};
 
-/// Ends the alarm also when the test fails: the broker is everybody's.
+/// Clears the alarm even if the test fails, because other tests share the broker.
 struct Alarm<'a>(&'a Stand, [&'static str; 2]);
 
 impl Drop for Alarm<'_> {
@@ -27,12 +27,12 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
     let mut taken: Vec<_> = (0..12)
         .map(|number| stand.submit(&Program::asleep(&format!("number {number}"), 1.5)))
         .collect();
-    // However long the broker's tool takes to start: the host may not work through everything meanwhile.
+    // Freeze the host, so that it cannot finish all jobs while the broker's tool starts.
     host.signal(Signal::STOP);
     stand.broker.ctl(1, &raise);
     let alarm = Alarm(&stand, end);
     host.signal(Signal::CONT);
-    // Admission says so at once, and says when to come back.
+    // Admission refuses immediately and says when to retry.
     let mark = client::random();
     until("the gateway answers 503", Duration::from_secs(20), || {
         let began = Instant::now();
@@ -56,10 +56,11 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
         "{:?}",
         began.elapsed()
     );
-    // Verdicts that are there can be read.
+    // Existing verdicts can still be read.
     let known = client::get(gateway.url(), &format!("/api/v1/submissions/{}", early.id)).unwrap();
     assert_eq!(known.json()["verdict"], "AC");
-    // The host ends what it has begun and begins no more than its outbox may hold: something is left in the queue for good.
+    // The host finishes its running jobs and starts only as many as its outbox can hold, so some
+    // jobs stay in the queue.
     let queue = stand.topology.job_queue("container", "normal");
     let mut quiet = (wire.ready(&queue), Instant::now());
     until("nothing is pulled any more", PATIENCE, || {

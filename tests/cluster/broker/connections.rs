@@ -1,4 +1,4 @@
-//! Connections that the broker closes under everybody.
+//! The broker closes the connections of all members.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ fn row_07_no_acknowledgement_goes_to_another_channel() {
     let load = Load::start(&stand.directory, Duration::from_millis(100));
     let mut held = Vec::new();
     for round in 0..3 {
-        // Long enough to be acknowledged after the channel that delivered it is gone.
+        // The job runs long enough to be acknowledged after its delivery channel has closed.
         held.push(stand.submit(&Program::asleep(&format!("round {round}"), 3.0)));
         let ready = stand.topology.job_queue("container", "normal");
         let wire = stand.wire();
@@ -41,7 +41,7 @@ fn row_07_no_acknowledgement_goes_to_another_channel() {
     eprintln!("{republished} verdicts published again, {duplicates} duplicates passed over");
 }
 
-/// Takes the channels of a client's connection out of service, and leaves the connection as it is.
+/// Disables the channels of a client's connection but leaves the connection open.
 const SILENCE: &str = r#"
     [sys:suspend(Channel)
      || Connection <- rabbit_networking:connections(),
@@ -65,7 +65,7 @@ fn row_03_a_replica_that_hears_nothing_attaches_anew() {
     let silenced = SILENCE.replace("NAME", "gavel-gateway@g1/stream");
     let channels = stand.broker.ctl(1, &["eval", &silenced]);
     assert!(channels.contains("ok"), "{channels}");
-    // Nobody asks the one that hears nothing for anything new.
+    // Submit to the other gateway, so that no request reveals the fault to the silenced one.
     let taken = client::submit_until_taken(&stand.directory, 1, &Program::right("after"), PATIENCE);
     stand.all_agree(&[&first, &second], &[taken.unwrap()]);
     assert!(first.metric("gavel_stream_detached_total") >= 1.0);

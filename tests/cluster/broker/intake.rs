@@ -1,4 +1,4 @@
-//! Producers of other services before a full intake.
+//! External producers and a full intake queue.
 
 use lapin::BasicProperties;
 use serde_json::json;
@@ -8,7 +8,7 @@ use crate::stand::rows::row;
 use crate::stand::wire::Answer;
 use crate::stand::{PATIENCE, Stand, until};
 
-/// Messages that the intake holds.
+/// The capacity of the intake queue in messages.
 const FULL: usize = 5000;
 
 #[test]
@@ -18,7 +18,7 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
         "a full intake: the producer sees a nack, what was acknowledged is judged",
     );
     let stand = Stand::new();
-    // Somebody has to declare the queue; then nobody reads it.
+    // Start a gateway to declare the queue, then kill it so that the queue has no consumer.
     let mut gateway = stand.gateway("g1");
     gateway.kill();
     let wire = stand.wire();
@@ -30,7 +30,7 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
     let (mut wrong, mut refused) = (0, 0);
     for number in 0..FULL + 200 {
         let program = Program::right(&format!("order {number}"));
-        // Few can be judged; the others name a problem that nobody has.
+        // Only a few submissions can be judged. The others name an unknown problem.
         let (problem, id) = (
             if number % 250 == 0 { "sum" } else { "nothing" },
             uuid::Uuid::now_v7().to_string(),
@@ -60,7 +60,7 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
             Answer::Returned => panic!("the intake is bound"),
         }
     }
-    // Limits of queues are approximate, but not very.
+    // Queue length limits are approximate, but close.
     let stored = judged.len() + wrong;
     assert!((FULL..FULL + 100).contains(&stored), "{stored} stored");
     assert_eq!(refused, FULL + 200 - stored);
@@ -75,7 +75,7 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
     assert_eq!(wire.ready(&stand.topology.intake()), Some(0));
 }
 
-/// The user of a URL.
+/// Returns the user name in a URL.
 fn user(url: &str) -> String {
     let rest = url.split("//").nth(1).unwrap();
     rest.split(':').next().unwrap().to_owned()

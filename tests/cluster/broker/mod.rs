@@ -1,4 +1,4 @@
-//! Rows of the broker: it ends, it is torn apart, it takes nothing, it loses what it had.
+//! Failure matrix rows for the broker: crashes, partitions, blocked publishers and data loss.
 
 mod alarms;
 mod connections;

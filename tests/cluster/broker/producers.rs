@@ -1,5 +1,5 @@
-//! Producers of other services that wait for a verdict, and what may come between: gateways that die, jobs that are lost, producers that are
-//! started anew, messages that nobody can read.
+//! External producers that wait for a verdict while gateways die, jobs are lost, producers restart
+//! or messages cannot be decoded.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ use crate::stand::client::{self, Program};
 use crate::stand::wire::{Answer, Wire};
 use crate::stand::{PATIENCE, Stand, until};
 
-/// One that submits over the broker.
+/// A client that submits through the broker.
 struct Producer<'a> {
     stand: &'a Stand,
     wire: Wire,
@@ -31,7 +31,7 @@ impl<'a> Producer<'a> {
         }
     }
 
-    /// A queue for replies.
+    /// Declares a reply queue.
     fn queue(&self) -> String {
         let name = format!("gavel.reply.{}.{}", self.user, client::random());
         self.wire.declare(&name, FieldTable::default());
@@ -73,7 +73,8 @@ impl<'a> Producer<'a> {
     }
 }
 
-/// A `202` says that one gateway knows the submission; who follows it may reach another one a moment earlier.
+/// A `202` means that one gateway knows the submission. A subscriber may reach another gateway
+/// before the submission does.
 #[test]
 fn who_follows_a_submission_that_is_still_on_its_way_hears_of_it() {
     let stand = Stand::new();
@@ -111,7 +112,7 @@ fn a_producer_hears_its_verdict_although_the_gateway_that_took_the_order_is_gone
     producer.submit("one", &replies);
     producer.told(&replies, ACCEPTED);
     let _second = stand.gateway("g2");
-    // It is heard of for a while: nobody knows that it is gone when the verdict comes.
+    // The killed gateway still counts as alive for a while, including when the verdict arrives.
     first.kill();
     let _host = stand.judgehost("j1");
     assert_eq!(producer.told(&replies, JUDGED)["verdict"], "AC");
@@ -149,7 +150,7 @@ fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
     assert_eq!(producer.told(&now, ACCEPTED)["repeated"], true);
     let _host = stand.judgehost("j1");
     assert_eq!(producer.told(&now, JUDGED)["verdict"], "AC");
-    // Who asks again is told again.
+    // A repeated request gets the reply again.
     producer.submit("same", &now);
     assert_eq!(producer.told(&now, JUDGED)["verdict"], "AC");
     producer.wire.delete_queue(&now);
@@ -183,7 +184,8 @@ fn orders_are_listed_as_they_came_and_not_by_their_ids() {
     producer.wire.delete_queue(&replies);
 }
 
-/// A property that is no UTF-8: the broker takes it, and the gateway's client library ends the connection over it.
+/// The broker accepts a property that is not UTF-8, but it makes the gateway's client library close
+/// the connection.
 #[test]
 fn a_message_that_cannot_be_decoded_closes_no_gateway() {
     let stand = Stand::new();

@@ -1,4 +1,4 @@
-//! Queues that are of the wrong kind, gone, unbound or full.
+//! Queues that have the wrong type, or are deleted, unbound or full.
 
 use lapin::types::{AMQPValue, FieldTable};
 
@@ -7,7 +7,7 @@ use crate::stand::rows::row;
 use crate::stand::wire::{Answer, Wire};
 use crate::stand::{PATIENCE, Stand, until, verdict};
 
-/// Nobody judges `job.container.normal` with these arguments in `list_queues`.
+/// The `rabbitmqctl` arguments that list each queue's name, type and arguments.
 const LISTED: [&str; 5] = ["--quiet", "list_queues", "name", "type", "arguments"];
 
 #[test]
@@ -49,10 +49,10 @@ fn row_02_no_lasting_queue_is_classic() {
     }
 }
 
-/// Gives every delivery of a queue back until it has none left.
+/// Requeues every delivery of a queue until the queue is empty.
 fn reject_until_gone(wire: &Wire, queue: &str) {
     until("the delivery limit is reached", PATIENCE, || {
-        // Asked on the same channel: what was given back is counted by nobody for a moment.
+        // Check on the same channel, because a requeued message is briefly missing from the counts.
         !wire.give_back(queue)
     });
 }
@@ -64,7 +64,8 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
         "the queue of dead letters is gone: they wait where they were, and arrive",
     );
     let stand = Stand::new();
-    // How long the broker waits until it tries a dead letter again: three minutes, unless it is told before there is a queue.
+    // The broker retries a dead letter after three minutes, unless this is set before the queue is
+    // created.
     let told = "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 3000).";
     stand.broker.ctl(1, &["eval", told]);
     let mut gateway = stand.gateway("g1");
@@ -81,7 +82,7 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
         wire.ready(&quarantine) == Some(1)
     });
     reject_until_gone(&wire, &quarantine);
-    // Nobody can deliver it, and nobody but the broker knows of it.
+    // The dead letter cannot be delivered, and only the broker knows about it.
     let held = format!("{quarantine}\t1");
     until("the broker counts it", PATIENCE, || {
         let what = ["--quiet", "list_queues", "name", "messages"];
@@ -90,9 +91,9 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
     });
     gateway.start_again();
     gateway.ready();
-    // The gateway declares the queue, and ends the job that lies among the dead letters.
+    // The gateway declares the queue and fails the dead-lettered job.
     assert_eq!(verdict(&gateway, &lost.id, PATIENCE * 4), "JE");
-    // Deleted under a gateway that runs, it comes back too.
+    // The queue is also declared again if it is deleted while the gateway runs.
     wire.delete_queue(&dead);
     until("the queue is declared again", PATIENCE, || {
         wire.ready(&dead).is_some()
@@ -143,7 +144,7 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
     let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
     let _host = stand.judgehost("j1");
     let wire = stand.wire();
-    // A queue that is full and says so, beside those that are meant.
+    // Bind an extra queue that is full and rejects publishes.
     let (full, exchange) = (
         format!("{}.full", stand.topology.prefix()),
         stand.topology.exchange(),
@@ -165,7 +166,7 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
     let program = Program::right("one of three says no");
     let reply = client::submit(first.url(), &program, Some(&mark)).unwrap();
     assert_ne!(reply.status, 202, "a nack is no confirm: {reply:?}");
-    // Again with the same key, elsewhere: it is there already.
+    // A retry with the same key at another gateway finds the existing submission.
     let mut taken = None;
     until("it is taken", PATIENCE, || {
         let reply = client::submit(second.url(), &program, Some(&mark)).unwrap();

@@ -1,4 +1,4 @@
-//! A broker of one node that ends and comes back.
+//! A single-node broker that stops and restarts.
 
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ fn row_06_a_broker_that_restarts_loses_nothing() {
     stand.nothing_lost(&[&first, &second], &load.stop());
 }
 
-/// Whoever spreads load asks only those who are ready.
+/// A load balancer only sends requests to gateways that are ready.
 #[test]
 fn gateways_are_ready_to_be_read_while_the_broker_is_away() {
     let stand = Stand::new();

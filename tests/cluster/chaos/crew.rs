@@ -1,4 +1,5 @@
-//! Three gateways and three judgehosts, and for each a thread that starts it again when it is dead, as a service manager would.
+//! Three gateways and three judgehosts. Each has a thread that restarts it when it dies, as a
+//! service manager would.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use super::{POISON, pending_at};
 use crate::stand::Stand;
 use crate::stand::member::Member;
 
-/// Between a death and the start after it.
+/// The delay before a restart.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The members.
@@ -23,7 +24,7 @@ pub(super) struct Crew {
     starters: Mutex<Vec<JoinHandle<()>>>,
 }
 
-/// Whether the dead are started again, and how often that was done.
+/// Whether dead members are restarted, and the number of restarts so far.
 #[derive(Default)]
 struct Starting {
     over: AtomicBool,
@@ -38,7 +39,7 @@ pub(super) struct Post {
 }
 
 impl Post {
-    /// The member, when nobody is about to start or to freeze it.
+    /// Returns the member unless it is being started or frozen.
     pub(super) fn awake(&self) -> Option<MutexGuard<'_, Member>> {
         if self.is_frozen() {
             return None;
@@ -51,7 +52,7 @@ impl Post {
         self.frozen.load(Ordering::Relaxed)
     }
 
-    /// Freezes it for a while; whoever asks meanwhile is told that it is not awake.
+    /// Freezes the member for `time`. Meanwhile, `awake` returns `None`.
     pub(super) fn freeze(self: &Arc<Self>, time: Duration) -> Option<JoinHandle<()>> {
         use rustix::process::Signal;
         let member = self.awake()?;
@@ -68,7 +69,7 @@ impl Post {
 }
 
 impl Crew {
-    /// Starts everybody, and waits until they are ready.
+    /// Starts all members and waits until they are ready.
     pub(super) fn start(stand: &Stand) -> Self {
         let post = |member: Member| {
             member.ready();
@@ -109,7 +110,8 @@ impl Crew {
         &self.judgehosts
     }
 
-    /// What the gateway knows that knows of most submissions without verdict; `None` while one of them does not answer.
+    /// Returns the highest number of pending submissions at any gateway, or `None` if one does not
+    /// respond.
     pub(super) fn pending(&self, stand: &Stand) -> Option<usize> {
         let urls: Vec<String> = stand.directory.lock().values().cloned().collect();
         if urls.len() < self.gateways.len() {
@@ -119,7 +121,7 @@ impl Crew {
         all?.into_iter().max()
     }
 
-    /// All gateways, held.
+    /// Locks and returns all gateways.
     pub(super) fn hold_gateways(&self) -> Vec<MutexGuard<'_, Member>> {
         self.gateways
             .iter()
@@ -127,7 +129,7 @@ impl Crew {
             .collect()
     }
 
-    /// Starts nobody again from now on; how often somebody was.
+    /// Disables restarts and returns how many there were.
     pub(super) fn stop_starting(&self) -> usize {
         self.starting.over.store(true, Ordering::Relaxed);
         for starter in self.starters.lock().drain(..) {
@@ -151,7 +153,7 @@ impl Starting {
             if member.lives() {
                 continue;
             }
-            // The broker may refuse it at this moment; then it is tried again, but it is said.
+            // The broker may refuse the member right now. In that case, log the failure and retry.
             let started = std::panic::catch_unwind(AssertUnwindSafe(|| member.start_again()));
             match started {
                 Ok(()) => drop(self.starts.fetch_add(1, Ordering::Relaxed)),

@@ -1,5 +1,5 @@
-//! Clients that submit real programs all the while, one in a hundred of them poison, and try again elsewhere with the same key until
-//! they have an answer.
+//! Clients that continuously submit real programs, 1% of which are poison. They retry at other
+//! gateways with the same idempotency key until they get a response.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,36 +14,37 @@ use crate::stand::client::{Acknowledged, Program, Reply, impatient, random, subm
 use crate::stand::load::Submitted;
 use crate::stand::member::Directory;
 
-/// Enough that those who wait for a frozen gateway do not quiet the rest.
+/// Enough clients that the load continues while some wait for a frozen gateway.
 const CLIENTS: usize = 24;
-/// Then a client asks another gateway; the first may have taken the submission all the same.
+/// The timeout of one request, after which a client tries another gateway. The first gateway may
+/// still have accepted the submission.
 const IMPATIENCE: Duration = Duration::from_secs(5);
-/// Between two tries.
+/// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(100);
-/// How long a client tries until it gives up, which must not happen.
+/// The total time for which a client retries. It must never run out.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// One in so many kills whoever judges it.
+/// The fraction of submissions that kill their judgehost.
 const POISONOUS: f64 = 0.01;
 
-/// Ids that gateways have answered for.
+/// The ids of the submissions that gateways have acknowledged.
 pub(super) type Seen = Arc<Mutex<Vec<String>>>;
 
-/// Clients at work.
+/// The running clients.
 pub(super) struct Crowd {
     end: Arc<AtomicBool>,
     clients: Vec<JoinHandle<Done>>,
 }
 
-/// What came of them.
+/// The clients' results.
 #[derive(Default)]
 pub(super) struct Done {
     pub(super) submitted: Submitted,
-    /// From the first try to the answer.
+    /// The time from each submission's first attempt to its acknowledgement.
     waits: Vec<Duration>,
 }
 
 impl Crowd {
-    /// Lets them submit `rate` programs per second together.
+    /// Starts clients that together submit `rate` programs per second.
     pub(super) fn start(directory: &Directory, random: &mut Random, rate: f64, seen: Seen) -> Self {
         let end = Arc::<AtomicBool>::default();
         let clients = (0..CLIENTS).map(|number| {
@@ -64,7 +65,7 @@ impl Crowd {
         }
     }
 
-    /// Lets them finish what they have begun.
+    /// Stops the clients after their current submissions.
     pub(super) fn stop(mut self) -> Done {
         self.end.store(true, Ordering::Relaxed);
         let mut all = Done::default();
@@ -89,7 +90,7 @@ impl Drop for Crowd {
 }
 
 impl Done {
-    /// Says how long clients waited.
+    /// Prints how long the clients waited.
     pub(super) fn report(&self) {
         let mut waits = self.waits.clone();
         waits.sort_unstable();
@@ -164,7 +165,7 @@ impl Client {
                         refused,
                     });
                 }
-                // What cannot be right later is a mistake of the test, or of the gateway.
+                // A permanent error is a bug in the test or in the gateway.
                 Some(reply) => assert!(
                     matches!(reply.status, 429 | 500 | 502 | 503),
                     "{reply:?} to {program:?}"

@@ -1,5 +1,5 @@
-//! What goes wrong, to whom and when: all of it drawn from the seed. What is impossible at its moment (its victim is down already) is
-//! drawn again.
+//! Fault injection. The seed determines each fault, its victim and its time. If a fault is
+//! impossible, for example because its victim is already down, another is drawn.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,14 +11,16 @@ use super::crew::Crew;
 use super::random::Random;
 use crate::stand::broker::Broker;
 
-/// How long a node stays down, and how long it stays alone: longer than a connection takes to notice.
+/// How long a node stays down or isolated. It is longer than a connection takes to notice.
 const DOWN: Duration = Duration::from_secs(4);
 const ALONE: Duration = Duration::from_secs(6);
-/// Longer than heartbeats take to fail: whoever was frozen comes back as somebody whose work others do already.
+/// Longer than the heartbeat timeout, so a frozen member resumes after others have taken over its
+/// work.
 const FROZEN: Duration = Duration::from_secs(14);
-/// Between a node that is back and the next fault of the broker: queues have to get their third copy.
+/// The pause between a node's return and the next broker fault, in which queues regain their third
+/// replica.
 const RECOVERED: Duration = Duration::from_secs(3);
-/// How long all nodes may take to run again.
+/// The timeout for all nodes to be running again.
 const WHOLE: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,7 +35,7 @@ enum Fault {
     GatewayFrozen,
 }
 
-/// What is drawn from; who is named twice comes twice as often.
+/// The faults to draw from. A fault that is listed twice is twice as likely.
 const ALL: [Fault; 9] = [
     Fault::JudgehostKilled,
     Fault::JudgehostKilled,
@@ -46,11 +48,11 @@ const ALL: [Fault; 9] = [
     Fault::GatewayFrozen,
 ];
 
-/// Who does it.
+/// The fault injector.
 pub(super) struct Chaos<'a> {
     crew: &'a Crew,
     broker: Arc<Broker>,
-    /// Something is wrong with the broker already.
+    /// Whether a broker fault is in progress.
     hurt: Arc<AtomicBool>,
     healers: Vec<JoinHandle<()>>,
     done: BTreeMap<Fault, usize>,
@@ -67,13 +69,13 @@ impl<'a> Chaos<'a> {
         }
     }
 
-    /// Does so many things, one to three seconds apart.
+    /// Injects `number` faults, one to three seconds apart.
     pub(super) fn run(&mut self, random: &mut Random, number: usize) {
         let began = Instant::now();
         let mut done = 0;
         while done < number {
             std::thread::sleep(random.between(1.0, 3.0));
-            // What can always be done comes soon.
+            // The loop soon draws a fault that is always possible.
             loop {
                 let (fault, victim) = (ALL[random.below(ALL.len())], random.below(3));
                 if self.inflict(fault, victim) {
@@ -88,14 +90,14 @@ impl<'a> Chaos<'a> {
         }
     }
 
-    /// Waits until everything is mended.
+    /// Waits until all faults are over.
     pub(super) fn end(&mut self) {
         for healer in self.healers.drain(..) {
             healer.join().expect("what was broken could be mended");
         }
     }
 
-    /// What was done.
+    /// Returns a table of the injected faults.
     pub(super) fn table(&self) -> String {
         let each = self.done.iter();
         let each: Vec<String> = each
@@ -105,7 +107,7 @@ impl<'a> Chaos<'a> {
         format!("{all} faults: {}", each.join(", "))
     }
 
-    /// Whether it was possible.
+    /// Injects a fault and returns whether that was possible.
     fn inflict(&mut self, fault: Fault, victim: usize) -> bool {
         match fault {
             Fault::JudgehostKilled => match self.crew.judgehosts()[victim].awake() {
@@ -130,7 +132,7 @@ impl<'a> Chaos<'a> {
                     Fault::JudgehostFrozen => self.crew.judgehosts(),
                     _ => self.crew.gateways(),
                 };
-                // Clients and work need somebody to go to.
+                // Freeze at most one member of a kind, so that others can take over.
                 let thaw = match posts.iter().any(|post| post.is_frozen()) {
                     true => None,
                     false => posts[victim].freeze(FROZEN),
@@ -157,7 +159,7 @@ impl<'a> Chaos<'a> {
         }
     }
 
-    /// One fault of the broker at a time: of three nodes two must stand.
+    /// Injects one broker fault at a time, because two of the three nodes must be running.
     fn hurt(&mut self, victim: usize, fault: fn(&Broker, &str)) -> bool {
         if self.hurt.swap(true, Ordering::Relaxed) {
             return false;

@@ -1,4 +1,5 @@
-//! Somebody who asks one gateway or another for verdicts all the while, and remembers what the first answer was.
+//! A client that keeps polling the gateways for verdicts and records the first one of each
+//! submission.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,12 +35,12 @@ impl Watcher {
         }
     }
 
-    /// Where clients tell which ids to watch.
+    /// Returns the list to which clients add the ids to watch.
     pub(super) fn seen(&self) -> Seen {
         Arc::clone(&self.seen)
     }
 
-    /// What was seen.
+    /// Stops the watcher and returns the verdicts that it saw.
     pub(super) fn stop(mut self) -> Verdicts {
         self.end.store(true, Ordering::Relaxed);
         self.thread.take().unwrap().join().unwrap()

@@ -1,4 +1,4 @@
-//! Accounts in a cluster: what is decided at one gateway holds at all.
+//! Accounts in a cluster: a change at one gateway applies at all of them.
 
 use std::time::Duration;
 
@@ -70,7 +70,7 @@ fn keys_and_sessions_hold_at_every_gateway() {
     becomes(&key, url, "unauthorized");
     is_thrown_out(feed);
 
-    // One with an empty disk is not open while it reads the stream.
+    // A gateway with an empty disk must not be in open mode while it reads the stream.
     let fresh = stand.start(stand.member("gateway", "g3"));
     until("it knows of accounts", PATIENCE, || {
         let answer = Who::default().offer(fresh.url(), &json!({}));

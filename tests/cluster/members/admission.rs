@@ -1,4 +1,4 @@
-//! What a gateway refuses for what happens at other members.
+//! A gateway refuses submissions because of the state of other members.
 
 use serde_json::json;
 

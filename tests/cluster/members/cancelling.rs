@@ -1,4 +1,4 @@
-//! Cancelling at one gateway what another process judges, or will.
+//! Cancelling, at one gateway, a submission that another process is judging or will judge.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
             ..taken
         }
     };
-    // No judgehost is there to hear of this one.
+    // No judgehost is running to receive this cancellation.
     let mut taken = vec![cancel(endless("unheard"))];
     let host = stand.judgehost("j1");
     let sleeps = || {
@@ -39,7 +39,7 @@ fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
     let many = ["a", "b", "c", "d", "e"].map(endless);
     until("it runs", PATIENCE, sleeps);
     taken.extend(many.into_iter().rev().map(cancel));
-    // By its limits it could sleep for twenty seconds.
+    // Its limits would let it sleep for twenty seconds.
     until("the sandboxes are dead", Duration::from_secs(10), || {
         !sleeps()
     });

@@ -1,4 +1,4 @@
-//! `gavel doctor` looks at the broker that is configured.
+//! `gavel doctor` checks the configured broker.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ use crate::stand::Stand;
 
 fn examine(stand: &Stand, url: &str) -> (Option<i32>, Value) {
     let mut doctor = Command::new(GAVEL);
-    // What is said to the tests is no configuration of the program.
+    // The tests' `GAVEL_` variables are not settings of the program.
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("GAVEL_")) {
         doctor.env_remove(name);
     }

@@ -1,4 +1,4 @@
-//! Members that are asked to end while there is work: rolling upgrades.
+//! Graceful shutdown of members that still have work, as in a rolling upgrade.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -49,10 +49,11 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
     assert!(status.success(), "{status}");
     eprintln!("it ended {took:?} after it was asked, with jobs of 3 s");
     stand.all_agree(&[&first, &second], &taken);
-    // Nothing was begun twice: what was judged is what was begun.
+    // No job was started twice.
     assert_eq!(duplicates(&first) + duplicates(&second), 0.0);
     assert_eq!(by("j1") + by("j2"), taken.len());
-    // Two that it was at when it was asked, or two more when asking took a while; who goes on pulling has half of all.
+    // The host finishes the two jobs that it was running, or two more if the signal was slow. A
+    // host that kept pulling would have judged half of all jobs.
     let still = by("j1") - before;
     assert!((2..=4).contains(&still), "it judged {still} after {before}");
     assert_eq!(new.metric("gavel_verdicts_republished_total"), 0.0);
@@ -100,7 +101,7 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
     let mut watchers: Vec<Socket> = (0..3).map(|_| Socket::connect(first.url())).collect();
     for watcher in &mut watchers {
         watcher.follow(&ids, 0);
-        // Half of it is over.
+        // Wait for half of the verdicts.
         watcher.until_verdicts(8);
     }
     let load = Load::start(&stand.directory, Duration::from_millis(100));
@@ -115,7 +116,7 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
                 .is_some_and(|reply| reply.status == 503 && reply.json()["code"] == "draining")
         },
     );
-    // Whoever spreads load looks away now.
+    // The load balancer stops using this gateway.
     stand.directory.lock().remove("g1");
     let ended: Vec<_> = watchers.into_iter().map(Socket::end).collect();
     let closed = began.elapsed();

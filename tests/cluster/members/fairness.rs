@@ -1,4 +1,4 @@
-//! One tenant that floods while others submit as people do.
+//! One tenant floods the cluster while others submit at a normal rate.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -13,15 +13,16 @@ use crate::stand::{PATIENCE, Stand, until, verdict};
 
 /// How long the flood lasts.
 const FLOOD: Duration = Duration::from_secs(20);
-/// A judgement takes a tenth of a second; behind a queue of everything that the flooder sent it would be minutes.
+/// The limit for the 95th percentile. A judgement takes 0.1 s, but waiting behind the whole flood
+/// would take minutes.
 const P95: Duration = Duration::from_secs(10);
 
-/// So many more than its share has the flooder of whom all is taken.
+/// How far the flooder exceeds its share when admission accepts everything.
 const SURPLUS: usize = 200;
-/// Its share: a tenth of a buffer of this size.
+/// The flooder's share is a tenth of this buffer.
 const BUFFER: &str = "admission.fairness.buffer=60";
 
-/// Submits as one user as fast as answers come, to all gateways in turn.
+/// Submits as one user without pausing, to all gateways in turn.
 fn flood(gateways: &[&Member], end: &AtomicBool) -> Vec<Reply> {
     let mut replies = Vec::new();
     while !end.load(Ordering::Relaxed) {
@@ -32,7 +33,8 @@ fn flood(gateways: &[&Member], end: &AtomicBool) -> Vec<Reply> {
     replies
 }
 
-/// Submits one program a second as one user and waits for each verdict: how long each took, from the first byte to the verdict.
+/// Submits one program per second as one user and waits for each verdict. Returns each time from
+/// the first byte to the verdict.
 fn victim(gateways: &[&Member], user: &str, end: &AtomicBool) -> Vec<(Acknowledged, Duration)> {
     let mut taken = Vec::new();
     while !end.load(Ordering::Relaxed) {
@@ -89,7 +91,7 @@ fn row_29_a_tenant_that_floods_does_not_drown_the_others() {
         assert!(matches!(reply.status, 429 | 503), "{reply:?}");
         assert!(reply.retry_after.is_some(), "{reply:?}");
     }
-    // What was taken of the flooder is judged like anything else.
+    // The flooder's accepted submissions are judged like any others.
     let mut taken: Vec<Acknowledged> = victims.into_iter().map(|(one, _)| one).collect();
     let of_flooder = flooded.iter().filter(|reply| reply.status == 202);
     taken.extend(of_flooder.map(|reply| Acknowledged {
@@ -100,7 +102,7 @@ fn row_29_a_tenant_that_floods_does_not_drown_the_others() {
     stand.all_agree(&gateways, &taken);
 }
 
-/// A gateway whose buckets never run dry, and whose shares are small.
+/// Starts a gateway with practically unlimited token buckets and small fair shares.
 fn generous(stand: &Stand, name: &str) -> Member {
     let mut start = stand.member("gateway", name);
     for key in [
@@ -115,7 +117,8 @@ fn generous(stand: &Stand, name: &str) -> Member {
     member
 }
 
-/// Submits as somebody who has nothing else under way, and must not be refused; how long it takes to the verdict.
+/// Submits as a user with nothing else pending, who must not be refused. Also returns the time to
+/// the verdict.
 fn timely(gateway: &Member, user: &str, mark: &str) -> (Acknowledged, Duration) {
     let began = Instant::now();
     let program = Program::right(mark);
@@ -131,7 +134,8 @@ fn timely(gateway: &Member, user: &str, mark: &str) -> (Acknowledged, Duration) 
     (one, began.elapsed())
 }
 
-/// Admission takes everything here: what protects the others is that the flooder's surplus has no jobs until it is its turn.
+/// Admission accepts everything here. The other users are protected because the flooder's surplus
+/// gets no jobs until its turn.
 #[test]
 fn row_29_what_is_over_a_share_waits_for_its_turn() {
     let _row = row(
@@ -157,7 +161,7 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
         stand.wire().ready(&queue).unwrap()
     };
     assert!(ready() <= 12, "{} jobs of a share of 6", ready());
-    // What waits is remembered, and another gateway does not forget it either.
+    // Deferred submissions survive a crash, and the other gateway knows them too.
     first.kill();
     let host = stand.judgehost("j1");
     until(
@@ -165,7 +169,7 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
         PATIENCE,
         || second.metric("gavel_released_total") > 10.0,
     );
-    // The flood is to be there still, however long a gateway takes to start.
+    // Freeze the host, so that the flood is still queued however long the gateway takes to start.
     host.signal(Signal::STOP);
     first.start_again();
     first.ready();

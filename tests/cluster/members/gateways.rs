@@ -1,4 +1,5 @@
-//! Gateways that die, lose their replica, or find it broken; and two of them that are told different things under one key.
+//! Gateways that die, lose their replica or find it corrupt, and two gateways that receive
+//! different submissions with the same idempotency key.
 
 use std::path::Path;
 use std::time::Duration;
@@ -79,7 +80,7 @@ fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
     );
 }
 
-/// Overwrites a database with what it never wrote.
+/// Corrupts a database file.
 fn spoil(file: &Path) {
     let bytes = std::fs::read(file).unwrap();
     assert!(!bytes.is_empty());
@@ -101,7 +102,7 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
         let key = random();
         let same = Program::right(&format!("round {round}"));
         let other = Program::wrong(&format!("round {round}"));
-        // Both at once: sometimes the same, sometimes not.
+        // Submit to both concurrently, sometimes the same program and sometimes different ones.
         let programs = match round % 2 {
             0 => [&same, &same],
             _ => [&same, &other],
@@ -140,7 +141,8 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
     }
     let all = stand.all_agree(&gateways.each_ref(), &taken);
     assert_eq!(all.submissions.len(), taken.len());
-    // Jobs of losers were judged too; nobody waits for their verdicts, and nobody hands them round for ever.
+    // The jobs of the losing submissions were judged too. Their verdicts are not needed and must
+    // not circulate forever.
     let wire = stand.wire();
     until("the journal is empty", PATIENCE, || {
         wire.ready(&stand.topology.journal()) == Some(0)
@@ -172,7 +174,7 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
     }
     assert!(first.is_ready(), "the other one does not wait for it");
     let behind = system(&first)["store"]["lastSeq"].as_u64().unwrap();
-    // It answers whoever asks at once, before it could read a thing: not now.
+    // A request that arrives before the gateway has caught up gets a 503.
     let asked = {
         let url = second.url().to_owned();
         std::thread::spawn(move || client::get(&url, "/readyz").unwrap())
@@ -186,7 +188,7 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
     stand.nothing_lost(&[&first, &second], &submitted);
     assert!(system(&second)["store"]["lastSeq"].as_u64().unwrap() >= behind);
     eprintln!("at most {most} messages waited in the broker meanwhile");
-    // What one member may have in its hands: 256 of the journal, 1000 of the live exchange.
+    // One member may hold 256 unacknowledged messages of the journal and 1000 of the live exchange.
     assert!(most < 1500, "{most} messages waited");
     let lag = get(&second, "/metrics");
     assert!(
@@ -195,7 +197,7 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
     );
 }
 
-/// Messages in all queues of this stand but the stream, ready or in somebody's hands.
+/// Counts the ready and unacknowledged messages in all of this fixture's queues except the stream.
 fn waiting_in_the_broker(stand: &Stand) -> u64 {
     let listed = stand.broker.ctl(
         1,

@@ -1,4 +1,4 @@
-//! Judgehosts that die, freeze, and die at the worst moment.
+//! Judgehosts that die or freeze, including at the worst possible moment.
 
 use std::time::{Duration, Instant};
 
@@ -20,7 +20,7 @@ fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
     until("the victim works on both", PATIENCE, || {
         running(&first, "j1") == 2
     });
-    // However long the heir takes to start, its jobs are not over before.
+    // Freeze the victim, so that its jobs cannot finish while the replacement starts.
     victim.signal(Signal::STOP);
     let heir = stand.judgehost("j2");
     victim.kill();
@@ -28,7 +28,7 @@ fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
     until("the heir has both", PATIENCE, || running(&first, "j2") == 2);
     let after = killed.elapsed();
     eprintln!("judged elsewhere after {after:?}");
-    // What it says comes every two seconds; waiting for heartbeats would take twenty.
+    // A host reports its status every two seconds. Waiting for heartbeats would take twenty.
     assert!(after < Duration::from_secs(12), "{after:?}");
     let all = stand.all_agree(&[&first, &second], &held);
     for one in &held {
@@ -53,7 +53,7 @@ fn row_09_the_verdict_of_a_zombie_comes_second_and_changes_nothing() {
     until("it works", PATIENCE, || running(&first, "j1") == 1);
     zombie.signal(Signal::STOP);
     let _heir = stand.judgehost("j2");
-    // The broker gives up on it after two to three heartbeats of ten seconds.
+    // The broker drops the host after two to three heartbeat intervals of ten seconds.
     assert_eq!(verdict(&first, &held.id, PATIENCE), "AC");
     assert_eq!(judged_by(&first, &held.id), "j2");
     zombie.signal(Signal::CONT);
@@ -78,7 +78,7 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
     let stand = Stand::new();
     let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
     let mut taken = Vec::new();
-    // Before and after the judgehost has written down that its verdict is out.
+    // Crash before and after the judgehost records that its verdict is published.
     for (point, republished) in [("verdict-confirmed", 1.0), ("verdict-noted", 0.0)] {
         let before = [&first, &second].map(duplicates);
         let start = stand.member("judgehost", "j1");
@@ -96,7 +96,7 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
             Some(9),
             "{status}"
         );
-        // The verdict was confirmed: everybody has it already.
+        // The verdict was confirmed, so every gateway already has it.
         assert_eq!(verdict(&first, &one.id, PATIENCE), "AC");
         let queue = stand.topology.job_queue("container", "normal");
         let wire = stand.wire();

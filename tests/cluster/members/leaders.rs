@@ -1,4 +1,4 @@
-//! One gateway leads; another one does when it cannot.
+//! Leader election: another gateway takes over when the leader fails.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ fn leads(gateway: &Member) -> bool {
     system(gateway)["cluster"]["leads"] == true
 }
 
-/// Waits until one of these leads; which.
+/// Waits until one of the given gateways is the leader, and returns its index.
 fn leader(gateways: &[Member], of: &[usize]) -> usize {
     let mut found = None;
     until("somebody leads", PATIENCE, || {
@@ -24,7 +24,7 @@ fn leader(gateways: &[Member], of: &[usize]) -> usize {
     found.unwrap()
 }
 
-/// A submission whose job is taken out of its queue by a stranger: only who leads hands it out again.
+/// Submits a program and removes its job from the queue. Only the leader republishes such a job.
 fn lost_job(stand: &Stand, at: &Member, mark: &str) -> Acknowledged {
     let program = Program::right(mark);
     let reply = crate::stand::client::submit(at.url(), &program, None).unwrap();
@@ -63,7 +63,7 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     let frozen = leader(&gateways, &left);
     let after = began.elapsed();
     eprintln!("the next one leads {after:?} after the death of the first");
-    // Waiting for heartbeats would take ten.
+    // Waiting for heartbeats would take ten seconds.
     assert!(after < Duration::from_secs(8), "{after:?}");
 
     left.retain(|at| *at != frozen);
@@ -76,7 +76,7 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     eprintln!("the next one leads {after:?} after the freeze of the second");
     assert!(after < Duration::from_secs(20), "{after:?}");
 
-    // A judgehost comes only now: it gets the jobs from whoever leads.
+    // A judgehost starts only now and gets the jobs from the current leader.
     let _host = stand.judgehost("j1");
     stand.all_agree(&[&gateways[last]], &taken);
     assert!(gateways[last].metric("gavel_jobs_resent_total") >= 2.0);

@@ -1,4 +1,4 @@
-//! What tests of members look at besides verdicts.
+//! Helpers that inspect the state of members.
 
 use serde_json::{Value, json};
 
@@ -6,7 +6,7 @@ use crate::stand::client::{self, Program, Reply, random};
 use crate::stand::member::{Member, Start};
 
 impl Start {
-    /// With a key of the configuration.
+    /// Sets a configuration key.
     pub(crate) fn set(mut self, key_and_value: &str) -> Self {
         self.arguments
             .extend(["--set".to_owned(), key_and_value.to_owned()]);
@@ -14,7 +14,7 @@ impl Start {
     }
 }
 
-/// What a member says of itself, as this gateway heard; `None` when it was not heard lately.
+/// Returns a member's status as this gateway knows it, or `None` if there is no recent report.
 fn says(gateway: &Member, role: &str, name: &str) -> Option<Value> {
     let system = system(gateway);
     let members = system["cluster"]["members"].as_array().unwrap();
@@ -22,7 +22,7 @@ fn says(gateway: &Member, role: &str, name: &str) -> Option<Value> {
     members.iter().find(is_it).cloned()
 }
 
-/// How many judgements a judgehost says that it is at.
+/// Returns the number of running judgements that a judgehost reports.
 pub(super) fn running(gateway: &Member, host: &str) -> usize {
     let said = says(gateway, "judgehost", host);
     said.and_then(|said| Some(said["running"].as_array()?.len()))
@@ -34,7 +34,7 @@ pub(super) fn system(gateway: &Member) -> Value {
     get(gateway, "/api/v1/system").json()
 }
 
-/// Reads from a gateway that answers.
+/// Sends a GET to a gateway that must respond.
 pub(super) fn get(gateway: &Member, path: &str) -> Reply {
     let name = &gateway.start.name;
     client::get(gateway.url(), path).unwrap_or_else(|| panic!("{name} does not answer"))
@@ -47,19 +47,19 @@ pub(super) fn view(gateway: &Member, id: &str) -> Value {
     reply.json()
 }
 
-/// Which judgehost gave the verdict.
+/// Returns the name of the judgehost that produced the verdict.
 pub(super) fn judged_by(gateway: &Member, id: &str) -> String {
     let view = view(gateway, id);
     let host = view["provenance"]["judgehost"].as_str();
     host.unwrap_or_else(|| panic!("{view}")).to_owned()
 }
 
-/// Verdicts that came second, as a gateway counted them.
+/// Returns a gateway's count of duplicate verdicts.
 pub(super) fn duplicates(gateway: &Member) -> f64 {
     gateway.metric("gavel_duplicate_verdicts_total")
 }
 
-/// Submits as one user, who is nobody else; the answer whatever it is.
+/// Submits as the given user and returns the response, whatever its status.
 pub(super) fn submit_as(gateway: &Member, user: &str, program: &Program) -> Reply {
     let body = json!({
         "problem": program.problem, "language": program.language, "source": program.source,

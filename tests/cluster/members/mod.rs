@@ -1,4 +1,4 @@
-//! Rows of gateways and judgehosts, and what else they do together.
+//! Failure matrix rows for gateways and judgehosts, and other tests of their cooperation.
 
 mod access;
 mod admission;

@@ -1,4 +1,4 @@
-//! A submission that ends whoever begins with it.
+//! A poison submission, which kills every judgehost that starts to judge it.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::stand::member::Member;
 use crate::stand::rows::row;
 use crate::stand::{Stand, until, verdict};
 
-/// Seven deaths, each with a start of a judgehost after it.
+/// The timeout for seven judgehost crashes and restarts.
 const SEVEN_DEATHS: Duration = Duration::from_secs(240);
 
 #[test]
@@ -38,11 +38,11 @@ fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
     let poison = stand.submit(&poison);
     let mut deaths = 0;
     until("the poison has its verdict", SEVEN_DEATHS, || {
-        // Looked at first: the last death may come while another host is being started.
+        // Check this first, because the last crash may happen while another host is starting.
         let is_over = !view(&first, &poison.id)["verdict"].is_null();
         for host in &mut hosts {
             if !host.lives() {
-                // As a service manager would.
+                // Restart the host, as a service manager would.
                 deaths += 1;
                 host.start_again();
             }

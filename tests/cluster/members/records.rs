@@ -1,4 +1,4 @@
-//! Records that several gateways write at once: all end with the same, whatever happens to the stream.
+//! Records that several gateways write concurrently converge, whatever happens to the stream.
 
 use lapin::BasicProperties;
 use serde_json::{Value, json};
@@ -18,7 +18,8 @@ pub(super) fn digest(gateway: &Member) -> Value {
     system(gateway)["store"]["records"].clone()
 }
 
-/// All upload and delete versions of one problem at once; each leaves three of its own, and they share one.
+/// Makes all gateways upload and delete versions of one problem concurrently. Each leaves three
+/// versions of its own, and they share one more.
 pub(super) fn write_at_once(stand: &Stand, gateways: &[&Member], problem: &str) {
     std::thread::scope(|scope| {
         for gateway in gateways {
@@ -37,7 +38,8 @@ pub(super) fn write_at_once(stand: &Stand, gateways: &[&Member], problem: &str) 
     });
 }
 
-/// Waits until all have the same records, and so many versions of a problem in the same order.
+/// Waits until all gateways have the same records and `many` versions of the problem, in the same
+/// order.
 pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
     until("all have the same records", PATIENCE, || {
         let state = |one: &Member| (digest(one), versions(one, problem));
@@ -56,7 +58,8 @@ pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
     digest(gateways[0])
 }
 
-/// Publishes a record of a kind that only a later version knows, which no gateway could write again from its packages.
+/// Publishes a record of a kind that only a later version knows. No gateway could recreate it from
+/// its packages.
 pub(super) fn of_the_future(stand: &Stand, routing_key: &str) {
     let set = json!({"kind": "future", "key": routing_key, "value": "1", "revision": 1});
     let kind = BasicProperties::default().with_type("record.set.v1".into());

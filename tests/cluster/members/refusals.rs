@@ -1,4 +1,4 @@
-//! What is refused is refused with one code and one sentence, whichever way it comes in.
+//! Every interface refuses an invalid submission with the same error code and message.
 
 use std::process::Command;
 
@@ -20,7 +20,7 @@ problems: [{id: sum, label: A}]
 teams: [{id: otters, name: Otters}]
 ";
 
-/// What is handed in, beside a problem and a language where it does not say otherwise, and the code of its refusal.
+/// Returns invalid submissions and their error codes. The problem and the language have defaults.
 fn table() -> Vec<(Value, &'static str)> {
     let file = |name: &str, content: &str| json!({"name": name, "content": content});
     let entry = |contest: &str, team: &str| json!({"contest": contest, "team": team, "source": ""});
@@ -81,14 +81,14 @@ fn whole(mut body: Value) -> Value {
     body
 }
 
-/// The code and the sentence that a producer is told.
+/// Returns the error code and message that a producer receives.
 fn told(wire: &Wire, stand: &Stand, body: &Value) -> (String, String) {
     let reply = told_of(wire, &order(wire, stand, body), "rejected");
     let text = |field: &str| reply["error"][field].as_str().unwrap().to_owned();
     (text("code"), text("detail"))
 }
 
-/// A language whose interpreter is nowhere.
+/// A language whose interpreter is not installed.
 const ABSENT: &str = r#"
 id = "absent"
 name = "Absent"
@@ -102,7 +102,8 @@ run.args = ["{it}", "{entry}"]
 self_test.source = "nothing"
 "#;
 
-/// What all ways in are configured with. A source that is too large has to fit into a message, which has at most 256 KiB.
+/// Returns the settings for all interfaces. An oversized source must still fit in a broker message,
+/// which is limited to 256 KiB.
 fn settings(stand: &Stand) -> Vec<(String, String)> {
     let languages = stand.dir.join("languages").display().to_string();
     vec![
@@ -153,7 +154,7 @@ fn command(stand: &Stand, arguments: &[&str]) -> String {
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
 
-/// What `gavel judge` says to the same, where files and flags can say it.
+/// Returns the error from `gavel judge`, if files and flags can express the submission.
 fn judge(stand: &Stand, body: &Value) -> Option<String> {
     let is_plain = body["problem"] == "sum" && body.as_object()?.len() == 3;
     let language = body["language"].as_str().filter(|_| is_plain)?;
@@ -168,7 +169,8 @@ fn judge(stand: &Stand, body: &Value) -> Option<String> {
     (arguments.len() > 4).then(|| command(stand, &arguments))
 }
 
-/// What `gavel verify` says to the same. Files of a jury are held to the rules of packages, which leaves their language.
+/// Returns the error from `gavel verify`. Jury submissions follow the package rules instead, so
+/// only the language error applies.
 fn verify(stand: &Stand, body: &Value) -> Option<String> {
     (body["language"] == "absent").then(|| {
         Package::new(&stand.dir, "jury", 64).testcase("secret/1", "1", "1");

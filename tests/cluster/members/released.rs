@@ -1,4 +1,4 @@
-//! The first released version beside today's: `deploy/test upgrade` builds it.
+//! Compatibility with the first released version, which `deploy/test upgrade` builds.
 
 use serde_json::json;
 
@@ -75,7 +75,7 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
     )
     .refused(503, "upgrade_unfinished");
     upgrade(&mut last);
-    // It waits for a judgehost that knows runs.
+    // The run waits for a judgehost that supports runs.
     let run = super::runs::hand_in(&last, "kept");
     upgrade(&mut host);
     assert_eq!(super::runs::stdout(&last, &run), "kept");

@@ -1,4 +1,4 @@
-//! Reading at one gateway what another one has answered for.
+//! Reading, at one gateway, a submission that another gateway has acknowledged.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_w
         assert_eq!(read.status, 200, "{read:?}");
         assert_eq!(read.json()["id"], id);
     }
-    // Nobody has accepted that much yet.
+    // Ask for an offset that the stream has not reached yet.
     let reply = client::submit(first.url(), &Program::right("last"), None).unwrap();
     let seq = reply.json()["seq"].as_u64().unwrap();
     let path = format!("/api/v1/submissions/{}?min_offset={}", reply.id(), seq + 1);
@@ -42,7 +42,7 @@ fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_w
     assert_eq!(asked.join().unwrap().status, 200, "it waited for it");
     let strange = get(&second, "/api/v1/submissions/x?min_offset=-1");
     assert_eq!(strange.status, 400, "{strange:?}");
-    // A gateway that wakes up has to read first.
+    // A gateway that resumes has to catch up first.
     second.signal(Signal::STOP);
     let reply = client::submit(first.url(), &Program::right("while it slept"), None).unwrap();
     let seq = reply.json()["seq"].as_u64().unwrap();
@@ -52,7 +52,8 @@ fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_w
     second.becomes_ready(PATIENCE);
 }
 
-/// After a repair gateways may count differently: what was the last number at one is none at another.
+/// After a repair, gateways may number events differently. The last sequence number at one may not
+/// exist at another.
 #[test]
 fn a_watcher_that_comes_with_a_number_from_elsewhere_gets_its_verdict() {
     let stand = Stand::new();

@@ -1,4 +1,4 @@
-//! A producer is told its verdict although its gateway dies with that on disk.
+//! A producer receives its verdict even if its gateway dies after storing it.
 
 use lapin::BasicProperties;
 use lapin::types::FieldTable;
@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 use crate::stand::wire::{Answer, Wire};
 use crate::stand::{PATIENCE, Stand, client, until};
 
-/// The user that tests are at the broker.
+/// Returns the tests' user name at the broker.
 pub(super) fn producer(stand: &Stand) -> &str {
     let url = &stand.broker.urls()[0];
     url.split("//").nth(1).unwrap().split(':').next().unwrap()
 }
 
-/// Hands something in over the broker; answers with the queue of its replies.
+/// Submits through the broker and returns the name of the reply queue.
 pub(super) fn order(wire: &Wire, stand: &Stand, body: &Value) -> String {
     let user = producer(stand);
     let queue = format!("gavel.reply.{user}.{}", client::random());

@@ -7,7 +7,7 @@ use crate::common::receiver::{FAILS, OK, Receiver};
 use crate::stand::Stand;
 use crate::stand::member::Member;
 
-/// The id of a run that repeats its input.
+/// Submits a run that echoes its input, and returns its id.
 pub(super) fn hand_in(gateway: &Member, stdin: &str) -> String {
     let answer = post(
         gateway.url(),

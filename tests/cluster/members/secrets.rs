@@ -1,4 +1,5 @@
-//! Marked secrets are used in every way, rightly and wrongly, and then looked for wherever they must not be.
+//! Uses marked secrets in every valid and invalid way, then searches for them wherever they must
+//! not appear.
 
 use std::process::{Command, Stdio};
 
@@ -11,7 +12,7 @@ use crate::stand::{PATIENCE, Stand, until};
 
 const MARK: &str = "MARKED-secret";
 const SECRET: &str = "MARKED-secret-0123456789-0123456789";
-/// Says in its first word how often it finds the mark.
+/// A program that prints how often it finds the marker, as its first word.
 const SNOOPS: &str =
     "echo found$(cat /proc/*/environ /proc/*/cmdline ./* 2>/dev/null | grep -ac 'MARKED[-]secret')";
 
@@ -20,7 +21,7 @@ fn output(line: &str) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// All answers to requests that have a secret in the wrong place, or a wrong one.
+/// Returns the responses to requests that have a wrong or misplaced secret.
 fn mistakes(url: &str, operator: &Who) -> String {
     let wrong = format!("{MARK}-that-is-a-wrong-one");
     let nobody = Who::default();
@@ -56,7 +57,7 @@ fn snapshot(stand: &Stand, server: &Member, operator: &Who) -> String {
     String::from_utf8_lossy(&asked.call().unwrap().body_mut().read_to_vec().unwrap()).into_owned()
 }
 
-/// The list of processes while a client command uses the key.
+/// Returns the process list while a client command uses the API key.
 fn processes(url: &str, operator: &Who) -> String {
     let id = operator.submit(url, &json!({"problem": "patience", "source": "sleep 17"}));
     let mut watching = gavel(&format!("watch {id} --url {url}"));
@@ -74,7 +75,7 @@ fn processes(url: &str, operator: &Who) -> String {
     processes
 }
 
-/// One that logs all it can, and has the key in its environment.
+/// Starts a server with the most verbose logging and the key in its environment.
 fn server(stand: &Stand) -> Member {
     let mut start = stand.member("serve", "s1").set("log.filter=debug");
     start.env.push(("GAVEL_KEY".to_owned(), SECRET.to_owned()));
@@ -117,7 +118,7 @@ fn secrets_are_nowhere() {
         "find {}/store -type f | xargs cat",
         data.display()
     ));
-    // Each place with something that must be there, or nothing was looked at.
+    // Each place comes with a text that must occur in it, which shows that it was really read.
     let places = [
         ("errors", "unauthorized", mistakes(url, &operator)),
         ("answers", "ada", lists.concat() + &printed),

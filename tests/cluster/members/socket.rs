@@ -1,4 +1,4 @@
-//! A WebSocket whose end is looked at.
+//! A WebSocket client that records how the connection was closed.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use tokio::runtime::Runtime;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
-/// How long a message may take.
+/// The timeout for one message.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// What an event said: which submission, its type, its number.
+/// An event's submission id, type and sequence number.
 pub(super) type Seen = (String, String, u64);
 
-/// The socket, and the events it has shown.
+/// The socket and the events that it has received.
 pub(super) struct Socket {
     runtime: Runtime,
     socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
@@ -38,7 +38,7 @@ impl Socket {
         }
     }
 
-    /// Follows submissions from a number on.
+    /// Subscribes to submissions from the sequence number `since`.
     pub(super) fn follow(&mut self, ids: &[&str], since: u64) {
         for id in ids {
             let payload = json!({"submissionId": id, "since": since});
@@ -54,7 +54,7 @@ impl Socket {
         next.expect("a close frame before the end").unwrap()
     }
 
-    /// Takes the next message in; the close frame, when it was that.
+    /// Reads the next message. Returns the code and reason if it is a close frame.
     fn step(&mut self) -> Option<(u16, String)> {
         match self.next() {
             Message::Text(text) => {
@@ -74,7 +74,7 @@ impl Socket {
         }
     }
 
-    /// Reads until so many verdicts were seen.
+    /// Reads until `many` verdicts have arrived.
     pub(super) fn until_verdicts(&mut self, many: usize) {
         let is_verdict = |seen: &&Seen| seen.1 == "verdict";
         while self.seen.iter().filter(is_verdict).count() < many {
@@ -82,7 +82,8 @@ impl Socket {
         }
     }
 
-    /// Reads until the verdicts of all these were seen, here or before, and adds what was seen.
+    /// Reads until all `ids` have a verdict, on this socket or already in `seen`, and adds the new
+    /// events to `seen`.
     pub(super) fn until_verdicts_in(&mut self, seen: &mut Vec<Seen>, ids: &[&str]) {
         loop {
             seen.append(&mut self.seen);
@@ -94,7 +95,7 @@ impl Socket {
         }
     }
 
-    /// Reads to the end: everything seen, the code and the reason.
+    /// Reads until the socket closes. Returns all events, the close code and the reason.
     pub(super) fn end(mut self) -> (Vec<Seen>, u16, String) {
         loop {
             if let Some((code, reason)) = self.step() {

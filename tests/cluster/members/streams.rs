@@ -1,4 +1,4 @@
-//! The stream begins too late, or is gone.
+//! The event stream is truncated or deleted.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use crate::stand::replica::Replica;
 use crate::stand::rows::row;
 use crate::stand::{PATIENCE, Stand, verdict};
 
-/// Long enough that a few dozen of them fill segments of the stream.
+/// Returns a program so long that a few dozen of them fill stream segments.
 fn long(mark: &str) -> Program {
     let padding = "# padding padding padding padding padding padding padding\n".repeat(100);
     let program = Program::right(mark);
@@ -27,9 +27,10 @@ pub(super) fn submit_long(stand: &Stand, what: &str, many: u32) -> Vec<Acknowled
     (0..many).map(one).collect()
 }
 
-/// Lets the stream keep 100 kB; answers with the name of the policy.
+/// Limits the stream to 100 kB and returns the name of the policy.
 pub(super) fn keep_little(stand: &Stand) -> String {
-    // Whole segments are dropped; those of production have 50 MB, which is more than a test wants to fill.
+    // The broker only drops whole segments. Production segments have 50 MB, too much for a test to
+    // fill.
     let pattern = format!("^{}$", stand.topology.events());
     let policy = r#"{"max-length-bytes":100000,"stream-max-segment-size-bytes":20000}"#;
     let prefix = stand.topology.prefix().to_owned();
@@ -69,7 +70,7 @@ fn row_20_a_gap_is_bridged_by_a_peer() {
     taken.push(stand.submit(&Program::right("late")));
     stand.all_agree(&[&first, &second, &third], &taken);
     assert!(third.log().contains("a peer's snapshot was taken over"));
-    // It goes on from there like any other.
+    // From there, it continues like any other gateway.
     third.kill();
     taken.push(stand.submit(&Program::right("later")));
     third.start_again();
@@ -78,7 +79,7 @@ fn row_20_a_gap_is_bridged_by_a_peer() {
     for gateway in [&first, &second, &third] {
         assert_eq!(gateway.metric("gavel_stream_gaps_total"), 0.0);
     }
-    // With no peer left that knows more, a gateway says what is missing and serves all the same.
+    // If no peer knows more, a gateway logs the gap and still serves.
     for gateway in [first, second, third] {
         drop(gateway);
     }
@@ -100,7 +101,7 @@ fn an_empty_replica_reads_a_long_stream_in_chunks_over_tls() {
     reads_in_chunks(&Stand::with_broker("tls", &["--tls"]));
 }
 
-/// Over AMQP the broker sends each message of a long stream alone.
+/// Over AMQP, the broker sends each message of a long stream separately.
 fn reads_in_chunks(stand: &Stand) {
     let first = stand.gateway("g1");
     let _host = stand.judgehost("j1");
@@ -136,14 +137,15 @@ fn reads_in_chunks(stand: &Stand) {
         system.json()["store"]["lastSeq"].clone()
     };
     assert_eq!(read(&first), read(&second));
-    // What comes now comes over AMQP.
+    // New events arrive over AMQP.
     let last = stand.submit(&Program::wrong("after the chunks"));
     for gateway in [&first, &second] {
         assert_eq!(verdict(gateway, &last.id, PATIENCE), last.verdict);
     }
 }
 
-/// What everybody must agree on when the stream was made anew: numbers may differ then, submissions and verdicts not.
+/// Asserts that gateways agree on submissions and verdicts after the stream was recreated. Sequence
+/// numbers may differ.
 fn agree(gateways: &[&Member], taken: &[Acknowledged]) -> BTreeMap<String, Value> {
     for one in taken {
         for gateway in gateways {
@@ -198,14 +200,14 @@ fn row_21_a_stream_made_anew_gets_everything_back() {
         assert_eq!(Some(whole), after.get(id), "nothing that was known changes");
     }
 
-    // Everything is in the stream: a new gateway builds itself from it alone, and so do all.
+    // The stream has everything, so any gateway can rebuild its replica from it alone.
     let third = stand.gateway("g3");
     assert_eq!(agree(&[&first, &second, &third], &taken), after);
     assert_eq!(third.metric("gavel_stream_repaired_total"), 0.0);
 }
 
-/// One key given to a gateway whose replica then is the only one to know, and, when the stream is lost and that gateway away, once more to
-/// the other one.
+/// Only one gateway's replica knows an idempotency key. The stream is then lost, and the key is
+/// used again at the other gateway while the first is down.
 #[test]
 fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
     let _row = row(
@@ -215,7 +217,7 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
     let stand = Stand::new();
     let (mut first, mut second) = (stand.gateway("g1"), stand.gateway("g2"));
     let mut taken = Vec::new();
-    // The verdicts come after the other gateway is back, then before.
+    // The verdicts arrive first after the other gateway is back, then before.
     for judge_early in [false, true] {
         let (key, program) = (client::random(), Program::right(&format!("{judge_early}")));
         let submit = |gateway: &Member| {

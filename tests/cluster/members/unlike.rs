@@ -1,4 +1,5 @@
-//! Judgehosts that are not alike, packages that cannot be fetched for a while, and versions that change while jobs wait.
+//! Judgehosts with different capabilities, packages that are temporarily unavailable, and problem
+//! versions that change while jobs are queued.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ fn sum(problem: &'static str, mark: &str) -> Program {
     }
 }
 
-/// Writes a problem that wants this answer to `20 22`.
+/// Writes a problem that expects `answer` for the input `20 22`.
 fn package(stand: &Stand, below: &str, id: &str, memory_mib: u32, answer: &str) {
     let package = Package::new(&stand.dir.join(below), id, memory_mib);
     package.testcase("secret/01", "20 22\n", answer);
@@ -27,7 +28,7 @@ fn passed_on(host: &Member) -> f64 {
     host.metric("gavel_jobs_passed_on_total")
 }
 
-/// Whoever pulled such a submission first ended it as a judge error.
+/// The first host to pull such a submission must not fail it with a judge error.
 #[test]
 fn what_one_judgehost_cannot_judge_another_one_does() {
     let stand = Stand::new();
@@ -55,7 +56,7 @@ fn what_one_judgehost_cannot_judge_another_one_does() {
     assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
 }
 
-/// A checker in a language that only some have ended every submission that came to the others as a judge error.
+/// A host that lacks the checker's language must not fail the submission with a judge error.
 #[test]
 fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
     let stand = Stand::new();
@@ -115,7 +116,7 @@ fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
     assert_eq!(reason, "no judgehost has the language klingon");
 }
 
-/// After some 20 s without the package an innocent submission was dead.
+/// A submission must survive more than 20 s in which its package is unavailable.
 #[test]
 fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
     let stand = Stand::new();
@@ -124,7 +125,7 @@ fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
     let known = stand.submit(&Program::right("its package is fetched now"));
     assert_eq!(verdict(&first, &known.id, PATIENCE), "AC");
     first.kill();
-    // Nobody answers there.
+    // Nothing listens at this address.
     let start = stand.member("gateway", "g2");
     let second = stand.start(start.set("cluster.advertise=http://127.0.0.1:1"));
     second.ready();
@@ -145,7 +146,7 @@ fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
     }
 }
 
-/// A job that was accepted before an upload made its own version the one that everything was judged with.
+/// A job that was accepted before an upload must not make its older version the active one again.
 #[test]
 fn a_job_is_judged_with_the_version_that_it_names_and_undoes_no_upload() {
     let stand = Stand::new();
@@ -174,7 +175,8 @@ fn a_job_is_judged_with_the_version_that_it_names_and_undoes_no_upload() {
     stand.all_agree(&[&both], &taken);
 }
 
-/// A judgehost whose connection broke seven times while it was at a long job had it ended under its hands.
+/// A long job must not be failed while it is running, even if its judgehost loses the connection
+/// seven times.
 #[test]
 fn what_somebody_is_still_at_is_not_dead() {
     let stand = Stand::new();
@@ -191,7 +193,8 @@ fn what_somebody_is_still_at_is_not_dead() {
     assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
 }
 
-/// Judgehosts may publish under the key of verdicts; other facts came into the stream that way, and through the journal without their key.
+/// Judgehosts may publish with the routing key for verdicts. Other events must not enter the stream
+/// that way, or through the journal without their key.
 #[test]
 fn what_a_judgehost_may_not_say_is_passed_over() {
     let stand = Stand::new();
@@ -212,7 +215,7 @@ fn what_a_judgehost_may_not_say_is_passed_over() {
         properties.clone(),
         forged.as_bytes(),
     );
-    // Nor is it work, when a judgehost says that it could not begin it.
+    // Nor does it become a job when a judgehost reports that it could not start it.
     wire.publish(&exchange, "passed", properties, forged.as_bytes());
     until("it was read", PATIENCE, || {
         gateway.metric("gavel_stream_forged_total") >= 1.0

@@ -1,4 +1,5 @@
-//! Problems that are uploaded to one gateway and deleted at another: all gateways know soon, and so does one that was away.
+//! Problems are uploaded to one gateway and deleted at another. All gateways learn of it soon,
+//! including one that was down.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -16,7 +17,7 @@ use crate::stand::{PATIENCE, Stand, until, verdict};
 
 const PROBLEMS: &str = "/api/v1/problems";
 
-/// Uploads a package whose only testcase wants this answer to 20 + 22; gives its hash.
+/// Uploads a package whose only testcase expects `answer` for 20 + 22, and returns its hash.
 pub(super) fn upload(stand: &Stand, gateway: &Member, problem: &str, answer: &str) -> String {
     let dir = stand
         .dir
@@ -102,7 +103,7 @@ fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
     };
     let refused = client::submit(second.url(), &program, None).unwrap();
     assert_eq!(refused.status, 422, "{refused:?}");
-    // And it may come back.
+    // A deleted version can be uploaded again.
     assert_eq!(upload(&stand, &second, "adding", "42\n"), old);
     all_have(&both, "adding", &[&old]);
 }
@@ -133,13 +134,13 @@ fn a_gateway_that_was_away_or_lost_its_disk_catches_up() {
     let all = [&first, &away, &wiped];
     all_have(&all, "adding", &[&right, &wrong]);
     all_have(&all, "gone", &[]);
-    // What they have now does not depend on who had it first.
+    // The gateways no longer depend on the one that received the upload.
     first.kill();
     assert_eq!(judged(&wiped, "adding", "the first one is gone"), "AC");
     assert_eq!(judged(&away, "adding", "the first one is still gone"), "AC");
 }
 
-/// A gateway whose list has a package that it never sends: its URL.
+/// Starts a fake gateway that lists a package but never sends it, and returns its URL.
 fn slow_gateway(problem: &str) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -155,7 +156,7 @@ fn slow_gateway(problem: &str) -> String {
             if asked[..length].starts_with(b"GET /cluster/v1/inventory ") {
                 let length = list.len();
                 let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n");
-                // Whoever hangs up does not want it.
+                // The client may have disconnected.
                 let _ = stream.write_all((head + &list).as_bytes());
             }
             held.push(stream);

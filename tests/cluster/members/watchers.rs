@@ -1,4 +1,4 @@
-//! Clients that do not read.
+//! WebSocket clients that do not read.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -11,10 +11,10 @@ use crate::stand::member::Member;
 use crate::stand::rows::row;
 use crate::stand::{PATIENCE, Stand, until};
 
-/// Enough that what a server kept for each of them would be seen: 40 of 24 frames of 60 kB are 58 MB.
+/// Enough slow clients that buffering for them would show: 40 times 24 frames of 60 kB is 58 MB.
 const SLOW: usize = 40;
 const FRAMES: usize = 24;
-/// Far less than that, far more than noise.
+/// The allowed memory growth, far below 58 MB and far above noise.
 const GROWTH_KB: u64 = 24 << 10;
 
 #[test]
@@ -31,7 +31,7 @@ fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
     );
     gateway.ready();
     let host = stand.judgehost("j1");
-    // One round to warm up whatever grows once.
+    // One warm-up round covers one-time allocations.
     let warm: Vec<_> = (0..4).map(|at| stand.submit(&wordy(at))).collect();
     stand.all_agree(&[&gateway], &warm);
     drop(host);
@@ -57,20 +57,20 @@ fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
     until("those who do not read are dropped", PATIENCE, || {
         gateway.metric("gavel_sessions") <= 1.0
     });
-    // It was theirs to read; nobody else was dropped.
+    // Only the slow clients were disconnected.
     let next = stand.submit(&Program::right("after"));
     good.follow(&[&next.id], 0);
     good.until_verdicts(ids.len() + 1);
     for socket in &mut slow {
         socket.set_read_timeout(Some(PATIENCE)).unwrap();
         let mut rest = Vec::new();
-        // The end of the connection or its reset; either ends the reading.
+        // Either a close or a reset ends the read.
         let _ = socket.read_to_end(&mut rest);
         assert!(rest.len() < FRAMES * 60_000, "it was sent everything");
     }
 }
 
-/// A program that is no program, of which the compiler says much.
+/// Returns an invalid program that produces a lot of compiler output.
 fn wordy(at: usize) -> Program {
     Program {
         language: "cpp",
@@ -80,7 +80,8 @@ fn wordy(at: usize) -> Program {
     }
 }
 
-/// A client that asks for everything and reads nothing; its window is small, so that what it does not read waits at the server.
+/// Connects a client that subscribes to everything and reads nothing. Its receive window is small,
+/// so unread data stays at the server.
 fn deaf(gateway: &Member, ids: &[&str]) -> TcpStream {
     let address = gateway.url().trim_start_matches("http://").to_owned();
     let socket = rustix::net::socket(
@@ -104,7 +105,7 @@ fn deaf(gateway: &Member, ids: &[&str]) -> TcpStream {
     for id in ids {
         let payload = json!({"submissionId": id, "since": 0});
         let text = json!({"type": "subscribe", "payload": payload}).to_string();
-        // Masked with zeros, which is a mask.
+        // A mask of zeros is valid.
         let mut frame = vec![0x81, 0x80 | 126];
         frame.extend(u16::try_from(text.len()).unwrap().to_be_bytes());
         frame.extend([0; 4]);
@@ -114,7 +115,7 @@ fn deaf(gateway: &Member, ids: &[&str]) -> TcpStream {
     stream
 }
 
-/// What a process holds of the machine's memory.
+/// Returns a member's resident memory in kB.
 fn resident_kb(member: &Member) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", member.pid())).unwrap();
     let line = status.lines().find(|line| line.starts_with("VmRSS:"));

@@ -1,17 +1,19 @@
-//! Brokers of the tests, and their faults: `deploy/rabbitmq` does the work.
+//! Test brokers and their faults, implemented by `deploy/rabbitmq`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, OnceLock};
 
-/// A cluster that runs already may be named for all tests, so that not each process starts its own.
+/// The variable that names an already running broker, so that each test process need not start its
+/// own.
 const NAMED: &str = "GAVEL_TEST_RABBITMQ_NAME";
 
-/// A cluster of one node or three. Gone when it is dropped, and also when the process of the tests is killed.
+/// A broker with one or three nodes. It is removed when it is dropped or the test process is
+/// killed.
 pub(crate) struct Broker {
     name: String,
     urls: Vec<String>,
-    /// Wipes the cluster when its standard input closes, which also happens when nobody is left to drop anything.
+    /// Removes the broker when its standard input closes, which also happens if no destructor runs.
     guardian: Option<Child>,
 }
 
@@ -34,7 +36,8 @@ fn rabbitmq(name: &str, command: &str, arguments: &[&str]) -> String {
 }
 
 impl Broker {
-    /// The single node that the tests of this process share, started on first use; tests keep apart by their prefixes.
+    /// Returns the single node that this process's tests share, and starts it on first use. Tests
+    /// are isolated by their prefixes.
     pub(crate) fn shared() -> Arc<Self> {
         static SHARED: OnceLock<Arc<Broker>> = OnceLock::new();
         let make = || match std::env::var(NAMED) {
@@ -42,12 +45,12 @@ impl Broker {
             Err(_) => Arc::new(Self::own("shared", &[])),
         };
         let broker = Arc::clone(SHARED.get_or_init(make));
-        // Whatever the test before left of it.
+        // Restart any node that the previous test left stopped.
         rabbitmq(&broker.name, "start", &[]);
         broker
     }
 
-    /// A cluster of one test, with options of `deploy/rabbitmq start`.
+    /// Starts a broker for one test, with options for `deploy/rabbitmq start`.
     pub(crate) fn own(what: &str, options: &[&str]) -> Self {
         let name = format!("test-{}-{what}", std::process::id());
         Self::start(&name, options, true)
@@ -68,18 +71,18 @@ impl Broker {
         &self.urls
     }
 
-    /// The certificate of the authority that vouches for the nodes, if they speak TLS.
+    /// Returns the CA certificate if the nodes use TLS.
     pub(crate) fn authority(&self) -> Option<PathBuf> {
         let has_tls = self.urls.iter().any(|url| url.starts_with("amqps:"));
         has_tls.then(|| self.run("ca", &[]).trim().into())
     }
 
-    /// A command of `deploy/rabbitmq` (`kill`, `resume`, `settle`, ...): what it prints.
+    /// Runs a `deploy/rabbitmq` command (`kill`, `resume`, `settle`, ...) and returns its output.
     pub(crate) fn run(&self, command: &str, arguments: &[&str]) -> String {
         rabbitmq(&self.name, command, arguments)
     }
 
-    /// What node `number` logged so far.
+    /// Returns the log of node `number`.
     pub(crate) fn log(&self, number: u32) -> String {
         let directory = script()
             .parent()
@@ -98,7 +101,7 @@ impl Broker {
             .collect()
     }
 
-    /// Whether a node pauses that sees no majority of the others.
+    /// Whether a node pauses when it is in the minority.
     pub(crate) fn pauses(&self) -> bool {
         let version = self.ctl(1, &["--quiet", "version"]);
         let mut numbers = version.trim().split('.').map(|word| word.parse().unwrap());
@@ -131,6 +134,6 @@ fn guardian(name: &str) -> Child {
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::null());
-    // What ends the tests must not end what cleans up behind them.
+    // Use a separate process group, so that a signal to the tests does not kill the cleanup.
     command.process_group(0).spawn().unwrap()
 }

@@ -1,4 +1,5 @@
-//! Clients of gateways as they should be: they try again, elsewhere, with the same key, until they have a 202.
+//! Well-behaved clients, which retry at other gateways with the same idempotency key until they get
+//! a 202.
 
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::member::Directory;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Clone, Debug)]
 pub(crate) struct Reply {
     pub(crate) status: u16,
@@ -21,7 +22,7 @@ impl Reply {
         serde_json::from_str(&self.text).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
-    /// The id of a submission that was taken in.
+    /// Returns the id of the accepted submission.
     pub(crate) fn id(&self) -> String {
         assert_eq!(self.status, 202, "{self:?}");
         self.json()["id"].as_str().unwrap().to_owned()
@@ -33,7 +34,7 @@ fn agent() -> &'static ureq::Agent {
     AGENT.get_or_init(|| impatient(Duration::from_secs(20)))
 }
 
-/// What gives up waiting for an answer after a while.
+/// Returns an HTTP client with the given timeout.
 pub(crate) fn impatient(after: Duration) -> ureq::Agent {
     ureq::Agent::config_builder()
         .http_status_as_error(false)
@@ -53,12 +54,12 @@ fn reply(response: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Opt
     })
 }
 
-/// Reads `path`; `None` when nobody answers.
+/// Sends a GET for `path`. Returns `None` if there is no response.
 pub(crate) fn get(base: &str, path: &str) -> Option<Reply> {
     reply(agent().get(format!("{base}{path}")).call())
 }
 
-/// What is submitted.
+/// A program to submit.
 #[derive(Clone, Debug)]
 pub(crate) struct Program {
     pub(crate) problem: &'static str,
@@ -66,12 +67,13 @@ pub(crate) struct Program {
     pub(crate) source: String,
     /// `high`, `normal` or `low`.
     pub(crate) priority: &'static str,
-    /// The verdict it deserves.
+    /// The expected verdict.
     pub(crate) verdict: &'static str,
 }
 
 impl Program {
-    /// Adds two numbers, rightly. Each one is another program: `mark` is a comment in it.
+    /// Returns a correct program that adds two numbers. `mark` becomes a comment that makes the
+    /// source unique.
     pub(crate) fn right(mark: &str) -> Self {
         Self {
             problem: "sum",
@@ -82,7 +84,7 @@ impl Program {
         }
     }
 
-    /// Adds two numbers, wrongly.
+    /// Returns a program that prints a wrong sum.
     pub(crate) fn wrong(mark: &str) -> Self {
         Self {
             source: format!("# {mark}\nread -r a b\necho $((a - b))\n"),
@@ -91,7 +93,8 @@ impl Program {
         }
     }
 
-    /// Sleeps so long on each testcase of `patience`, and is right.
+    /// Returns a correct program that sleeps for `seconds` on each testcase of the problem with the
+    /// long time limit.
     pub(crate) fn asleep(mark: &str, seconds: f64) -> Self {
         Self {
             problem: "patience",
@@ -100,19 +103,19 @@ impl Program {
         }
     }
 
-    /// With another priority.
+    /// Sets the priority.
     pub(crate) fn of_priority(mut self, priority: &'static str) -> Self {
         self.priority = priority;
         self
     }
 }
 
-/// Submits once; `None` when nobody answers.
+/// Submits once. Returns `None` if there is no response.
 pub(crate) fn submit(base: &str, program: &Program, key: Option<&str>) -> Option<Reply> {
     submit_by(agent(), base, program, key)
 }
 
-/// The same with the patience of `agent`.
+/// Submits once with the timeout of `agent`.
 pub(crate) fn submit_by(
     agent: &ureq::Agent,
     base: &str,
@@ -129,22 +132,23 @@ pub(crate) fn submit_by(
     if let Some(key) = key {
         request = request.header("idempotency-key", key);
     }
-    // Each its own user: nobody's bucket is what is tested here.
+    // Each submission has its own user, so that per-user rate limits do not apply.
     let user = key.map_or_else(random, str::to_owned);
     request = request.header("x-gavel-user", &user);
     reply(request.send(body.to_string().as_bytes()))
 }
 
-/// A submission that a gateway has answered for, and how it came to that.
+/// A submission that a gateway has acknowledged.
 #[derive(Clone, Debug)]
 pub(crate) struct Acknowledged {
     pub(crate) id: String,
     pub(crate) verdict: &'static str,
-    /// Requests that did not bring a 202 before.
+    /// The number of earlier requests that did not get a 202.
     pub(crate) refused: u32,
 }
 
-/// Submits to the gateways of `directory` in turn, beginning with the `first`, until one takes it; `None` when none did in time.
+/// Submits to the gateways of `directory` in turn, starting with `first`, until one accepts.
+/// Returns `None` on timeout.
 pub(crate) fn submit_until_taken(
     directory: &Directory,
     first: usize,
@@ -167,7 +171,7 @@ pub(crate) fn submit_until_taken(
                     refused,
                 });
             }
-            // What cannot be right later is a mistake of the test.
+            // A permanent error is a bug in the test.
             Some(reply) => assert!(
                 matches!(reply.status, 429 | 500 | 502 | 503),
                 "{reply:?} to {program:?}"
@@ -180,7 +184,7 @@ pub(crate) fn submit_until_taken(
     None
 }
 
-/// A word nobody else has.
+/// Returns a unique word.
 pub(crate) fn random() -> String {
     uuid::Uuid::now_v7().simple().to_string()
 }

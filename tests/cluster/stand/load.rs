@@ -1,4 +1,4 @@
-//! Clients that go on submitting while something happens to the cluster.
+//! Background clients that keep submitting during a fault.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -8,29 +8,29 @@ use std::time::{Duration, Instant};
 use super::client::{Acknowledged, Program, submit_until_taken};
 use super::member::Directory;
 
-/// How long a client tries until it gives up.
+/// The total time for which a client retries.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Clients at work.
+/// The running clients.
 pub(crate) struct Load {
     end: Arc<AtomicBool>,
     taken: Arc<AtomicUsize>,
     clients: Vec<JoinHandle<Submitted>>,
 }
 
-/// What came of them.
+/// The clients' results.
 #[derive(Debug, Default)]
 pub(crate) struct Submitted {
-    /// Everything a gateway has answered for with a 202.
+    /// The submissions that got a 202.
     pub(crate) acknowledged: Vec<Acknowledged>,
-    /// Submissions that no gateway took although they were offered again and again.
+    /// The number of submissions that no gateway accepted despite retries.
     pub(crate) given_up: usize,
-    /// The longest time between two answers of one client.
+    /// The longest time between two responses to one client.
     pub(crate) longest_gap: Duration,
 }
 
 impl Submitted {
-    /// Requests that did not bring a 202.
+    /// Returns the number of requests that did not get a 202.
     pub(crate) fn refused(&self) -> u32 {
         self.acknowledged.iter().map(|one| one.refused).sum()
     }
@@ -54,7 +54,7 @@ impl Load {
         }
     }
 
-    /// Waits until so many submissions more were taken in.
+    /// Waits until `more` further submissions have been accepted.
     pub(crate) fn take(&self, more: usize) {
         let until = self.taken.load(Ordering::Relaxed) + more;
         let deadline = Instant::now() + PATIENCE;
@@ -67,7 +67,7 @@ impl Load {
         }
     }
 
-    /// Lets the clients finish what they have begun.
+    /// Stops the clients after their current submissions.
     pub(crate) fn stop(mut self) -> Submitted {
         self.end.store(true, Ordering::Relaxed);
         let mut all = Submitted::default();

@@ -1,4 +1,5 @@
-//! A gateway or a judgehost of one test: a child process with its own data, killed when it is dropped.
+//! A gateway or a judgehost of one test: a child process with its own data, killed when it is
+//! dropped.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -13,22 +14,22 @@ use rustix::process::Signal;
 
 use super::client::{self, Reply};
 
-/// Where the gateways are, by name: they change their ports when they are started again.
+/// The gateways' URLs by name. A gateway's port changes when it restarts.
 pub(crate) type Directory = Arc<Mutex<BTreeMap<String, String>>>;
 
-/// How long a member may take to stand.
+/// The timeout for a member to become ready.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// How a member is started.
+/// A member's start options.
 #[derive(Clone, Debug)]
 pub(crate) struct Start {
     /// `gateway`, `judgehost` or `serve`.
     pub(crate) role: &'static str,
-    /// Today's, unless a test of upgrades says otherwise.
+    /// The executable: the current build, except in upgrade tests.
     pub(crate) program: PathBuf,
     pub(crate) name: String,
     pub(crate) data: PathBuf,
-    /// Where it logs to.
+    /// The log file.
     pub(crate) log: PathBuf,
     pub(crate) arguments: Vec<String>,
     pub(crate) env: Vec<(String, String)>,
@@ -38,13 +39,13 @@ pub(crate) struct Start {
 pub(crate) struct Member {
     pub(crate) start: Start,
     child: Child,
-    /// Where `/readyz` and `/metrics` are; of a gateway also the API.
+    /// The base URL of `/readyz` and `/metrics`, and of a gateway's API.
     url: String,
     directory: Directory,
 }
 
 impl Member {
-    /// Starts it and waits until it says that it runs; see [`Member::ready`].
+    /// Starts the member and waits until it reports that it is running. See also [`Member::ready`].
     pub(crate) fn start(start: Start, directory: Directory) -> Self {
         let (child, url) = spawn(&start);
         let member = Self {
@@ -62,7 +63,7 @@ impl Member {
         &self.url
     }
 
-    /// Its process.
+    /// Returns the process id.
     pub(crate) fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -78,12 +79,12 @@ impl Member {
         }
     }
 
-    /// Waits until it would take work.
+    /// Waits until the member is ready.
     pub(crate) fn ready(&self) {
         self.becomes_ready(PATIENCE);
     }
 
-    /// Waits so long until it would take work.
+    /// Waits until the member is ready, with the given timeout.
     pub(crate) fn becomes_ready(&self, patience: Duration) {
         let deadline = Instant::now() + patience;
         let mut last = None;
@@ -101,7 +102,7 @@ impl Member {
         }
     }
 
-    /// Whether it would take work.
+    /// Whether the member is ready for work.
     pub(crate) fn is_ready(&self) -> bool {
         client::get(&self.url, "/readyz").is_some_and(|reply| reply.status == 200)
     }
@@ -112,14 +113,14 @@ impl Member {
         rustix::process::kill_process(pid, signal).unwrap();
     }
 
-    /// Ends it as a power cut would, and waits until it is gone.
+    /// Kills the process and waits for it to exit.
     pub(crate) fn kill(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
         self.directory.lock().remove(&self.start.name);
     }
 
-    /// Asks it to end (SIGTERM) and waits for it.
+    /// Sends SIGTERM and waits for the process to exit.
     pub(crate) fn terminate(&mut self, patience: Duration) -> ExitStatus {
         self.signal(Signal::TERM);
         let status = self.wait(patience);
@@ -127,7 +128,7 @@ impl Member {
         status
     }
 
-    /// Waits for its end.
+    /// Waits for the process to exit.
     pub(crate) fn wait(&mut self, patience: Duration) -> ExitStatus {
         let deadline = Instant::now() + patience;
         loop {
@@ -139,12 +140,12 @@ impl Member {
         }
     }
 
-    /// Whether its process is there.
+    /// Whether the process is running.
     pub(crate) fn lives(&mut self) -> bool {
         self.child.try_wait().unwrap().is_none()
     }
 
-    /// Starts it again on the same data.
+    /// Restarts the member with the same data.
     pub(crate) fn start_again(&mut self) {
         assert!(!self.lives(), "{} still runs", self.start.name);
         let (child, url) = spawn(&self.start);
@@ -153,7 +154,7 @@ impl Member {
         self.list();
     }
 
-    /// A counter or gauge of `/metrics`, summed over its labels; 0 when nobody counted yet.
+    /// Returns a counter or gauge from `/metrics`, summed over its labels, or 0 if it is absent.
     pub(crate) fn metric(&self, name: &str) -> f64 {
         let reply = client::get(&self.url, "/metrics").unwrap();
         assert_eq!(reply.status, 200, "{reply:?}");
@@ -165,12 +166,12 @@ impl Member {
         reply.text.lines().filter_map(value).sum()
     }
 
-    /// What it logged so far.
+    /// Returns the log so far.
     pub(crate) fn log(&self) -> String {
         std::fs::read_to_string(&self.start.log).unwrap_or_default()
     }
 
-    /// Waits until it has logged something.
+    /// Waits until the log contains `what`.
     pub(crate) fn logs(&self, what: &str, patience: Duration) {
         let deadline = Instant::now() + patience;
         while !self.log().contains(what) {
@@ -215,7 +216,7 @@ fn spawn(start: &Start) -> (Child, String) {
         let key = format!("cluster.health=127.0.0.1:{port}");
         command.args(["--set", &key]);
     }
-    // What is said to the tests is not said to the program, which refuses names it does not know.
+    // Remove the tests' `GAVEL_` variables, because the program rejects unknown ones.
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("GAVEL_")) {
         command.env_remove(name);
     }
@@ -245,7 +246,7 @@ fn spawn(start: &Start) -> (Child, String) {
     (child, url)
 }
 
-/// A port that was free a moment ago: a judgehost does not print the one it took.
+/// Returns a port that was free a moment ago. A judgehost does not print its port.
 fn free_port() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap().port()

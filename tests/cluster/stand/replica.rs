@@ -1,4 +1,4 @@
-//! What a gateway says of everything it knows, to be compared with what the others say.
+//! Reads a gateway's whole state, to compare it with that of other gateways.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,19 +8,20 @@ use serde_json::{Value, json};
 use super::client;
 use crate::common::feed::Feed;
 
-/// Whether gateways must have counted alike.
+/// Whether the gateways' sequence numbers must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Numbers {
-    /// They folded one stream.
+    /// The gateways applied the same stream.
     Same,
-    /// The stream lost facts that some had folded already, and got them back in another order.
+    /// The stream lost events that some gateways had applied, and they were republished in another
+    /// order.
     Any,
 }
 
 /// A gateway's replica as clients see it.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Replica {
-    /// Every submission with its verdict and what that rests on, by id.
+    /// Every submission with its verdict and the evidence for it, by id.
     pub(crate) submissions: BTreeMap<String, Value>,
     /// The sequence numbers and types of the events of each submission, by id.
     pub(crate) events: BTreeMap<String, Vec<(u64, String)>>,
@@ -31,7 +32,7 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// Reads all of it.
+    /// Reads the replica of the gateway at `base`.
     pub(crate) fn read(base: &str) -> Self {
         let get = |path: &str| {
             let reply = client::get(base, path).unwrap();
@@ -67,7 +68,7 @@ impl Replica {
         self.submissions.get(id)?["verdict"].as_str()
     }
 
-    /// Whatever was published twice, clients see one verdict.
+    /// Asserts that clients see one verdict per submission, even if it was published twice.
     pub(crate) fn has_one_verdict_each(&self) {
         for (id, events) in &self.events {
             let verdicts = events.iter().filter(|(_, kind)| kind == "verdict").count();
@@ -75,7 +76,8 @@ impl Replica {
         }
     }
 
-    /// What is different in the other one, in few words; empty when nothing is. Sequence numbers count when they must be the `same`.
+    /// Describes the differences from `other`, if any. `same` decides whether sequence numbers are
+    /// compared.
     pub(crate) fn differences(&self, other: &Self, same: Numbers) -> Vec<String> {
         let mut found = Vec::new();
         let ids = self.submissions.keys().chain(other.submissions.keys());
@@ -104,11 +106,11 @@ impl Replica {
     }
 }
 
-/// The events that clients who follow submissions from their beginning would see, of those that are done.
+/// Returns the events that a subscriber from the start would see, for each finished submission.
 fn events(base: &str, all: &BTreeMap<String, Value>) -> BTreeMap<String, Vec<(u64, String)>> {
     let done = all.iter().filter(|(_, whole)| whole["status"] == "done");
     let mut found: BTreeMap<String, Vec<(u64, String)>> = BTreeMap::new();
-    // What a session may ask for at once has a bound, so each batch has a session of its own.
+    // A session's subscriptions are limited, so each batch uses a new session.
     let ids: Vec<&String> = done.map(|(id, _)| id).collect();
     for batch in ids.chunks(20) {
         let mut feed = Feed::connect(base);
@@ -117,7 +119,7 @@ fn events(base: &str, all: &BTreeMap<String, Value>) -> BTreeMap<String, Vec<(u6
         }
         let mut left = batch.len();
         loop {
-            // After the last verdict nothing more may come, a second one least of all.
+            // No message may follow the last verdict, especially not a second verdict.
             let message = if left > 0 {
                 feed.next()
             } else {

@@ -1,16 +1,16 @@
-//! The table of the failure matrix: each test notes its row where `deploy/test --failures` reads it.
+//! The failure matrix table. Each test records its row for `deploy/test --failures`.
 
 use std::io::Write;
 use std::time::Instant;
 
-/// A row under test; noted when it is dropped.
+/// A row under test. It is recorded when it is dropped.
 pub(crate) struct Row {
     number: u32,
     what: &'static str,
     began: Instant,
 }
 
-/// Begins a row: its number in the matrix, and what is shown.
+/// Starts a row with its number in the matrix and its description.
 pub(crate) fn row(number: u32, what: &'static str) -> Row {
     Row {
         number,

@@ -1,4 +1,4 @@
-//! The broker as a stranger sees it: producers, and who disturbs queues.
+//! A direct AMQP client, used to act as a producer and to tamper with queues.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
 use tokio::runtime::Runtime;
 
-/// How long the broker may take to answer.
+/// The timeout for a broker operation.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What the broker answered to one message.
+/// The broker's response to a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     /// Stored by every queue that is bound.
@@ -34,7 +34,7 @@ pub(crate) struct Wire {
 }
 
 impl Wire {
-    /// Connects to a node, whose certificate this authority vouches for if it has one.
+    /// Connects to a node, using the given CA certificate for TLS.
     pub(crate) fn connect(url: &str, authority: Option<PathBuf>) -> Self {
         let mut config = BrokerConfig::new(&[url.to_owned()], "a stranger").unwrap();
         config.ca_file = authority;
@@ -63,7 +63,7 @@ impl Wire {
         self.runtime.block_on(limited).expect("the broker answers")
     }
 
-    /// Publishes and waits for what the broker says.
+    /// Publishes and waits for the confirm.
     pub(crate) fn publish(
         &self,
         exchange: &str,
@@ -115,14 +115,14 @@ impl Wire {
         }
     }
 
-    /// Messages that wait in a queue; `None` when there is no such queue.
+    /// Returns the number of ready messages in a queue, or `None` if the queue does not exist.
     pub(crate) fn ready(&self, queue: &str) -> Option<u32> {
         let options = QueueDeclareOptions {
             passive: true,
             ..QueueDeclareOptions::default()
         };
         let declared = self.wait(async {
-            // A queue that is not there costs the channel.
+            // Use a new channel, because the broker closes it if the queue is missing.
             let channel = self.connection.create_channel().await?;
             let none = FieldTable::default();
             let declared = channel.queue_declare(queue.into(), options, none).await?;
@@ -153,7 +153,7 @@ impl Wire {
         self.wait(bound).unwrap();
     }
 
-    /// Takes a binding away.
+    /// Removes a binding.
     pub(crate) fn unbind(&self, queue: &str, exchange: &str, key: &str) {
         let none = FieldTable::default();
         let unbound = self
@@ -162,7 +162,7 @@ impl Wire {
         self.wait(unbound).unwrap();
     }
 
-    /// Takes one message out of a queue for good: its properties and body.
+    /// Removes one message from a queue and returns its properties and body.
     pub(crate) fn take(&self, queue: &str) -> Option<(BasicProperties, Vec<u8>)> {
         let options = BasicGetOptions { no_ack: true };
         let got = self.wait(self.channel.basic_get(queue.into(), options));
@@ -170,7 +170,8 @@ impl Wire {
         Some((message.delivery.properties, message.delivery.data))
     }
 
-    /// Takes one message and gives it back at once: a delivery that came to nothing. Says whether there was one.
+    /// Fetches one message and immediately requeues it, like a failed delivery. Returns whether
+    /// there was one.
     pub(crate) fn give_back(&self, queue: &str) -> bool {
         let back = BasicNackOptions {
             multiple: false,

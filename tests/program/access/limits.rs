@@ -1,4 +1,4 @@
-//! Limits as a client meets them, and what it is told of waiting.
+//! Rate limits as a client sees them, including the reported waiting times.
 
 use std::io::{BufRead, BufReader, Read};
 use std::net::TcpStream;

@@ -1,4 +1,4 @@
-//! Slips of an operator's hand.
+//! Operator errors when managing access.
 
 use super::Site;
 use crate::common::people::gavel;

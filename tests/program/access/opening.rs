@@ -1,4 +1,5 @@
-//! From loopback to the open network: the first account, TLS, and the client commands with a key.
+//! Moving from loopback to a public address: the first account, TLS, and client commands with an
+//! API key.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -9,7 +10,7 @@ use crate::common::server::{Options, Server};
 #[test]
 fn the_network_is_served_after_the_first_account_by_tls_that_is_renewed() {
     let dir = tempfile::tempdir().unwrap();
-    // Longer than the address of a socket may be.
+    // This path is too long for a Unix socket address.
     let (dir, data) = (dir.path(), dir.path().join("d".repeat(120)));
     let refused = gavel("serve --listen 0.0.0.0:0 --data")
         .arg(&data)

@@ -1,4 +1,4 @@
-//! Keys, passwords and sessions: how they begin and end.
+//! The life cycle of API keys, passwords and sessions.
 
 use serde_json::{Value, json};
 

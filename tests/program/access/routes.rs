@@ -5,8 +5,10 @@ use serde_json::{Value, json};
 use super::Site;
 use crate::common::people::Who;
 
-/// The status for each. A run is the team's, a race the user's. A submission is the team's, in a private contest; `stranger` is the admin of another tenant, `reader` an operator's
-/// key with the scope `read`. 400, 404, 409 and 415 of those who may are answers to what they sent.
+/// The expected status for each route and role. The run belongs to the team and the race to the
+/// user. The submission is the team's, in a private contest. `stranger` is another tenant's admin,
+/// and `reader` is an operator's key with the scope `read`. A 400, 404, 409 or 415 for an
+/// authorised caller is a response to the request's content.
 const TABLE: &str = "
                                                   public user team judge service admin stranger reader operator
 POST /api/v1/submissions                             401  403  202  403  202  202  422  403  202
@@ -87,7 +89,7 @@ const CALLERS: [&str; 8] = [
     "key add --role operator",
 ];
 
-/// A request for a route, about something of tenant `a` that exists.
+/// Builds a request for a route that refers to an existing object of tenant `a`.
 fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -> (String, Value) {
     let name = uuid::Uuid::now_v7().simple().to_string();
     let at = |id: &str| {

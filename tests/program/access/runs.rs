@@ -1,4 +1,4 @@
-//! Who may call the APIs of other judges, who is told by webhooks, who sees outputs.
+//! Access control for the compatible APIs, webhooks and run outputs.
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use crate::common::receiver::{OK, Receiver};
 
 const PAGE: &str = "https://elsewhere.test";
 
-/// Each of the APIs finds its fields in it.
+/// Returns a request body that has the fields of every compatible API.
 fn program() -> Value {
     json!({"language_id": 71, "source_code": "1", "language": "python", "version": "*", "files": [{"content": ""}]})
 }
@@ -132,7 +132,7 @@ fn a_port_of_its_own_has_nothing_else_and_an_account_may_stand_in() {
             .unwrap()
     );
     let nobody = Who::default();
-    // More than a person's bucket holds.
+    // Send more requests than a user's token bucket holds.
     for _ in 0..15 {
         assert_eq!(
             nobody.send(&apart, "POST /submissions", &program()).status,

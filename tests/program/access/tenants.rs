@@ -1,4 +1,4 @@
-//! What tenants and teams see of each other.
+//! Isolation between tenants and between teams.
 
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ fn listed(site: &Site, who: &Who, query: &str) -> Vec<String> {
     }
 }
 
-/// All that somebody is told about a submission and a contest.
+/// Returns everything that a caller can read about a submission and a contest.
 fn told(site: &Site, who: &Who, submission: &str, contest: &str) -> Vec<Value> {
     let (url, who) = (site.url(), who.with("x-request-id", "same"));
     let paths = [

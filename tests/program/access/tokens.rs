@@ -1,4 +1,4 @@
-//! Tokens of each algorithm, and all that only look like one.
+//! Valid JWTs for each algorithm, and invalid ones.
 
 use std::path::Path;
 
@@ -26,7 +26,8 @@ fn hmac(secret: &[u8]) -> Signer {
     Box::new(move |signed| ring::hmac::sign(&key, signed).as_ref().to_vec())
 }
 
-/// Writes an issuer with a key of each kind: one in a file of its own, two in a set, one in the configuration.
+/// Writes an issuer with a key of each kind: one in a file of its own, two in a set, one in the
+/// configuration.
 fn issuer(dir: &Path) -> [(&'static str, Signer); 4] {
     let (random, own) = (SystemRandom::new(), dir.to_owned());
     openssl(dir, "genrsa -out rsa.pem 2048");

@@ -1,4 +1,4 @@
-//! Many in one request.
+//! Batches: many runs or submissions in one request.
 
 use serde_json::{Value, json};
 
@@ -63,6 +63,6 @@ fn a_thousand_are_stored_in_few_groups() {
             .parse::<u32>()
             .ok()
     });
-    // Ten, and the janitor's.
+    // Expect ten commits, plus the janitor's.
     assert!(commits.unwrap() <= 15, "{commits:?}");
 }

@@ -1,4 +1,4 @@
-//! Judge0's statuses, and the requests of its pages. `deploy/api-check` runs its clients.
+//! Judge0's statuses and the requests that its web pages send. `deploy/api-check` runs its clients.
 
 use serde_json::{Value, json};
 
@@ -6,7 +6,7 @@ use super::{Open, base64, has, merged, rows, zip};
 use crate::common::http::post_bytes;
 use crate::common::receiver::{OK, Receiver};
 
-/// A submission in Bash unless it says otherwise; its status; what else it has.
+/// Each row has a submission (in Bash by default), its status and other expected fields.
 const STATUSES: &str = r#"
 {"source_code": "cat", "stdin": "a \n", "expected_output": "a"} 3 "Accepted" {"stdout": "a \n", "stderr": null, "exit_code": 0, "time": "~0."}
 {"source_code": "echo a", "expected_output": "b"} 4 "Wrong Answer" {"message": null}
@@ -128,7 +128,8 @@ fn base64_is_rubys_and_callbacks_are_put() {
     );
 }
 
-/// Its example page sends every setting as a text or null, its IDE empty texts; both poll.
+/// Judge0's example page sends every setting as a string or null, and its IDE sends empty strings.
+/// Both poll.
 #[test]
 fn the_requests_of_its_pages_work() {
     let open = Open::with(&[]);

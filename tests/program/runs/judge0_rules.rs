@@ -1,4 +1,5 @@
-//! Judge0's fields with their defaults and messages, and its refusals, row by row. Nothing is judged here.
+//! Judge0's fields with their defaults and messages, and its refusals, row by row. Nothing is
+//! judged here.
 
 use serde_json::{Value, json};
 
@@ -25,7 +26,7 @@ const MESSAGES: &str = r#"
 "enable_network" "true" "enabling network is not allowed"        "test_cases" [] "must be 1 to 100"
 "#;
 
-/// The same, each behind the setting that is switched off.
+/// Like `MESSAGES`, but each row starts with the setting that is disabled.
 const SWITCHED_OFF: &str = r#"
 "ENABLE_COMPILER_OPTIONS" "compiler_options" "-O2" "setting compiler options is not allowed"
 "ENABLE_COMMAND_LINE_ARGUMENTS" "command_line_arguments" "a" "setting command line arguments is not allowed"
@@ -155,7 +156,7 @@ fn what_is_switched_off_is_refused() {
             &json!({field: [message]}),
         );
     }
-    // It is read as base64, of which it has no letter.
+    // The value is decoded as base64 but contains no base64 character.
     is_invalid(
         &open,
         &json!({}),

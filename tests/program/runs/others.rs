@@ -1,4 +1,4 @@
-//! SandboxFusion, Piston and Dify: each outcome in the words of each, and their fields.
+//! The SandboxFusion, Piston and Dify APIs: how each reports every outcome, and their fields.
 
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ const OUTCOMES: &str = r#"
 "import sys; sys.stderr.write('x' * 5 * 10**6)" "Success" {"return_code": 0} {"status": "EL"} {"error": ""}
 "#;
 
-/// What differs from a program in Python; the status; the answer.
+/// Each row has the changes to a default Python request, the status and the response.
 const SANDBOXFUSION: &str = r#"
 {"code": "print(input())", "stdin": "a", "other": 1, "run_timeout": 900, "memory_limit_MB": -1} 200 {"run_result": {"stdout": "a\n"}, "message": ""}
 {"code": "def", "stdin": null} 200 {"status": "Failed", "compile_result": null, "run_result": {"return_code": 1}}

@@ -153,7 +153,7 @@ fn no_token_is_lost_by_kills_at_seeded_moments() {
     for seed in 1..=8_u64 {
         let client = crate::common::http::Client::new(open.server.url());
         let hand_in = |number: usize| {
-            // Every other one lies beside the store.
+            // Every second input is large enough to be stored outside the database.
             let stdin = format!("{seed} {number} ").repeat(1 + number % 2 * 2000);
             let answer = client.try_post(
                 "/judge0/submissions",

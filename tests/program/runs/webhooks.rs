@@ -1,4 +1,5 @@
-//! Webhooks against receivers that misbehave. `deploy/api-check` has their signatures verified by a library.
+//! Webhooks against receivers that misbehave. `deploy/api-check` has their signatures verified by a
+//! library.
 
 use std::time::{Duration, Instant};
 
@@ -34,7 +35,7 @@ fn has_all_in_order(receiver: &Receiver, ids: &[String]) {
     }
 }
 
-/// `OUTAGE_SECONDS` says for how many seconds; `deploy/test --full` says 60.
+/// `OUTAGE_SECONDS` sets the length of the outage. `deploy/test --full` sets it to 60.
 #[test]
 fn after_an_outage_each_event_arrives_in_order() {
     let outage =
@@ -62,7 +63,7 @@ fn after_an_outage_each_event_arrives_in_order() {
     for receiver in sick.iter().chain([&well]) {
         subscribe(&open, receiver);
     }
-    // All are judged, and others are told, while none of these takes anything.
+    // While these receivers accept nothing, all runs are judged and other receivers are notified.
     let (ids, beside) = timed();
     eprintln!("judged in {alone:?} without webhooks, in {beside:?} beside failing ones");
     has_all_in_order(&well, &ids);
@@ -86,7 +87,7 @@ fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
     let made = [&sick, &well].map(|it| subscribe(&open, it));
     let ids = open.batch("runs", vec![bash(""); 5]);
     well.heard(OK, 10);
-    // Five tries each, in which the cursor is written.
+    // Wait for five attempts per run, during which the cursor is written.
     sick.heard(FAILS, 25);
     open.server.kill();
     sick.answers(OK);

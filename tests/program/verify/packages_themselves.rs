@@ -1,4 +1,4 @@
-//! What `gavel verify` says about a package apart from its submissions: inputs, and text without effect.
+//! The checks of `gavel verify` on the package itself: its inputs, and text that has no effect.
 
 use std::fs;
 

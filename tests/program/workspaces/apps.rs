@@ -7,7 +7,7 @@ use crate::access::until;
 use crate::common::http::{ask, delete, get, post};
 use crate::common::workspaces::{ALL, make, visit, when};
 
-/// Answers with the request, and sets a cookie for others.
+/// An app that echoes the request and sets a cookie for other hosts.
 const MIRROR: &str = r#"
 import http.server as h, os
 class Mirror(h.BaseHTTPRequestHandler):
@@ -76,7 +76,8 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
         [first, second].map(|it| visit(&it, "GET /", &[], &Value::Null).status),
         [410; 2]
     );
-    // Its files and sockets were memory of these groups, and namespaces of these processes.
+    // The app's files and sockets existed only in the memory of these cgroups and the namespaces of
+    // these processes.
     assert_eq!((yard.processes(), groups(pid)), (vec![], String::new()));
     until("the server holds nothing of them", || held(pid) <= before);
     assert_eq!(

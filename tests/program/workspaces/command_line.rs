@@ -1,4 +1,4 @@
-//! `gavel workspace`, `race` and `app`, in pipes and in a terminal, which is tmux's.
+//! `gavel workspace`, `race` and `app`, in pipes and in a tmux terminal.
 
 use super::{Yard, shell};
 use crate::common::server::GAVEL;

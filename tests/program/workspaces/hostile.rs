@@ -1,4 +1,4 @@
-//! Programs and repositories that mean harm.
+//! Malicious programs and repositories.
 
 use serde_json::json;
 
@@ -78,7 +78,7 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
         .unwrap()
     };
     let (mut honest, before) = (yard.shell("shell"), resident());
-    // None of their viewers reads on.
+    // None of their viewers keeps reading.
     let hostile = [
         "yes",
         r"yes $'\e[2Jx\e[9999b\e[6n'",

@@ -8,7 +8,7 @@ use crate::common::feed::{Feed, types};
 use crate::common::http::{ask, get, post};
 use crate::common::workspaces::{Seat, when};
 
-/// Its path, and a feed that follows it.
+/// Starts a race. Returns its path and a feed that follows it.
 pub(super) fn start(yard: &Yard, contenders: &[&str]) -> (String, Feed) {
     let made = post(
         yard.url(),

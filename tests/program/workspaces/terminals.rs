@@ -1,4 +1,4 @@
-//! Shells: their terminals, their ends, and how many there may be.
+//! Shell workspaces: their terminals, termination and limits.
 
 use serde_json::{Value, json};
 
@@ -62,7 +62,7 @@ fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
     is_a_real_terminal(&yard, "shell");
     let mut seat = yard.shell("shell");
     assert_eq!(seat.runs("whoami; git init -q && echo {} >package.json && npm install --offline --silent && ls -1").lines().last(), Some("package.json"));
-    // Faster than other messages may come.
+    // Keystrokes may exceed the rate limit for other messages.
     (0..300).for_each(|_| seat.types(" "));
     seat.types("tmux new 'echo in$((1 + 1))mux; sleep 9'\n");
     seat.sees("in2mux");

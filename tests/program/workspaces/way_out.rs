@@ -1,4 +1,4 @@
-//! The way out, to servers of the test's own on loopback.
+//! The egress proxy, tested against the test's own servers on loopback.
 
 use serde_json::json;
 

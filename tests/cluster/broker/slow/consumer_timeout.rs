@@ -1,4 +1,4 @@
-//! A broker that takes back what is held for too long.
+//! The broker's consumer timeout requeues deliveries that stay unacknowledged for too long.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ fn row_17_a_job_that_outlasts_the_consumer_timeout_gets_one_verdict() {
         "a job held longer than the consumer timeout of 65 s: delivered again, one verdict",
     );
     let stand = Stand::with_broker("impatient", &["--consumer-timeout", "65000"]);
-    // With two testcases at a time 144 s: longer than the timeout and the minute after which the broker looks; shorter than all its
-    // deliveries.
+    // The job takes 144 s with two testcases at a time. That is longer than the timeout plus the
+    // broker's one-minute check interval, but shorter than all its deliveries together.
     let vigil = Package::new(&stand.dir.join("problems"), "vigil", 64);
     for number in 1..=15 {
         vigil.testcase(&format!("secret/{number:02}"), "1\n", "1\n");

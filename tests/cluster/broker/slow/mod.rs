@@ -1,4 +1,4 @@
-//! Rows that need three nodes, a device of their own, or minutes.
+//! Failure matrix rows that need three nodes, their own block device or several minutes.
 
 mod consumer_timeout;
 mod power;

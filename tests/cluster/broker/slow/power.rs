@@ -1,8 +1,8 @@
-//! Power cuts: broker, gateways and judgehost on one device, whose image is copied under the live file system; then everything is
-//! started again on the copy.
+//! Simulated power cuts. The broker, the gateways and the judgehost share one device. Its image is
+//! copied while the file system is mounted, and then everything restarts on the copy.
 //!
-//! The copy has what was written to the device, and nothing of what only waits in memory for it: what a power cut leaves. Everybody is
-//! frozen while it is made, so that it is of one moment.
+//! As after a power cut, the copy contains the data that reached the device but not the writes that
+//! were still in memory. All processes are frozen during the copy, so that it is consistent.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -18,11 +18,11 @@ use crate::stand::{PATIENCE, Stand, until};
 
 const CUTS: u32 = 4;
 
-/// A file with a file system on it, mounted.
+/// A mounted file system image.
 struct Disk {
     image: PathBuf,
     mount: PathBuf,
-    /// Takes the mount away when its standard input closes, whatever becomes of the test.
+    /// Unmounts the image when its standard input closes, even if the test is killed.
     guardian: Child,
     dir: tempfile::TempDir,
 }
@@ -65,16 +65,16 @@ impl Disk {
         run("mount", &[Path::new("-oloop"), &self.image, &self.mount]);
     }
 
-    /// What a power cut would leave now.
+    /// Copies the image as a power cut would leave it now.
     fn copy(&self, number: u32) -> PathBuf {
         let copy = self.dir.path().join(format!("{number}.img"));
         run("cp", &[Path::new("--sparse=always"), &self.image, &copy]);
         copy
     }
 
-    /// Goes on with a copy.
+    /// Switches to a copy of the image.
     fn become_copy(&mut self, copy: PathBuf) {
-        // What the killed had started dies a moment after them.
+        // The children of the killed processes exit shortly after them.
         until("nobody is on the disk", PATIENCE, || {
             let status = Command::new("umount").arg(&self.mount).status();
             status.unwrap().success()
@@ -101,13 +101,13 @@ struct Machine<'a> {
 }
 
 impl<'a> Machine<'a> {
-    /// Two gateways and a judgehost, their data on the disk.
+    /// Starts two gateways and a judgehost with their data on the disk.
     fn new(stand: &'a Stand, disk: &'a mut Disk) -> Self {
         let member = |role: &'static str, name: &str| {
             let mut start = stand.member(role, name);
             start.data = disk.mount.join(name);
             start.log = stand.dir.join(format!("{name}.log"));
-            // Nobody here waits for a minute until a stream is given up.
+            // Do not wait a minute for a gateway to give up on a stream.
             if role == "gateway" {
                 let key = "debug.reseed_after=5s".to_owned();
                 start.arguments.extend(["--set".to_owned(), key]);
@@ -124,7 +124,7 @@ impl<'a> Machine<'a> {
         }
     }
 
-    /// The power fails and comes back. Returns what clients had seen.
+    /// Cuts and restores the power. Returns the state that clients had seen before.
     fn power_cut(&mut self, number: u32) -> Replica {
         let seen = Replica::read(self.gateways[0].url());
         for member in self.gateways.iter().chain([&self.host]) {
@@ -156,7 +156,8 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
     let stand = Stand::with_broker("power", &["--data", &data]);
     let mut all = Machine::new(&stand, &mut disk);
     stand.broker.run("settle", &[]);
-    // Who they are, the broker and the gateways wrote down long ago; this is not about the first half minute of a machine.
+    // Flush the identities of the broker and the gateways to disk. This test is not about a
+    // machine's first 30 seconds.
     run("sync", &[Path::new("-f"), &all.disk.mount]);
     let load = Load::start(&stand.directory, Duration::from_millis(50));
     for number in 1..=CUTS {
@@ -184,13 +185,13 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
     let reseeds = count("gavel_stream_reseeds_total");
     let repaired = count("gavel_stream_repaired_total");
     eprintln!("after the last cut: {reseeds} reseeds, {repaired} facts published again");
-    // The stream is whole again: who has nothing else knows everything.
+    // The stream is complete again, so a new gateway learns everything from it.
     let newcomer = stand.gateway("g3");
     let fresh = Replica::read(newcomer.url());
     assert_eq!(fresh.submissions, agreed.submissions);
 }
 
-/// Whatever verdict a client has seen stays.
+/// Asserts that no verdict that a client has seen has changed.
 fn unchanged(seen: &Replica, now: &Replica) {
     for (id, before) in &seen.submissions {
         let after = now.submissions.get(id);

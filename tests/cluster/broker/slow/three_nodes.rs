@@ -1,4 +1,4 @@
-//! Three nodes: one ends, one is cut off, two no longer see each other.
+//! A three-node broker: one node stops, one is isolated, or two lose contact with each other.
 
 use std::time::{Duration, Instant};
 
@@ -8,15 +8,16 @@ use crate::stand::member::Member;
 use crate::stand::rows::row;
 use crate::stand::{PATIENCE, Stand, until};
 
-/// Between two submissions of a client.
+/// The pause between a client's submissions.
 const PAUSE: Duration = Duration::from_millis(150);
-/// What a fault of one node may cost a client, on a busy machine of two CPUs: measured are 0.2 to 1.1 s, plus the patience of one try.
+/// The longest delay that the failure of one node may cause a client on a busy two-CPU machine.
+/// Typical delays are 0.2 to 1.1 s, plus the timeout of one attempt.
 const GAP: Duration = Duration::from_secs(15);
 
 struct Three {
     gateways: [Member; 2],
     _hosts: [Member; 2],
-    // last, so that logs outlive who wrote them
+    // Declared last, so that the logs outlive the processes that write them.
     stand: Stand,
 }
 
@@ -34,7 +35,7 @@ fn three() -> Three {
 }
 
 impl Three {
-    /// The number of the node where a queue has its leader.
+    /// Returns the number of the node that leads a queue.
     fn leader(&self, queue: &str) -> String {
         let arguments = ["--quiet", "list_queues", "name", "leader"];
         let listed = self.stand.broker.ctl(1, &arguments);
@@ -127,14 +128,16 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
     let load = Load::start(&three.stand.directory, PAUSE);
     load.take(10);
     three.stand.broker.run("cut", &["1", "2"]);
-    // Two nodes pause, and the third is a minority then. From RabbitMQ 4.2 on none does, and it takes more to leave no majority.
+    // Two nodes pause, which leaves the third in the minority. From RabbitMQ 4.2 on, nodes do not
+    // pause, so losing the majority takes more.
     if !three.stand.broker.pauses() {
         load.take(40);
         three.stand.broker.run("isolate", &["3"]);
     }
     until("a gateway answers 503", PATIENCE, || {
         let url = three.gateways[0].url();
-        // What was taken before the nodes notice is known, and would be answered 202 again.
+        // Use a new submission. One that was accepted before the nodes noticed would get a 202
+        // again.
         let mark = client::random();
         let reply = client::submit(url, &Program::right(&mark), Some(&mark));
         let reply = reply.expect("the gateway itself is well");
@@ -146,7 +149,7 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
         reply.status == 503
     });
     let began = Instant::now();
-    // What is there can be read all the while.
+    // Existing data stays readable throughout.
     let listed = client::get(three.gateways[0].url(), "/api/v1/submissions").unwrap();
     assert_eq!(listed.status, 200, "{listed:?}");
     three.stand.broker.run("heal", &[]);
