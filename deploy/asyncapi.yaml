@@ -1,5 +1,5 @@
-# How other services have programs judged over RabbitMQ (AMQP 0.9.1). deploy/contract holds it against AsyncAPI's own parser and the
-# schemas against their examples; tests hold both against the code.
+# The contract for submitting programs over RabbitMQ (AMQP 0.9.1). deploy/contract validates it with
+# the AsyncAPI parser, and the examples against the schemas. Tests check both against the code.
 asyncapi: 3.0.0
 id: urn:gavel:intake:v1
 info:
@@ -7,28 +7,34 @@ info:
   version: 1.0.0
   license: {name: Apache-2.0}
   description: |
-    Publish a `submission.create.v1` to the exchange `gavel.v1.intake` with a routing key that begins with `submit.`, persistent, as
-    mandatory, on a channel with publisher confirms. What the broker answers:
+    Publish a `submission.create.v1` to the exchange `gavel.v1.intake` with a routing key that
+    begins with `submit.`. Make it persistent and mandatory, and use publisher confirms. The broker
+    responds with one of these:
 
-    - **ack**: the message is stored and will be read. It is read at least once; `messageId` makes a repetition harmless, so send it
-      again with the same one whenever you do not know.
-    - **nack**: the intake is full; send it again later, waiting longer each time.
-    - **return**: no queue takes this routing key.
+    - **ack**: the message is stored and will be read at least once. Gavel deduplicates by
+      `messageId`, so if you are unsure, send the message again with the same id.
+    - **nack**: the intake queue is full. Retry with backoff.
+    - **return**: no queue is bound to this routing key.
 
-    What became of it comes to the queue of `replyTo`: `submission.accepted.v1` once the submission is on disk, or
-    `submission.rejected.v1` if it can never be one; then `submission.judged.v1`. A verdict may come twice, and is given up when your
-    queue cannot take it for a minute: the truth is at `GET /api/v1/submissions/{id}`, and a message sent again is answered again, with the
-    verdict if there is one, or when it comes. Who was started anew does that to hear of it in his new queue.
+    Replies go to the queue in `replyTo`. You receive `submission.accepted.v1` once the submission
+    is stored and then `submission.judged.v1`, or else `submission.rejected.v1`. A verdict may
+    arrive twice, and it is dropped if your queue does not accept it for a minute. The authoritative
+    state is at `GET /api/v1/submissions/{id}`. A repeated message gets its replies again, including
+    the verdict as soon as there is one. After a restart, repeat your pending messages to receive
+    their verdicts in your new queue.
 
-    Set `user_id` to the name your connection has at the broker, which refuses any other: that is who the submission counts for.
-    A message that can never become a submission is kept with the reason in the queue `gavel.v1.invalid`; it is not tried again.
-    An `expiration` is when you have no use for a verdict any more, counted from `timestamp`, or from when the message is read.
+    Set `user_id` to the user name of your connection. The broker rejects any other value, and the
+    submission counts for that user. An invalid message is kept in the queue `gavel.v1.invalid` with
+    the reason, and is not retried. `expiration` says how long you need the verdict, counted from
+    `timestamp` or, without one, from when the message is read.
 
-    Calls of Celery (message protocol 2, task `gavel.submit`, the fields as named arguments) and CloudEvents 1.0 (structured, or
-    binary with the header prefix `cloudEvents:` or `cloudEvents_`) are taken too.
+    Celery tasks (message protocol 2, task `gavel.submit`, the fields as keyword arguments) and
+    CloudEvents 1.0 (structured, or binary with the header prefix `cloudEvents:` or `cloudEvents_`)
+    are also accepted.
 
-    Permissions of a producer NAME: configure `^$`, write `^gavel\.v1\.intake$`, read `^gavel\.reply\.NAME\..*$`; with them direct
-    reply-to needs nothing else. Queues that the broker or Celery named may be reply queues too, as long as the producer may make them.
+    A producer NAME needs these permissions, which also suffice for direct reply-to: configure `^$`,
+    write `^gavel\.v1\.intake$`, read `^gavel\.reply\.NAME\..*$`. Queues named by the broker or by
+    Celery can also be reply queues, if the producer is allowed to declare them.
 defaultContentType: application/json
 servers:
   broker:
@@ -42,10 +48,10 @@ channels:
   intake:
     address: submit.{producer}
     title: Intake
-    description: Any key that begins with `submit.`; what follows is for people who watch.
+    description: Any routing key that begins with `submit.`. The rest is informational.
     servers: [{$ref: '#/servers/broker'}]
     parameters:
-      producer: {description: Whatever the producer likes.}
+      producer: {description: Any label that the producer chooses.}
     messages:
       create: {$ref: '#/components/messages/create'}
     bindings:
@@ -56,7 +62,7 @@ channels:
   intakeQueue:
     address: gavel.v1.intake
     title: Queue behind the intake
-    description: Bound to `submit.#`; gateways read it, producers need not know it.
+    description: Bound to `submit.#` and consumed by gateways. Producers do not use it directly.
     servers: [{$ref: '#/servers/broker'}]
     messages:
       create: {$ref: '#/components/messages/create'}
@@ -65,7 +71,7 @@ channels:
         bindingVersion: 0.3.0
         is: queue
         queue: {name: gavel.v1.intake, durable: true, exclusive: false, autoDelete: false, vhost: /}
-    # the binding object has no room for them
+    # The AMQP binding object has no field for queue arguments.
     x-rabbitmq-arguments:
       x-queue-type: quorum
       x-delivery-limit: 5
@@ -79,9 +85,10 @@ channels:
     address: null
     title: Replies
     description: |
-      The queue that `replyTo` names, through the default exchange: `amq.rabbitmq.reply-to` (direct reply-to), a queue with a name of the
-      broker (`amq.gen-...`) or of Celery (a UUID), or `gavel.reply.NAME...` with the producer's own name, or what the operators
-      allow besides. The verdict may overtake the reply that the order was taken.
+      Replies go through the default exchange to the queue in `replyTo`. Allowed are
+      `amq.rabbitmq.reply-to` (direct reply-to), a queue named by the broker (`amq.gen-...`) or by
+      Celery (a UUID), `gavel.reply.NAME...` with the producer's own name, and any prefixes that the
+      operator has configured. The verdict may arrive before `submission.accepted.v1`.
     servers: [{$ref: '#/servers/broker'}]
     messages:
       accepted: {$ref: '#/components/messages/accepted'}
@@ -95,7 +102,7 @@ channels:
 operations:
   submit:
     action: receive
-    title: Have a program judged
+    title: Submit a program
     channel: {$ref: '#/channels/intake'}
     messages: [{$ref: '#/channels/intake/messages/create'}]
     bindings:
@@ -120,24 +127,24 @@ components:
           or `utf-8`, `deliveryMode` 2, `type` absent or `submission.create.v1`.
         required: [messageId, deliveryMode]
         properties:
-          messageId: {type: string, pattern: '^[A-Za-z0-9._:-]{1,64}$', description: 'The same when the message is sent again. Per producer, and with CloudEvents per source.'}
+          messageId: {type: string, pattern: '^[A-Za-z0-9._:-]{1,64}$', description: 'The idempotency key: reuse it when retrying. Unique per producer, and with CloudEvents per source.'}
           deliveryMode: {const: 2}
           type: {const: submission.create.v1}
-          userId: {type: string, description: Verified by the broker; the tenant.}
-          timestamp: {type: integer, description: 'When it was sent, in seconds since 1970; the moment that counts in a contest.'}
+          userId: {type: string, description: The user name that the broker verified. It determines the tenant.}
+          timestamp: {type: integer, description: 'The send time in seconds since the Unix epoch. In a contest it is the submission time.'}
           appId: {type: string}
-          correlationId: {type: string, description: Echoed in replies; the message id unless said otherwise.}
-          replyTo: {type: string, description: Where replies go; none are sent without it.}
-          priority: {type: integer, minimum: 0, maximum: 9, description: '7 to 9 high, 4 to 6 normal, 0 to 3 low; lowered to what the producer may ask for.'}
-          expiration: {type: string, pattern: '^[0-9]{1,10}$', description: 'Milliseconds. What expires later ends as JE. What expires in the queue, while no gateway takes anything, the broker sets aside without an answer.'}
+          correlationId: {type: string, description: Echoed in replies; defaults to the message id.}
+          replyTo: {type: string, description: The reply queue. Without it no replies are sent.}
+          priority: {type: integer, minimum: 0, maximum: 9, description: '7 to 9 high, 4 to 6 normal, 0 to 3 low; capped at the maximum priority of the producer.'}
+          expiration: {type: string, pattern: '^[0-9]{1,10}$', description: 'The time to live in milliseconds. A submission that expires after it was accepted ends as JE. If a message expires in the queue before a gateway reads it, the broker dead-letters it without a reply.'}
           traceparent: {type: string, pattern: '^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}', description: 'W3C Trace Context; replies have it too, and the judgehost logs it with the judgement.'}
-          x-gavel-tenant: {type: string, pattern: '^[A-Za-z0-9._@:-]{1,64}$', description: Another tenant; only of producers that may speak for others.}
+          x-gavel-tenant: {type: string, pattern: '^[A-Za-z0-9._@:-]{1,64}$', description: The tenant to submit for. Only trusted producers may name another tenant.}
       payload: {$ref: './schemas/submission.create.v1.json'}
       bindings:
         amqp: {bindingVersion: 0.3.0, contentEncoding: utf-8, messageType: submission.create.v1}
     accepted:
       name: submission.accepted.v1
-      title: The order was taken
+      title: The submission was accepted
       contentType: application/json
       correlationId: {$ref: '#/components/correlationIds/echoed'}
       headers: {$ref: '#/components/schemas/replyProperties'}
@@ -146,7 +153,7 @@ components:
         amqp: {bindingVersion: 0.3.0, contentEncoding: utf-8, messageType: submission.accepted.v1}
     rejected:
       name: submission.rejected.v1
-      title: The message can never be an order
+      title: The message was rejected
       contentType: application/json
       correlationId: {$ref: '#/components/correlationIds/echoed'}
       headers: {$ref: '#/components/schemas/replyProperties'}
@@ -163,7 +170,7 @@ components:
       bindings:
         amqp: {bindingVersion: 0.3.0, contentEncoding: utf-8, messageType: submission.judged.v1}
   correlationIds:
-    echoed: {location: '$message.header#/correlationId', description: 'The correlation id of the message it answers, else its message id.'}
+    echoed: {location: '$message.header#/correlationId', description: 'The correlation id of the request, or its message id if it had none.'}
   schemas:
     replyProperties:
       type: object
@@ -174,4 +181,4 @@ components:
         appId: {const: gavel}
         messageId: {type: string, description: The same for each copy of the same reply.}
         correlationId: {type: string}
-        traceparent: {type: string, description: That of the message it answers. Verdicts that come late because a gateway went down have none.}
+        traceparent: {type: string, description: Copied from the request. Absent from verdicts that were delayed by a gateway failure.}

@@ -1,17 +1,17 @@
-//! Addresses are bound before anything heavy starts, so that one that is in use is refused at once. Connections to them are refused
-//! until [`BoundAddress::listen`].
+//! Binds addresses before the expensive part of startup, so that an address in use fails early.
+//! Connections are refused until [`BoundAddress::listen`].
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 
 use rustix::net::{AddressFamily, SocketFlags, SocketType, sockopt};
 
-/// Connections that may wait until they are accepted.
+/// The length of the accept queue.
 const BACKLOG: i32 = 2048;
 
-/// Why nothing can be served at an address.
+/// An error while binding or listening.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot listen on {address} ({setting} names another address)")]
+#[error("cannot listen on {address} (choose another address with {setting})")]
 pub(crate) struct Unavailable {
     address: SocketAddr,
     setting: &'static str,
@@ -19,7 +19,7 @@ pub(crate) struct Unavailable {
     source: io::Error,
 }
 
-/// An address that is bound, and where nobody listens yet.
+/// A socket that is bound but not yet listening.
 pub(crate) struct BoundAddress {
     address: SocketAddr,
     setting: &'static str,
@@ -27,10 +27,10 @@ pub(crate) struct BoundAddress {
 }
 
 impl BoundAddress {
-    /// Binds `address`, which the flag or key `setting` names.
+    /// Binds `address`. `setting` is the flag or configuration key to name in errors.
     ///
     /// # Errors
-    /// When somebody listens there, or nobody may.
+    /// If the address is in use or permission is denied.
     pub(crate) fn bind(address: SocketAddr, setting: &'static str) -> Result<Self, Unavailable> {
         let bound = bind(address).map_err(|source| Unavailable {
             address,
@@ -44,10 +44,10 @@ impl BoundAddress {
         })
     }
 
-    /// Begins to take connections.
+    /// Starts listening.
     ///
     /// # Errors
-    /// When somebody else was first.
+    /// If another socket started listening on the address first.
     pub(crate) fn listen(self) -> Result<TcpListener, Unavailable> {
         match rustix::net::listen(&self.socket, BACKLOG) {
             Ok(()) => Ok(self.socket),
@@ -67,7 +67,7 @@ fn bind(address: SocketAddr) -> io::Result<TcpListener> {
         AddressFamily::INET6
     };
     let socket = rustix::net::socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
-    // Connections of a server that has ended do not keep its port.
+    // Allows binding while connections of a previous server still linger.
     sockopt::set_socket_reuseaddr(&socket, true)?;
     rustix::net::bind(&socket, &address)?;
     Ok(socket.into())

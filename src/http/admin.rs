@@ -1,4 +1,5 @@
-//! `/api/v1/admin`: tenants, accounts and keys. An admin manages its tenant, an operator all.
+//! `/api/v1/admin`: tenants, accounts and API keys. An admin manages their own tenant, and an
+//! operator manages all tenants.
 
 use actix_web::{HttpResponse, web};
 use serde::{Deserialize, Serialize};
@@ -14,36 +15,36 @@ use crate::service::access::{Access, Secret};
 
 type Answer = Result<HttpResponse, ApiError>;
 
-/// Tenants, by name.
+/// Tenants, sorted by name.
 #[derive(Serialize, ToSchema)]
 struct Tenants {
     tenants: Vec<TenantView>,
 }
 
-/// Accounts, by name.
+/// Accounts, sorted by name.
 #[derive(Serialize, ToSchema)]
 struct Users {
     users: Vec<UserView>,
 }
 
-/// Keys, the oldest first.
+/// API keys, oldest first.
 #[derive(Serialize, ToSchema)]
 struct Keys {
     keys: Vec<KeyView>,
 }
 
-/// The users of the broker whose messages are a tenant's.
+/// The RabbitMQ users whose messages belong to a tenant.
 #[derive(Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Producers {
     broker_users: Vec<String>,
 }
 
-/// A password to be set.
+/// A new password.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct NewPassword {
-    /// At least 8 characters; without it one is made.
+    /// At least 8 characters. If omitted, a password is generated.
     password: Option<Secret>,
 }
 
@@ -57,7 +58,7 @@ pub(super) async fn list_tenants(access: web::Data<Access>, caller: Caller) -> A
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// Makes a tenant.
+/// Creates a tenant.
 #[utoipa::path(post, path = "/api/v1/admin/tenants", tag = "admin", request_body = TenantView,
     responses((status = 201, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn add_tenant(
@@ -69,7 +70,7 @@ pub(super) async fn add_tenant(
     Ok(HttpResponse::Created().json(answer))
 }
 
-/// Says anew which users of the broker are a tenant's.
+/// Replaces the RabbitMQ users of a tenant.
 #[utoipa::path(patch, path = "/api/v1/admin/tenants/{name}", tag = "admin", request_body = Producers, params(("name" = String, Path)),
     responses((status = 200, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn set_tenant(
@@ -90,7 +91,7 @@ pub(super) async fn set_tenant(
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// Removes a tenant that has no account and no key.
+/// Deletes a tenant. It must have no accounts and no API keys.
 #[utoipa::path(delete, path = "/api/v1/admin/tenants/{name}", tag = "admin", params(("name" = String, Path)),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn remove_tenant(
@@ -102,7 +103,7 @@ pub(super) async fn remove_tenant(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Gives a tenant what was stored before the first account.
+/// Assigns the data that was stored before the first account existed to a tenant.
 #[utoipa::path(post, path = "/api/v1/admin/tenants/{name}/adopt", tag = "admin", params(("name" = String, Path)),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn adopt(
@@ -124,7 +125,7 @@ pub(super) async fn list_users(access: web::Data<Access>, caller: Caller) -> Ans
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// Makes an account.
+/// Creates an account.
 #[utoipa::path(post, path = "/api/v1/admin/users", tag = "admin", request_body = NewUser,
     responses((status = 201, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn add_user(
@@ -136,7 +137,7 @@ pub(super) async fn add_user(
     Ok(HttpResponse::Created().json(answer))
 }
 
-/// Changes what an account may.
+/// Changes the permissions of an account.
 #[utoipa::path(patch, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", request_body = NewRights, params(("tenant" = String, Path), ("name" = String, Path)),
     responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn set_user(
@@ -149,7 +150,7 @@ pub(super) async fn set_user(
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// Removes an account with its keys.
+/// Deletes an account and its API keys.
 #[utoipa::path(delete, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", params(("tenant" = String, Path), ("name" = String, Path)),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn remove_user(
@@ -161,7 +162,7 @@ pub(super) async fn remove_user(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Sets a password, or makes one; the account's sessions end.
+/// Sets or generates a password, and ends the account's sessions.
 #[utoipa::path(post, path = "/api/v1/admin/users/{tenant}/{name}/password", tag = "admin", request_body = NewPassword, params(("tenant" = String, Path), ("name" = String, Path)),
     responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn set_password(
@@ -176,7 +177,7 @@ pub(super) async fn set_password(
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// Lists keys, without their tokens.
+/// Lists API keys, without their tokens.
 #[utoipa::path(get, path = "/api/v1/admin/keys", tag = "admin",
     responses((status = 200, body = Keys)))]
 pub(super) async fn list_keys(access: web::Data<Access>, caller: Caller) -> Answer {
@@ -186,7 +187,7 @@ pub(super) async fn list_keys(access: web::Data<Access>, caller: Caller) -> Answ
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// Makes a key.
+/// Creates an API key.
 #[utoipa::path(post, path = "/api/v1/admin/keys", tag = "admin", request_body = NewKey,
     responses((status = 201, body = KeyView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn add_key(
@@ -198,7 +199,7 @@ pub(super) async fn add_key(
     Ok(HttpResponse::Created().json(answer))
 }
 
-/// Revokes a key.
+/// Revokes an API key.
 #[utoipa::path(delete, path = "/api/v1/admin/keys/{id}", tag = "admin", params(("id" = String, Path)),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(super) async fn revoke_key(

@@ -1,6 +1,8 @@
-//! The Unix socket by which `gavel admin` reaches a running server, both ends: one request in JSON for each connection, and its answer.
+//! The server and client of the Unix socket through which `gavel admin` reaches a running server.
+//! Each connection carries one JSON request and its response.
 //!
-//! **Invariant**: it lies in a directory that only the server's user may enter, whatever the umask is.
+//! **Invariant**: the socket's directory is accessible only to the server's user, regardless of the
+//! umask.
 
 pub(crate) mod streaming;
 
@@ -21,17 +23,17 @@ use crate::config::model::Paths;
 use crate::service::Service;
 use crate::service::access::admin_requests::AdminRequest;
 
-/// Below the data directory.
+/// The socket's directory, relative to the data directory.
 const DIRECTORY: &str = "admin";
-/// More than any request that becomes a record.
+/// Larger than any request that can be stored as a record.
 const MAX_REQUEST_BYTES: u64 = 1 << 20;
-/// After a connection could not be taken, as when descriptors have run out.
+/// The delay after `accept` fails, for example for lack of file descriptors.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// What was done, or the sentence and the code of a refusal.
+/// The result, or an error message with its code.
 pub(crate) type Answer = Result<Value, String>;
 
-/// Answers from now on. The caller holds the lock of the data directory.
+/// Starts serving. The caller must hold the lock of the data directory.
 pub(super) fn serve(paths: Paths, service: Arc<Service>) -> io::Result<()> {
     let directory = paths.data.join(DIRECTORY);
     DirBuilder::new()
@@ -40,7 +42,7 @@ pub(super) fn serve(paths: Paths, service: Arc<Service>) -> io::Result<()> {
         .create(&directory)?;
     fs::set_permissions(&directory, Permissions::from_mode(0o700))?;
     let directory = File::open(directory)?;
-    // That of the server before this one.
+    // Remove the socket of a previous server.
     let _ = fs::remove_file(socket_in(&directory));
     let listener = UnixListener::bind(socket_in(&directory))?;
     actix::spawn(async move {
@@ -56,7 +58,7 @@ pub(super) fn serve(paths: Paths, service: Arc<Service>) -> io::Result<()> {
     Ok(())
 }
 
-/// Asks the server that uses `data`; `None` when none runs.
+/// Sends a request to the server that uses `data`. Returns `None` if no server is running.
 pub(crate) async fn ask(data: &Path, request: &AdminRequest) -> io::Result<Option<Answer>> {
     let Some(stream) = connect(data)? else {
         return Ok(None);
@@ -81,7 +83,8 @@ fn connect(data: &Path) -> io::Result<Option<std::os::unix::net::UnixStream>> {
     }
 }
 
-/// The address of a socket has at most 107 bytes, and the path of a data directory may have more.
+/// Returns a short path to the socket. Socket addresses are limited to 107 bytes, and the data
+/// directory's path may be longer.
 fn socket_in(directory: &File) -> String {
     format!("/proc/self/fd/{}/socket", directory.as_raw_fd())
 }
@@ -106,7 +109,7 @@ async fn answer(mut stream: UnixStream, service: Arc<Service>, paths: Paths) -> 
             .carry_out(request)
             .await
             .map_err(|refusal| refusal.in_a_line()),
-        Err(_) => Err("the server does not understand this; is it of another version?".to_owned()),
+        Err(_) => Err("the server cannot parse the request; check that it runs the same version".to_owned()),
     };
     stream.write_all(&serde_json::to_vec(&answer)?).await
 }

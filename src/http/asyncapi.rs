@@ -1,4 +1,5 @@
-//! `/api/asyncapi.json`: the messages of `/ws`, described by the types that are sent. `deploy/api-check` holds it against a running server.
+//! `/api/asyncapi.json`: describes the messages of `/ws`, generated from their Rust types.
+//! `deploy/api-check` validates it against a running server.
 
 use std::sync::LazyLock;
 
@@ -15,7 +16,7 @@ use crate::service::views::standings::ScoreboardMessage;
 use crate::service::views::workspaces::{JobView, WorkspaceView};
 use crate::service::workspaces::following::{Build, TerminalOutput};
 
-/// Who sends a message, and what it has beside its own fields.
+/// The direction of a message and the common fields that it carries.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Request,
@@ -39,37 +40,37 @@ fn whole() -> Value {
         "asyncapi": "3.0.0",
         "info": {"title": "Gavel's WebSocket", "version": env!("CARGO_PKG_VERSION")},
         "defaultContentType": "application/json",
-        "channels": {"ws": {"address": "/ws", "description": "Opened with the same proofs as any request."}},
+        "channels": {"ws": {"address": "/ws", "description": "Accepts the same credentials as any HTTP request."}},
         "operations": {"receive": operation("receive"), "send": operation("send")},
     }));
-    all.add::<Payload>(Request, "subscribe", "Follows a submission or a board.");
-    all.add::<Payload>(Request, "unsubscribe", "Follows it no more.");
+    all.add::<Payload>(Request, "subscribe", "Subscribes to a topic.");
+    all.add::<Payload>(Request, "unsubscribe", "Ends a subscription.");
     all.add::<Nothing>(Request, "ping", "Asks for a pong.");
-    all.add::<Queued<'_>>(Notice, "submission_queued", "It was accepted.");
-    all.add::<PlaceView>(Progress, "queue_position", "It moved in the queue.");
-    all.add::<Started<'_>>(Progress, "judging_started", "An attempt began.");
-    all.add::<CompileView>(Progress, "compiled", "Compiling ended.");
+    all.add::<Queued<'_>>(Notice, "submission_queued", "A submission was queued.");
+    all.add::<PlaceView>(Progress, "queue_position", "The queue position changed.");
+    all.add::<Started<'_>>(Progress, "judging_started", "A judging attempt started.");
+    all.add::<CompileView>(Progress, "compiled", "Compilation finished.");
     all.add::<RunView>(Progress, "run_judged", "A testcase was judged.");
     all.add::<Verdict<'_>>(Progress, "verdict", "The judgement ended.");
-    all.add::<ScoreboardMessage>(Notice, "scoreboard", "A board, or its changes.");
-    all.add::<SubmissionLine>(Notice, "submission_changed", "A line of a list.");
-    all.add::<Typed>(Request, "terminal_input", "Types into a terminal.");
-    all.add::<Typed>(Request, "terminal_resize", "Gives it another size.");
-    all.add::<WorkspaceView>(Notice, "workspace", "How a workspace stands.");
-    all.add::<TerminalOutput<'_>>(Notice, "terminal_output", "What it wrote.");
-    all.add::<Build<'_>>(Notice, "build_bell", "Its first bell.");
-    all.add::<Build<'_>>(Notice, "build_completed", "It has ended.");
-    all.add::<JobView>(Notice, "job_completed", "All of a race have ended.");
+    all.add::<ScoreboardMessage>(Notice, "scoreboard", "A scoreboard or its changes.");
+    all.add::<SubmissionLine>(Notice, "submission_changed", "A submission list entry changed.");
+    all.add::<Typed>(Request, "terminal_input", "Sends input to a terminal.");
+    all.add::<Typed>(Request, "terminal_resize", "Resizes a terminal.");
+    all.add::<WorkspaceView>(Notice, "workspace", "The state of a workspace.");
+    all.add::<TerminalOutput<'_>>(Notice, "terminal_output", "Terminal output.");
+    all.add::<Build<'_>>(Notice, "build_bell", "A build's first terminal bell.");
+    all.add::<Build<'_>>(Notice, "build_completed", "A build finished.");
+    all.add::<JobView>(Notice, "job_completed", "All builds of a race finished.");
     all.add::<Dropped>(Notice, "resync", "Events were dropped: subscribe again.");
-    all.add::<Complaint<'_>>(Notice, "error", "Something was refused.");
-    all.add::<Nothing>(Notice, "pong", "The answer to a ping.");
+    all.add::<Complaint<'_>>(Notice, "error", "A request failed.");
+    all.add::<Nothing>(Notice, "pong", "The response to a ping.");
     all.0
 }
 
 struct Document(Value);
 
 impl Document {
-    /// One object for a type that has the fields of another among its own.
+    /// Merges the `allOf` schema of a type with flattened fields into one object schema.
     fn flat(&self, schema: Value) -> Value {
         let Some(parts) = schema["allOf"].as_array() else {
             return schema;

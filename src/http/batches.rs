@@ -1,4 +1,5 @@
-//! Many submissions or runs in one request: one answer for each, in order. All go to the store's writer at once, which groups them.
+//! Batch endpoints for submissions and runs. The response has one result per item, in order. Items
+//! are submitted concurrently, so that the store's writer can commit them together.
 #![expect(
     unused_qualifications,
     reason = "the path macro spells the type of the query out in full"
@@ -59,12 +60,12 @@ enum RunResult {
     Refused(Refused),
 }
 
-/// The answer to one item.
+/// The result for one item.
 #[derive(Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ItemReceipt)]
 enum Answer {
-    /// It is on disk.
+    /// The item is stored durably.
     Taken {
         id: String,
         status: Status,
@@ -76,21 +77,21 @@ enum Answer {
     Refused(Refused),
 }
 
-/// An item that is refused.
+/// A rejected item.
 #[derive(Serialize, ToSchema)]
 #[schema(as = RefusedItem)]
 struct Refused {
     error: ItemError,
 }
 
-/// What a request for this item alone would have been answered with.
+/// The error that a request for this item alone would have returned.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct ItemError {
     status: u16,
     code: &'static str,
     message: String,
-    /// Seconds, where waiting helps.
+    /// Seconds to wait before retrying, if a retry can succeed.
     #[serde(skip_serializing_if = "Option::is_none")]
     retry_after: Option<u64>,
 }
@@ -112,15 +113,16 @@ impl From<ApiError> for Refused {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Ids {
-    /// 1 to 1000 ids, with commas between them.
+    /// 1 to 1000 comma-separated ids.
     ids: String,
-    /// The `x-gavel-offset` of an answer of any gateway.
+    /// The `x-gavel-offset` header of an earlier response from any gateway, for read-your-writes
+    /// consistency.
     min_offset: Option<u64>,
 }
 
-/// Takes in many submissions; each is taken or refused by itself.
+/// Creates a batch of submissions. Each item is accepted or rejected independently.
 #[utoipa::path(post, path = "/api/v1/submissions/batch", tag = "submissions", request_body = SubmissionBatch,
-    responses((status = 202, body = Receipts, description = "those with an id are on disk")))]
+    responses((status = 202, body = Receipts, description = "items that have an id are stored durably")))]
 pub(super) async fn create_submissions(
     system: web::Data<System>,
     request: HttpRequest,
@@ -151,9 +153,9 @@ pub(super) async fn create_submissions(
     .await
 }
 
-/// Takes in many runs; each is taken or refused by itself.
+/// Creates a batch of runs. Each item is accepted or rejected independently.
 #[utoipa::path(post, path = "/api/v1/runs/batch", tag = "runs", request_body = RunBatch,
-    responses((status = 202, body = Receipts, description = "those with an id are on disk")))]
+    responses((status = 202, body = Receipts, description = "items that have an id are stored durably")))]
 pub(super) async fn create_runs(
     system: web::Data<System>,
     request: HttpRequest,
@@ -182,7 +184,7 @@ pub(super) async fn create_runs(
     .await
 }
 
-/// Reads many submissions.
+/// Returns a batch of submissions.
 #[utoipa::path(get, path = "/api/v1/submissions/batch", tag = "submissions", params(Ids), responses((status = 200, body = SubmissionResults)))]
 pub(super) async fn read_submissions(
     service: web::Data<Service>,
@@ -195,7 +197,7 @@ pub(super) async fn read_submissions(
     .await
 }
 
-/// Reads many runs.
+/// Returns a batch of runs.
 #[utoipa::path(get, path = "/api/v1/runs/batch", tag = "runs", params(Ids), responses((status = 200, body = RunResults)))]
 pub(super) async fn read_runs(
     service: web::Data<Service>,
@@ -289,7 +291,7 @@ fn groups(sizes: impl Iterator<Item = usize>) -> Vec<(usize, usize)> {
     groups
 }
 
-/// Each item may have megabytes, so one is read when the one before is sent.
+/// Streams the items one at a time, because each can be megabytes in size.
 async fn read_all<T: Serialize>(
     service: web::Data<Service>,
     caller: Caller,
@@ -329,7 +331,7 @@ fn bounded<T>(list: Vec<T>, name: &str) -> Result<Vec<T>, ApiError> {
     list.ok_or_else(|| {
         ApiError::new(
             Code::InvalidRequest,
-            format!("{name} is a list of 1 to {MOST}"),
+            format!("{name} must be a list of 1 to {MOST} entries"),
         )
     })
 }

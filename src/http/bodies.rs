@@ -27,7 +27,7 @@ use super::error::{ApiError, Code};
 
 /// The limit for bodies that carry no programs.
 const SMALL_BODY: usize = 4 << 10;
-/// How long the rest of a refused body is read, and the pause in it that ends this sooner.
+/// How long the rest of a rejected body is read. A pause of `DISCARD_PAUSE` ends this early.
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(3);
 const DISCARD_PAUSE: Duration = Duration::from_millis(250);
 
@@ -38,12 +38,12 @@ pub(super) struct Body {
 }
 
 impl Body {
-    /// Parses it as JSON.
+    /// Parses the body as JSON.
     pub(super) fn json(self) -> Result<(Value, Reservation), ApiError> {
         self.parse(|bytes| json::parse_within(bytes, json::ALLOWANCE))
     }
 
-    /// Parses it and frees its bytes. From then on the reservation stands for the result.
+    /// Parses the body and frees its bytes. The reservation then covers the parsed value.
     pub(super) fn parse<T>(
         mut self,
         parse: impl FnOnce(&[u8]) -> Result<Parsed<T>, JsonError>,
@@ -77,7 +77,7 @@ impl<T: DeserializeOwned> FromRequest for Json<T> {
     }
 }
 
-/// How long it says that it is.
+/// Returns the `Content-Length`.
 pub(super) fn length(request: &HttpRequest) -> Option<usize> {
     request
         .headers()
@@ -88,7 +88,7 @@ pub(super) fn length(request: &HttpRequest) -> Option<usize> {
         .ok()
 }
 
-/// Whether it says that it has a media type.
+/// Whether the `Content-Type` is `wanted`, ignoring parameters.
 pub(super) fn is_of_type(request: &HttpRequest, wanted: &str) -> bool {
     let kind = request
         .headers()
@@ -150,7 +150,7 @@ pub(super) fn too_large() -> ApiError {
     ApiError::from(&PayloadError::Overflow)
 }
 
-/// A refusal of the [`Sink`], or damaged compressed data.
+/// Converts an error from the [`Sink`] or from corrupt compressed data.
 fn not_decoded(error: io::Error) -> ApiError {
     let refusal = error.downcast::<ApiError>();
     refusal.unwrap_or_else(|error| ApiError::from(&PayloadError::from(error)))

@@ -1,9 +1,9 @@
-//! What gateways serve to judgehosts and to each other, on a listener of its own: problem packages and artifacts by their hash,
-//! and the snapshot that a new gateway begins with.
+//! The internal listener on which gateways serve judgehosts and each other: problem packages and
+//! artifacts by hash, and the snapshot that initialises a new gateway.
 //!
-//! **Invariants**: nothing is answered without the secret of the cluster, and nothing says whether it would exist; what all tenants handed in
-//! is for gateways only; memory
-//! does not grow with what is sent, and no thread waits for whoever reads slowly.
+//! **Invariants**: a request without the cluster secret is rejected without revealing whether the
+//! resource exists. Only gateways may fetch snapshots, which contain all tenants' submissions.
+//! Memory use does not grow with the response size, and no thread blocks on a slow reader.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -34,47 +34,46 @@ use super::error::{ApiError, Code};
 use super::guard;
 use super::server::Running;
 
-/// One thread moves bytes; what waits for disks runs on the threads for that.
+/// One thread handles network I/O. Disk I/O runs on the blocking thread pool.
 const WORKERS: usize = 1;
-/// A few of each judgehost of a large cluster.
+/// Enough for a few connections from each judgehost of a large cluster.
 const MAX_CONNECTIONS: usize = 1024;
 /// How long an idle connection is kept.
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
-/// With judgehosts.
+/// The timeouts for connections from judgehosts.
 const PATIENCE: Patience = Patience {
     request: Duration::from_secs(5),
     idle: KEEP_ALIVE,
     acknowledgement: Duration::from_secs(30),
 };
-/// Bytes of one piece of a file.
+/// The chunk size for streaming a file, in bytes.
 const PIECE: u64 = 128 << 10;
-/// When to ask again for a snapshot while another one is made.
+/// The `Retry-After` value while another snapshot is in progress.
 const ANOTHER_SNAPSHOT: Duration = Duration::from_secs(10);
 
-/// Why there is no snapshot.
+/// An error while exporting a snapshot.
 #[derive(Debug, thiserror::Error)]
-#[error("failed to write a snapshot down: {0}")]
+#[error("failed to write a snapshot: {0}")]
 pub(crate) struct SnapshotError(pub(crate) String);
 
-/// Who writes down what a new gateway begins with.
+/// Exports the snapshot that initialises a new gateway.
 pub(crate) trait Snapshots: Send + Sync {
-    /// Writes a new file, which is removed when it has been opened.
+    /// Writes a new file. The caller deletes it after opening it.
     fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>>;
 }
 
-/// What is served, and to whom.
+/// The shared state of the cluster listener.
 pub(crate) struct ClusterState {
-    /// Who knows it is answered.
+    /// The secret that clients must present.
     secret: Secret,
-    /// Where packages are.
     problems: ProblemLibrary,
-    /// Where artifacts are.
+    /// The store that holds the artifacts.
     store: Store,
-    /// Who makes snapshots.
     snapshots: Arc<dyn Snapshots>,
-    /// A snapshot reads the whole store and lies on its disk until it was sent: one at a time.
+    /// Allows one export at a time, because a snapshot reads the whole store and takes disk space
+    /// until it is sent.
     exporting: Arc<Semaphore>,
-    /// Where hosts of workspaces are taken in.
+    /// The directory with which workspace hosts register.
     pub(super) directory: Option<Arc<workspaces::directory::Directory>>,
 }
 
@@ -82,7 +81,7 @@ impl Snapshots for Store {
     fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>> {
         Box::pin(async move {
             let file = self.directory().join("snapshot.made");
-            // What a peer did not fetch to its end.
+            // Remove the file of an interrupted transfer.
             let _ = std::fs::remove_file(&file);
             let exported = Store::export(self, &file).await;
             exported.map_err(|error| SnapshotError(error.to_string()))?;
@@ -92,7 +91,7 @@ impl Snapshots for Store {
 }
 
 impl ClusterState {
-    /// What a gateway serves.
+    /// Creates the state, without a workspace directory.
     pub(crate) fn new(
         secret: Secret,
         problems: ProblemLibrary,
@@ -110,10 +109,10 @@ impl ClusterState {
     }
 }
 
-/// Starts to serve.
+/// Starts the server.
 ///
 /// # Errors
-/// When the listener cannot be used.
+/// If the listener cannot be used.
 pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io::Result<Running> {
     let address = listener.local_addr()?;
     let server = HttpServer::new(move || {
@@ -132,7 +131,7 @@ pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io
     Ok(Running::spawn(address, server.run(), "cluster"))
 }
 
-/// The routes, behind the secret.
+/// Registers the routes, all of which require the secret.
 pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterState>) {
     if let Some(directory) = &state.directory {
         app.app_data(web::Data::from(Arc::clone(directory)));
@@ -150,7 +149,7 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
     app.service(routes).default_service(web::to(nothing_here));
 }
 
-/// Lets in who knows the secret.
+/// Rejects requests without the cluster secret.
 async fn authorize<B: MessageBody + 'static>(
     request: ServiceRequest,
     next: Next<B>,
@@ -164,7 +163,7 @@ async fn authorize<B: MessageBody + 'static>(
     if proved {
         return Ok(next.call(request).await?.map_into_left_body());
     }
-    let sentence = "this address answers members of the cluster, who send its secret";
+    let sentence = "the cluster secret is missing or wrong; this address is only for cluster members";
     let error = ApiError::new(Code::Unauthorized, sentence);
     let mut refused = request.error_response(error);
     let scheme = HeaderValue::from_static("Bearer");
@@ -174,7 +173,7 @@ async fn authorize<B: MessageBody + 'static>(
     Ok(refused.map_into_right_body())
 }
 
-/// A problem, and which package of it is judged with.
+/// A problem and the hash of its active package.
 #[derive(Serialize)]
 struct Current {
     id: ProblemId,
@@ -190,14 +189,15 @@ async fn problems(state: web::Data<ClusterState>) -> HttpResponse {
     HttpResponse::Ok().json(current.collect::<Vec<_>>())
 }
 
-/// Which packages were uploaded and deleted, and when.
+/// Returns which packages were uploaded and deleted, and when.
 async fn inventory(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiError> {
     let inventory = state.problems.inventory().map_err(|_| absent())?;
     let inventory = Arc::clone(&inventory.borrow());
     Ok(HttpResponse::Ok().json(inventory.as_ref()))
 }
 
-/// A package as a tar archive. Judgehosts check what arrives: files of a configured directory may change at any moment.
+/// Streams a package as a tar archive. Judgehosts verify it, because files in a configured
+/// directory can change at any time.
 async fn package(
     state: web::Data<ClusterState>,
     hash: web::Path<String>,
@@ -215,7 +215,7 @@ async fn package(
         answer.insert_header((wire::TIME_LIMITS, limits));
     }
     let length = tar.length();
-    // An uploaded version may be deleted meanwhile; its files stay while it is held.
+    // Holding the package keeps its files even if this version is deleted during the transfer.
     let pieces = pieces((held, tar), |(_, tar)| tar.next_piece());
     Ok(answer.body(SizedStream::new(length, pieces)))
 }
@@ -236,7 +236,8 @@ fn pack(library: &ProblemLibrary, hash: ContentHash) -> Result<Option<Packed>, A
     Ok(Some((package, tar)))
 }
 
-/// An artifact of the store. It is as small as a source or an output may be, so it is checked and sent from memory.
+/// Returns an artifact. Source and output limits bound its size, so it is verified and sent from
+/// memory.
 async fn artifact(
     state: web::Data<ClusterState>,
     hash: web::Path<String>,
@@ -251,19 +252,20 @@ async fn artifact(
     Ok(answer.content_type("application/octet-stream").body(bytes))
 }
 
-/// A new snapshot, with its hash. It has the submissions of all tenants, so a judgehost's secret does not open it, where gateways have another.
+/// Streams a new snapshot with its hash. It contains all tenants' submissions, so the gateway
+/// secret is required if one is configured.
 async fn snapshot(
     state: web::Data<ClusterState>,
     request: HttpRequest,
 ) -> Result<HttpResponse, ApiError> {
     let given = request.headers().get(header::AUTHORIZATION);
     if !given.is_some_and(|given| state.secret.is_proved_by_gateway(given.as_bytes())) {
-        let sentence = "snapshots are for gateways, which send their own secret";
+        let sentence = "fetching a snapshot requires the gateway secret";
         return Err(ApiError::new(Code::Unauthorized, sentence));
     }
     let failed = |error: &dyn std::fmt::Display| ApiError::internal("send a snapshot", error);
     let Ok(permit) = Arc::clone(&state.exporting).try_acquire_owned() else {
-        let sentence = "another snapshot is being made";
+        let sentence = "another snapshot is in progress; retry later";
         return Err(ApiError::new(Code::Busy, sentence).retry_after(ANOTHER_SNAPSHOT));
     };
     let path = state.snapshots.export().await;
@@ -285,7 +287,7 @@ async fn snapshot(
     Ok(answer.body(SizedStream::new(length, pieces)))
 }
 
-/// Opens a snapshot and takes its name away, so that it is gone when it was sent, or when we are.
+/// Opens and unlinks a snapshot, so that its space is freed when the transfer or the process ends.
 fn open_and_remove(path: &Path) -> io::Result<(File, u64, ContentHash)> {
     let file = File::open(path)?;
     std::fs::remove_file(path)?;
@@ -296,18 +298,19 @@ fn open_and_remove(path: &Path) -> io::Result<(File, u64, ContentHash)> {
     Ok((file, length, ContentHash(*hasher.finalize().as_bytes())))
 }
 
-/// What `next` gives until it gives nothing, each piece read when the connection has taken the one before.
+/// Streams the chunks from `next` until it returns `None`. Each chunk is read only after the
+/// previous one was consumed.
 fn pieces<S: Send + 'static>(
     state: S,
     next: impl Fn(&mut S) -> io::Result<Option<Vec<u8>>> + Copy + Send + 'static,
 ) -> impl Stream<Item = Result<Bytes, io::Error>> {
     try_unfold(state, move |mut state| async move {
         let read = web::block(move || next(&mut state).map(|piece| (piece, state))).await;
-        let read = read.map_err(|_| io::Error::other("the reading of a piece was given up"));
+        let read = read.map_err(|_| io::Error::other("the task reading a chunk was cancelled"));
         match read.and_then(|read| read) {
             Ok((piece, state)) => Ok(piece.map(|piece| (Bytes::from(piece), state))),
             Err(error) => {
-                tracing::error!(%error, "what was being sent to a member of the cluster broke off");
+                tracing::error!(%error, "a transfer to a cluster member failed");
                 Err(error)
             }
         }
@@ -321,7 +324,7 @@ fn parse(hash: &str) -> Result<ContentHash, ApiError> {
 }
 
 fn absent() -> ApiError {
-    ApiError::new(Code::NotFound, "this gateway has no such thing")
+    ApiError::new(Code::NotFound, "not found on this gateway")
 }
 
 async fn nothing_here() -> Result<HttpResponse, ApiError> {

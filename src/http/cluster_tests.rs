@@ -1,4 +1,4 @@
-//! Who is let in, and what a judgehost's own client makes of what is served.
+//! Tests authentication on the cluster listener, and transfers with the judgehost's client.
 
 use std::net::SocketAddr;
 
@@ -27,7 +27,7 @@ fn listener() -> TcpListener {
     TcpListener::bind("127.0.0.1:0").unwrap()
 }
 
-/// Writes what it was given into a new file.
+/// A fake that exports fixed content as the snapshot.
 struct Written {
     dir: PathBuf,
     content: Vec<u8>,
@@ -91,14 +91,14 @@ impl Stand {
         self.state.problems.inventory().unwrap()
     }
 
-    /// A judgehost of the gateway at `address`.
+    /// Creates a judgehost's client for the gateway at `address`.
     fn transfer(&self, address: SocketAddr, secret: Secret) -> Transfer {
         let gateways = watch::channel(vec![format!("http://{address}")]).1;
         let cache = self.dir.path().join("cache");
         Transfer::new(TransferConfig::new(gateways, secret, cache)).unwrap()
     }
 
-    /// Asks for a path as a member of the cluster; gives the status, `Retry-After` and the body.
+    /// Requests a path with the cluster secret. Returns the status, `Retry-After` and the body.
     async fn ask(&self, path: &str) -> (StatusCode, Option<HeaderValue>, Value) {
         let routes = |app: &mut web::ServiceConfig| configure(app, self.state.clone());
         let app = App::new().wrap(from_fn(guard::guard)).configure(routes);

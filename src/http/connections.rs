@@ -1,8 +1,10 @@
-//! What is expected of whoever connects: requests that come whole and in time, and acknowledgements of what is sent, which is sent at once.
+//! Connection timeouts: requests must arrive completely and in time, and sent data must be
+//! acknowledged. Also enables `TCP_NODELAY`.
 //!
-//! The server library has a timeout for the first request's head only, and goes by the clock alone: after a pause of the whole
-//! process (a suspended machine, a frozen container) it refuses clients that have done nothing wrong. Here time passes in naps, tenths
-//! of a patience, so a pause counts for one of them at most.
+//! actix has a timeout only for the head of the first request, and measures it by the clock. After
+//! the whole process was paused (a suspended machine, a frozen container), it would reject clients
+//! that did nothing wrong. Here a timeout is counted in ten sleeps (naps), so a pause uses up at
+//! most a tenth of it.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -27,39 +29,41 @@ use tokio::time::Sleep;
 
 use super::error::{ApiError, Code};
 
-/// In one patience.
+/// The number of sleeps per timeout.
 const NAPS: u32 = 10;
-/// Bytes per second of a body; the patience for a request comes on top.
+/// The minimum transfer rate of a body in bytes per second. The request timeout is added as a grace
+/// period.
 const SLOWEST: u64 = 8 << 10;
 
-/// How long a peer may be silent.
+/// The timeouts of a connection.
 #[derive(Clone, Copy)]
 pub(super) struct Patience {
-    /// Until its first request is there, and between the pieces of a body.
+    /// The timeout for the first request, and between chunks of a body.
     pub(super) request: Duration,
-    /// Between an answer and the next request, which may take as long as the first to come.
+    /// The idle time allowed after a response. The next request then has `request` to arrive.
     pub(super) idle: Duration,
-    /// Until it acknowledges something of what it was sent, whatever waits behind it.
+    /// How long sent data may remain unacknowledged (`TCP_USER_TIMEOUT`).
     pub(super) acknowledgement: Duration,
 }
 
-/// The other end of a connection.
+/// The timeout state of a connection.
 struct Peer {
     socket: OwnedFd,
-    /// Then nothing can be said to it past the server.
+    /// With TLS, a response cannot be written directly to the socket.
     is_encrypted: bool,
     patience: Patience,
-    /// Requests that are not answered to the end.
+    /// The number of requests whose responses are not complete.
     in_hand: Cell<u32>,
-    /// Since it last brought a request, or was answered.
+    /// Sleeps since the last request or response.
     naps: Cell<u32>,
     has_spoken: Cell<bool>,
     is_dismissed: Cell<bool>,
-    /// Has begun to wait for a body without a timer, and is woken after the next nap: see [`Incoming::look_quietly`].
+    /// A task that waits for a body without a timer. It is woken after the next sleep: see
+    /// [`Incoming::look_quietly`].
     untimed: Cell<Option<Waker>>,
 }
 
-/// Holds a connection that has just been made to a patience.
+/// Applies the timeouts to a new connection.
 pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patience) {
     let Some(stream) = socket_of(io) else {
         return;
@@ -67,16 +71,17 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
     let acknowledgement = patience.acknowledgement.as_millis();
     let acknowledgement = u32::try_from(acknowledgement).unwrap_or(u32::MAX);
     if let Err(error) = rustix::net::sockopt::set_tcp_user_timeout(stream, acknowledgement) {
-        tracing::warn!(%error, "a connection has no TCP_USER_TIMEOUT");
+        tracing::warn!(%error, "failed to set TCP_USER_TIMEOUT");
     }
-    // Else a verdict over a WebSocket waits for 40 ms, until the client acknowledges the event before it.
+    // With Nagle's algorithm, a verdict on a WebSocket waits 40 ms for the client to acknowledge
+    // the previous event.
     if let Err(error) = stream.set_nodelay(true) {
-        tracing::warn!(%error, "a connection has no TCP_NODELAY");
+        tracing::warn!(%error, "failed to set TCP_NODELAY");
     }
     let socket = match stream.as_fd().try_clone_to_owned() {
         Ok(socket) => socket,
         Err(error) => {
-            tracing::warn!(%error, "a connection may be silent for ever");
+            tracing::warn!(%error, "failed to duplicate a socket; the connection has no timeout");
             return;
         }
     };
@@ -90,7 +95,7 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
         is_dismissed: Cell::new(false),
         untimed: Cell::new(None),
     });
-    // It ends with the connection, whose data it lies with.
+    // The task ends with the connection, whose extensions own the `Peer`.
     actix::spawn(await_requests(Rc::downgrade(&peer)));
     connection.insert(peer);
 }
@@ -121,7 +126,7 @@ impl Peer {
         patience / NAPS
     }
 
-    /// Counts a nap; after the last one the connection ends.
+    /// Counts one sleep, and closes the connection if the timeout has elapsed.
     fn has_overslept(&self) -> bool {
         if let Some(task) = self.untimed.take() {
             task.wake();
@@ -138,10 +143,11 @@ impl Peer {
 
     fn dismiss(&self) {
         self.is_dismissed.set(true);
-        // After an answer, another one that nobody asked for would be taken for that to the next request.
+        // Send a 408 only before the first request. Later, the client would take it for the
+        // response to its next request.
         if !self.has_spoken.get() && !self.is_encrypted {
             let answer = refusal();
-            // Whoever has gone need not be told.
+            // Ignore errors: the client may have disconnected.
             let _ = rustix::net::send(
                 &self.socket,
                 &answer,
@@ -153,7 +159,7 @@ impl Peer {
 }
 
 fn refusal() -> Vec<u8> {
-    let body = late("no whole request came in time; connect again to send it").body();
+    let body = late("timed out waiting for a complete request; reconnect and retry").body();
     let head = format!(
         "HTTP/1.1 408 Request Timeout\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
         body.len()
@@ -165,25 +171,25 @@ fn late(message: &str) -> ApiError {
     ApiError::new(Code::RequestTimeout, message)
 }
 
-/// A request that is being answered. Until then its peer may be silent.
+/// A guard for a request in progress. The idle timeout is suspended while it exists.
 pub(super) struct InHand(Option<Rc<Peer>>);
 
 impl InHand {
-    /// Takes a request in hand, and holds its body to the patience. `task` is the one that answers it.
+    /// Registers a request and applies the timeout to its body. `task` is the task that handles it.
     ///
     /// # Errors
-    /// When its connection was given up a moment ago: whoever sent it was told so, and sends it again.
+    /// If the connection has just timed out. The client has been notified and will retry.
     pub(super) fn take(request: &mut ServiceRequest, task: Waker) -> Result<Self, ApiError> {
         // Tests have requests without a connection.
         let Some(peer) = request.conn_data::<Rc<Peer>>().cloned() else {
             return Ok(Self(None));
         };
         if peer.is_dismissed.get() {
-            return Err(late("the request came too late"));
+            return Err(late("the connection timed out; reconnect and retry"));
         }
         peer.has_spoken.set(true);
         peer.in_hand.set(peer.in_hand.get() + 1);
-        // What comes after a GET is no body, but the frames of a WebSocket.
+        // The bytes after a GET are WebSocket frames, not a body.
         if request.method() != Method::GET {
             let reader = (request.version() <= Version::HTTP_11).then(|| (task, Rc::clone(&peer)));
             let body = Incoming::new(request.take_payload(), peer.patience.request, reader);
@@ -204,7 +210,7 @@ impl Drop for InHand {
     }
 }
 
-/// An answer; its request is in hand until the last byte of it was taken.
+/// A response body that keeps its request in progress until the last byte is consumed.
 pub(super) struct Answer {
     pub(super) body: BoxBody,
     pub(super) _in_hand: InHand,
@@ -225,15 +231,16 @@ impl MessageBody for Answer {
     }
 }
 
-/// The body of a request, which keeps coming or ends in an error.
+/// A request body that fails if it arrives too slowly.
 struct Incoming {
     body: Payload,
     patience: Duration,
     taken: u64,
-    /// All in all, and since the last piece.
+    /// Sleeps in total, and since the last chunk.
     naps: (u32, u32),
     nap: Option<Pin<Box<Sleep>>>,
-    /// Until it is first looked at: the task that reads the connection, if that is the one that answers, as with HTTP/1.
+    /// Until the first poll: the task that reads the connection, if it also handles the request
+    /// (HTTP/1).
     reader: Option<(Waker, Rc<Peer>)>,
 }
 
@@ -258,9 +265,9 @@ impl Incoming {
         Poll::Ready(piece)
     }
 
-    /// The server hands a request over before it reads the body that came with it, and polls the handler again whenever it has read. That
-    /// moment is not worth a timer, and a waking would have the whole request polled once more for nothing. If nothing is read any more,
-    /// the peer's next nap ends the wait.
+    /// Polls the body without starting a timer. actix calls the handler before it reads the body,
+    /// and polls it again after each read. A timer is not worth that short wait, and a wakeup would
+    /// cause a redundant poll. If no data arrives, the connection's next sleep wakes the task.
     fn look_quietly(&mut self, task: Waker, peer: &Peer) -> Poll<Option<<Self as Stream>::Item>> {
         peer.untimed.set(Some(task));
         self.look(&mut Context::from_waker(Waker::noop()))
@@ -303,7 +310,7 @@ impl Stream for Incoming {
 mod tests {
     use super::*;
 
-    /// Each event but the first once waited for the client's acknowledgement of the one before.
+    /// Without `TCP_NODELAY`, each event waits for the client to acknowledge the previous one.
     #[actix_web::test]
     async fn small_messages_are_sent_at_once() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -15,7 +15,7 @@ use super::error::ApiError;
 use crate::service::views::standings::{ContestList, ContestView, StandingsView, public};
 use crate::service::{Caller, Service};
 
-/// Which board.
+/// Selects the scoreboard view.
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -24,7 +24,7 @@ pub(crate) struct BoardQuery {
     #[serde(default = "public")]
     #[param(inline)]
     view: View,
-    /// Says nothing: pages add it lest an old answer is taken for a new one.
+    /// Ignored. Browser clients add it to bypass caches.
     #[serde(rename = "_")]
     #[param(ignore)]
     _unique: Option<String>,
@@ -39,7 +39,7 @@ pub(crate) async fn list(
     Ok(web::Json(service.contests(&caller)?))
 }
 
-/// Reads one contest.
+/// Returns a contest.
 #[utoipa::path(get, path = "/api/v1/contests/{id}", operation_id = "read_contest", tag = "contests", params(("id" = String, Path, description = "a contest's id")),
     responses((status = 200, body = ContestView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn read(
@@ -52,7 +52,7 @@ pub(crate) async fn read(
     ))
 }
 
-/// Reads a scoreboard.
+/// Returns the scoreboard of a contest.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/scoreboard", tag = "contests",
     params(("id" = String, Path, description = "a contest's id"), BoardQuery),
     responses((status = 200, body = StandingsView), (status = 404, body = super::error::ErrorBody)))]

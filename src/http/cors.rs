@@ -1,4 +1,4 @@
-//! What browsers are told about pages of other origins. Requests of programs, which name none, go past it.
+//! CORS. Requests without an `Origin` header bypass the middleware.
 
 use std::rc::Rc;
 
@@ -17,7 +17,7 @@ use crate::system::System;
 
 type Response = ServiceResponse<EitherBody<BoxBody>>;
 
-/// The middleware.
+/// The CORS middleware.
 pub(super) struct ForPages(Cors);
 
 impl ForPages {
@@ -26,7 +26,7 @@ impl ForPages {
     }
 }
 
-/// The routes, with and without CORS around them.
+/// The inner service, with and without CORS handling.
 pub(super) struct Fork<S> {
     plain: Rc<S>,
     for_pages: actix_cors::CorsMiddleware<Rc<S>>,
@@ -67,7 +67,7 @@ impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'st
         if request.headers().contains_key(ORIGIN) {
             return Either::Left(self.for_pages.call(request));
         }
-        // No answer may be cached, so none needs `Vary`.
+        // Responses are not cacheable, so they need no `Vary` header.
         Either::Right(
             self.plain
                 .call(request)
@@ -76,15 +76,15 @@ impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'st
     }
 }
 
-/// Lets the pages that may call this server do so: browsers ask first, and need to be told what they may read.
+/// Builds the CORS policy: allowed origins, methods and exposed headers.
 fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
-    // The cookie of something in front is not ours to hand to other pages.
+    // Other origins must not be able to use the cookie of an authenticating proxy.
     let cors = match system.http.behind_access_control {
         true => Cors::default(),
         false => Cors::default().supports_credentials(),
     };
     cors.allowed_origin_fn(move |_, head| {
-        // Those APIs know no cookie, so a page gains nothing by the browser of a visitor.
+        // The compatible APIs ignore cookies, so a site gains nothing from a visitor's browser.
         let is_foreign = only.is_some()
             || Api::ALL
                 .iter()

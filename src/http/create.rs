@@ -1,4 +1,5 @@
-//! `POST /api/v1/submissions`: from a body to a durable `202`. The hot path: nothing here locks or logs without need.
+//! `POST /api/v1/submissions`: stores a submission durably and returns `202`. This is the hot path,
+//! so avoid locks and logging.
 
 use std::time::Duration;
 
@@ -14,37 +15,38 @@ use super::{bodies, identity, rate_limits, unknown_fields};
 use crate::service::{Caller, Scope, Taken};
 use crate::system::System;
 
-/// How far a replica must have read to know of it: pass it as `min_offset` to another gateway.
+/// The log offset of a write. Clients pass it as `min_offset` to read their write from another
+/// gateway.
 pub(super) const OFFSET: HeaderName = HeaderName::from_static("x-gavel-offset");
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
-/// What a `202` says.
+/// The response to an accepted submission.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[schema(examples(json!({"id": "019b52c4-7a10-7c3e-9d41-6f0e8a2b5c17", "status": "queued", "problem": "hello", "language": "python3", "seq": 1})))]
 pub(crate) struct Accepted {
-    /// Names the submission from now on.
+    /// The submission's id.
     id: String,
-    /// `queued`.
+    /// Always `queued`.
     status: &'static str,
     problem: String,
     language: String,
-    /// Its place in the log.
+    /// The sequence number in the event log.
     seq: u64,
-    /// Whether the `Idempotency-Key` was used before: then nothing new was made.
+    /// Whether the `Idempotency-Key` was used before. If so, no new submission was created.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     repeated: bool,
-    /// Fields of the body that mean nothing here.
+    /// Warnings about unknown fields in the request body.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
 
-/// Takes a submission in: when the answer comes, it is on disk and will be judged.
+/// Creates a submission. A `202` response means that it is stored durably and will be judged.
 #[utoipa::path(post, path = "/api/v1/submissions", tag = "submissions",
     params(
         ("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields"),
-        ("Idempotency-Key" = Option<String>, Header, description = "makes a repeated request of the same user harmless"),
-        ("X-Gavel-User" = Option<String>, Header, description = "for whom a service submits; without accounts anybody may say, and the default is the client's address"),
+        ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one submission"),
+        ("X-Gavel-User" = Option<String>, Header, description = "the user on whose behalf a service submits; on a server without accounts any client may set it, and it defaults to the client's IP address"),
     ),
     request_body = CreateBody,
     responses(
@@ -73,7 +75,7 @@ pub(crate) async fn create(
     Ok(answer(taken?, warnings))
 }
 
-/// Who hands something in, and the body, which has at most `most` bytes.
+/// Authenticates the submitter and reads a body of at most `most` bytes.
 pub(super) async fn handed_in(
     system: &System,
     request: &HttpRequest,
@@ -81,7 +83,7 @@ pub(super) async fn handed_in(
     most: usize,
 ) -> Result<(Caller, bodies::Body), ApiError> {
     let (caller, _) = identity::identify(system, request).await?;
-    // Before a byte of the body is read.
+    // Check the permission before reading any of the body.
     caller.needs(Scope::Submit)?;
     if !bodies::is_of_type(request, "application/json") {
         return Err(ApiError::wrong_media_type());
@@ -104,12 +106,13 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Api
         .ok_or_else(|| {
             ApiError::new(
                 Code::InvalidRequest,
-                "Idempotency-Key is 1 to 128 printable characters",
+                "Idempotency-Key must be 1 to 128 printable characters",
             )
         })
 }
 
-/// The longest body. One that is larger than usual may be for a problem whose package asks for that.
+/// Returns the body size limit. It can exceed `http.max_body` if a problem package allows larger
+/// submissions.
 fn longest(system: &System, request: &HttpRequest) -> usize {
     let usual = system.http.max_body.bytes();
     match bodies::length(request) {
@@ -118,7 +121,7 @@ fn longest(system: &System, request: &HttpRequest) -> usize {
     }
 }
 
-/// How long JSON with so many bytes of files may be: base64 makes them a third longer.
+/// Returns the JSON size needed for `bytes` of files, which base64 makes a third larger.
 fn in_json(bytes: u64) -> usize {
     const REST: u64 = 64 << 10;
     usize::try_from(bytes / 3 * 4 + REST).unwrap_or(usize::MAX)

@@ -1,4 +1,5 @@
-//! One address gets half of all connections at most, so that silent ones from there leave room for everybody else.
+//! Limits each IP address to half of all connections, so that its idle connections cannot lock out
+//! other clients.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -15,11 +16,12 @@ use crate::system::System;
 #[derive(Clone, Default)]
 pub(super) struct Crowd(Arc<Mutex<HashMap<IpAddr, usize>>>);
 
-/// Lies with the data of a connection, and so ends with it.
+/// A guard stored in the connection's extensions. It releases the count when the connection closes.
 struct Seat(Crowd, IpAddr);
 
 impl Crowd {
-    /// Counts a connection that has just been made, or ends it. The address of a proxy, and any address of an open server, is everybody's.
+    /// Counts a new connection, and closes it if its address is over the limit. Proxies and servers
+    /// without accounts are exempt, because many users share an address there.
     pub(super) fn seat(&self, stream: &TcpStream, connection: &mut Extensions, system: &System) {
         let Ok(address) = stream.peer_addr().map(|peer| peer.ip().to_canonical()) else {
             return;
@@ -40,7 +42,7 @@ impl Crowd {
         connection.insert(Seat(self.clone(), address));
         if seated > system.http.max_connections.div_ceil(2) {
             metrics::counter!("gavel_http_crowded_total").increment(1);
-            // It may have gone by itself.
+            // Ignore errors: the client may have disconnected.
             let _ = rustix::net::shutdown(stream, rustix::net::Shutdown::Both);
         }
     }

@@ -1,6 +1,7 @@
-//! The one table from failures to HTTP: status, stable code, sentence. Internals stay in the log.
+//! Maps errors to an HTTP status, a stable code and a message. Internal details go only to the log.
 //!
-//! Invariant: a client sees `{code, message, requestId}` for every status from 400 up, whoever produced the failure.
+//! Invariant: every response with a status of 400 or above has the body
+//! `{code, message, requestId}`, wherever the error originated.
 
 use std::time::Duration;
 use std::{fmt, io};
@@ -16,7 +17,7 @@ use utoipa::ToSchema;
 
 use crate::service::Refusal;
 
-/// What went wrong, in the words clients may rely on.
+/// The stable error codes of the HTTP layer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Code {
     MalformedJson,
@@ -39,13 +40,13 @@ pub(crate) enum Code {
     TooManyBodies,
     Busy,
     Draining,
-    /// This process has no part that could.
+    /// This process's role does not support the operation.
     NotHere,
     Internal,
 }
 
 impl Code {
-    /// The table.
+    /// Returns the status and the code.
     const fn row(self) -> (StatusCode, &'static str) {
         use StatusCode as S;
         match self {
@@ -74,7 +75,7 @@ impl Code {
         }
     }
 
-    /// The code of a failure that only has a status: actix's own refusals.
+    /// Returns the code for an error that has only a status, such as one from actix.
     pub(crate) fn of_status(status: StatusCode) -> Self {
         match status {
             StatusCode::NOT_FOUND => Self::NotFound,
@@ -87,7 +88,7 @@ impl Code {
     }
 }
 
-/// A refusal or a failure on its way to the client.
+/// An error response.
 #[derive(Clone, Debug)]
 pub(crate) struct ApiError {
     status: StatusCode,
@@ -98,7 +99,7 @@ pub(crate) struct ApiError {
 }
 
 impl ApiError {
-    /// With a sentence for the client.
+    /// Creates an error with a message for the client.
     #[cold]
     pub(crate) fn new(code: Code, message: impl Into<String>) -> Self {
         let (status, code) = code.row();
@@ -111,7 +112,8 @@ impl ApiError {
         }
     }
 
-    /// A problem package breaks a rule: the reading of packages brings its own codes, as stable as the table's.
+    /// Creates an error for an invalid problem package. The package loader has its own stable
+    /// codes.
     pub(crate) fn package(code: &'static str, message: String) -> Self {
         Self {
             status: StatusCode::UNPROCESSABLE_ENTITY,
@@ -122,44 +124,42 @@ impl ApiError {
         }
     }
 
-    /// Our own failure: the cause goes to the log, the client learns that it was us.
+    /// Logs an internal failure and returns a generic error for the client.
     pub(crate) fn internal(step: &'static str, cause: &dyn fmt::Display) -> Self {
         tracing::error!(step, %cause, "request failed");
         Self::new(
             Code::Internal,
-            "the server failed; the request id helps to find out why",
+            "internal server error; search the server's log for the request id",
         )
     }
 
-    /// Says when trying again makes sense.
+    /// Sets `Retry-After`.
     pub(crate) fn retry_after(mut self, wait: Duration) -> Self {
         self.retry_after = Some(wait);
         self
     }
 
-    /// Names the request it answers.
+    /// Sets the request id.
     pub(crate) fn for_request(mut self, request_id: &str) -> Self {
         request_id.clone_into(&mut self.request_id);
         self
     }
 
-    /// The code.
     pub(crate) fn code(&self) -> &'static str {
         self.code
     }
 
-    /// The sentence.
     pub(crate) fn message(&self) -> &str {
         &self.message
     }
 
-    /// After how many seconds it would pass, if waiting helps.
+    /// Returns the `Retry-After` value, if a retry can succeed.
     pub(super) fn seconds_to_wait(&self) -> Option<u64> {
         self.retry_after
             .map(|wait| super::rate_limits::seconds(wait).max(1))
     }
 
-    /// As JSON.
+    /// Serialises the error as JSON.
     pub(super) fn body(&self) -> Vec<u8> {
         let body = ErrorBody {
             code: self.code,
@@ -178,16 +178,16 @@ impl fmt::Display for ApiError {
 
 impl std::error::Error for ApiError {}
 
-/// The body of every answer with a status from 400 up.
+/// The body of every response with a status of 400 or above.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ErrorBody<'a> {
-    /// Stable, for programs.
+    /// A stable, machine-readable error code.
     #[schema(example = "unknown_language")]
     code: &'a str,
-    /// A sentence, for people.
+    /// A human-readable message.
     message: &'a str,
-    /// Names the request in the server's log.
+    /// Identifies the request in the server's log.
     request_id: &'a str,
 }
 
@@ -211,15 +211,15 @@ impl From<&PayloadError> for ApiError {
     fn from(error: &PayloadError) -> Self {
         match error {
             PayloadError::Io(error) if error.kind() == io::ErrorKind::TimedOut => {
-                Self::new(Code::RequestTimeout, "the request body came too slowly")
+                Self::new(Code::RequestTimeout, "timed out reading the request body")
             }
             PayloadError::Overflow => Self::new(
                 Code::BodyTooLarge,
-                "the request body is larger than this server takes",
+                "the request body is larger than the server's limit",
             ),
             other => Self::new(
                 Code::InvalidRequest,
-                format!("the request body broke off: {other}"),
+                format!("failed to read the request body: {other}"),
             ),
         }
     }
@@ -231,7 +231,7 @@ impl From<drafts::Refusal> for ApiError {
     }
 }
 
-/// The service brings its own codes; they are as stable as the table's.
+/// The service layer has its own stable codes.
 impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
         Self {
@@ -278,7 +278,7 @@ impl From<&JsonPayloadError> for ApiError {
     fn from(error: &JsonPayloadError) -> Self {
         match error {
             JsonPayloadError::Deserialize(error) if error.is_data() => {
-                // What stands there instead may be a secret.
+                // Omit the offending value, which may be a secret.
                 let said = error.to_string();
                 let said = match said.rsplit_once(", expected") {
                     Some((_, rest)) if said.starts_with("invalid") => format!("expected{rest}"),
@@ -286,7 +286,7 @@ impl From<&JsonPayloadError> for ApiError {
                 };
                 Self::new(
                     Code::InvalidRequest,
-                    format!("the body is not as it should be: {said}"),
+                    format!("invalid request body: {said}"),
                 )
             }
             other => Self::new(Code::MalformedJson, other.to_string()),
@@ -295,7 +295,8 @@ impl From<&JsonPayloadError> for ApiError {
 }
 
 impl ApiError {
-    /// Bodies are JSON and say so: a page of a foreign site cannot send that without asking first.
+    /// The error for a body that is not declared as JSON. Requiring the type forces a CORS
+    /// preflight for cross-site requests.
     pub(crate) fn wrong_media_type() -> Self {
         Self::new(
             Code::UnsupportedMediaType,

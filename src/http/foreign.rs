@@ -1,6 +1,8 @@
-//! The APIs of other judges: each translates its requests into runs, and what became of them into its own words.
+//! The compatible APIs of other judges. Each translates its requests into runs, and the results
+//! into its own format.
 //!
-//! **Invariant**: no cookie and no password counts here, so pages of any origin may call with a key.
+//! **Invariant**: cookies and passwords are not accepted here, so any origin may call with an API
+//! key.
 
 mod assertions;
 mod dify;
@@ -25,7 +27,7 @@ use crate::service::access::{Grant, Proof};
 use crate::service::{Caller, Service};
 use crate::system::System;
 
-/// One of them.
+/// A compatible API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Api {
     Judge0,
@@ -37,12 +39,12 @@ pub(crate) enum Api {
 impl Api {
     pub(super) const ALL: [Self; 4] = [Self::Judge0, Self::Piston, Self::SandboxFusion, Self::Dify];
 
-    /// Where it is beside our own API.
+    /// Returns its path prefix on the main listener.
     pub(super) fn prefix(self) -> &'static str {
         ["/judge0", "/piston", "/sandboxfusion", "/dify"][self as usize]
     }
 
-    /// Those that have a port of their own, with the key that says so.
+    /// Lists the APIs that have their own port, with the configuration key of each.
     pub(super) fn ports(config: &Config) -> impl Iterator<Item = (Self, SocketAddr, &'static str)> {
         let all = [
             (config.judge0.listen, "judge0.listen"),
@@ -73,7 +75,7 @@ impl Api {
         app.service(scope.wrap(actix_web::middleware::NormalizePath::trim()));
     }
 
-    /// A refusal of ours in its words.
+    /// Converts an error into this API's format.
     fn failure(self, error: impl Into<ApiError>) -> Failure {
         let error = error.into();
         let said = match self {
@@ -91,12 +93,12 @@ impl Api {
 
 type Answer = Result<HttpResponse, Failure>;
 
-/// A refusal in the form of another judge, which the guard leaves as it is.
+/// An error in a compatible API's format. The `guard` middleware does not rewrite it.
 #[derive(Debug, thiserror::Error)]
 #[error("{status}: {body}")]
 pub(super) struct Failure {
     status: u16,
-    /// Null for none.
+    /// Null for an empty body.
     body: Value,
     retry_after: Option<u64>,
 }
@@ -129,7 +131,7 @@ impl ResponseError for Failure {
     }
 }
 
-/// What their handlers share.
+/// The shared state of the compatible APIs.
 pub(super) struct Foreign {
     system: web::Data<System>,
     config: Config,
@@ -151,7 +153,8 @@ impl Foreign {
         self.system.service()
     }
 
-    /// Who calls: by a key where that API has it or as `Authorization`, else the account of the configuration.
+    /// Authenticates by the API's own key header or by `Authorization`. Falls back to the
+    /// configured account.
     async fn caller(&self, api: Api, request: &HttpRequest) -> Result<Caller, Failure> {
         let own = match api {
             Api::Judge0 => judge0::token(request, "X-Auth-Token"),
@@ -190,7 +193,7 @@ impl Foreign {
                 identity::address(system, request),
             )
             .await;
-        // Clients of Piston call from any page, and send tokens that are meant for its public server.
+        // Piston clients call from any origin, and send tokens meant for Piston's public server.
         let is_lenient = api == Api::Piston;
         if !account.is_empty()
             && identified
@@ -204,17 +207,17 @@ impl Foreign {
         }
         let (mut caller, grant) = identity::counted(system, request, identified)?;
         match grant {
-            Grant::Public => return Err(ApiError::new(Code::Unauthorized, "send a key")),
+            Grant::Public => return Err(ApiError::new(Code::Unauthorized, "an API key is required")),
             Grant::Open => origin::check(request.headers(), system)?,
             Grant::Key(_) => {}
-            // A person's token keeps a person's limits.
+            // A user's token keeps that user's limits.
             _ => return Ok(caller),
         }
         caller.count_as_service();
         Ok(caller)
     }
 
-    /// Who calls, the JSON of the request, and its share of the body budget.
+    /// Returns the caller, the JSON body and its share of the body budget.
     async fn handed_in(
         &self,
         api: Api,

@@ -1,5 +1,5 @@
-//! What every request passes: a request id in and out, panics become an answer, failures get their one form, headers that
-//! keep browsers from doing harm, counters.
+//! The middleware around every request. It assigns the request id, catches panics, normalises error
+//! bodies, adds security headers and records metrics.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,21 +18,20 @@ use futures_util::FutureExt;
 use super::connections::{Answer, InHand};
 use super::error::{ApiError, Code};
 
-/// Names a request, in it and in its answer.
+/// The header with the request id, in requests and responses.
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
-/// The id of a request: the client's own when it sent a sound one.
+/// The id of a request. The client's id is used if it is valid.
 #[derive(Clone)]
 pub(crate) struct RequestId(pub(crate) HeaderValue);
 
 impl RequestId {
-    /// As text.
     pub(crate) fn as_str(&self) -> &str {
         self.0.to_str().unwrap_or_default()
     }
 }
 
-/// Runs a request inside the guard.
+/// Runs a request through the middleware.
 pub(super) async fn guard<B: MessageBody + 'static>(
     mut request: ServiceRequest,
     next: Next<B>,
@@ -44,7 +43,7 @@ pub(super) async fn guard<B: MessageBody + 'static>(
     let outcome = AssertUnwindSafe(next.call(request)).catch_unwind().await;
     let response = match outcome {
         Ok(response) => response?,
-        // The request went down with the handler, so the answer is made from the error alone.
+        // The panic dropped the request, so the response is built from the error alone.
         Err(panic) => return Err(panicked(panic.as_ref(), &id).into()),
     };
     let mut response = in_one_form(response, &id);
@@ -72,7 +71,8 @@ pub(super) async fn guard<B: MessageBody + 'static>(
     }))
 }
 
-/// Says which proofs there are. Browsers are not told of Basic: they would put a dialogue of their own over the page.
+/// Adds `WWW-Authenticate`. Basic is not offered to browsers, which would show their own login
+/// dialogue over the web UI.
 fn challenge<B>(response: &mut ServiceResponse<B>) {
     let is_browser = response.request().headers().contains_key("sec-fetch-site");
     let basic = r#"Basic realm="gavel", charset="UTF-8""#;
@@ -101,7 +101,8 @@ fn request_id(headers: &HeaderMap) -> RequestId {
     }
 }
 
-/// Unique over restarts by a random part per process, cheap by a counter within one.
+/// Generates an id from a counter and a random per-process prefix, which keeps ids unique across
+/// restarts.
 fn fresh_id() -> HeaderValue {
     static PROCESS: LazyLock<String> = LazyLock::new(|| {
         // Its last four bytes are random.
@@ -127,7 +128,7 @@ fn panicked(panic: &(dyn std::any::Any + Send), id: &RequestId) -> ApiError {
     metrics::counter!("gavel_http_panics_total").increment(1);
     ApiError::new(
         Code::Internal,
-        "the server failed; the request id helps to find out why",
+        "internal server error; search the server's log for the request id",
     )
     .for_request(id.as_str())
 }
@@ -162,7 +163,7 @@ fn in_one_form<B: MessageBody + 'static>(
     let answer = error.for_request(id.as_str()).error_response();
     let (request, old) = response.into_parts();
     let mut answer = answer;
-    // 405 names the methods there are, 426 the protocol: keep what the old answer said besides its body.
+    // Keep the original headers, such as `Allow` on a 405 and `Upgrade` on a 426.
     for (name, value) in old.headers() {
         if ![header::CONTENT_TYPE, header::CONTENT_LENGTH].contains(name)
             && !answer.headers().contains_key(name)
@@ -173,7 +174,8 @@ fn in_one_form<B: MessageBody + 'static>(
     ServiceResponse::new(request, answer).map_into_right_body()
 }
 
-/// Finding a metric by its name costs more than counting, so each is found once.
+/// Records the request metrics. Handles are cached, because a lookup by name costs more than the
+/// update.
 fn count(status: StatusCode, began: Instant) {
     static CLASSES: [OnceLock<metrics::Counter>; 5] = [const { OnceLock::new() }; 5];
     static SECONDS: LazyLock<metrics::Histogram> =
@@ -184,7 +186,7 @@ fn count(status: StatusCode, began: Instant) {
     SECONDS.record(began.elapsed().as_secs_f64());
 }
 
-/// Answers are data: no page may frame them, guess their type, run anything in them or keep them.
+/// Adds security headers that forbid framing, MIME sniffing, scripts and caching.
 fn protect(headers: &mut HeaderMap) {
     headers.insert(
         header::X_CONTENT_TYPE_OPTIONS,

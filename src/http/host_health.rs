@@ -1,4 +1,4 @@
-//! What a judgehost answers over HTTP: whether it lives, whether it takes work, and its counters. Nothing else, and nothing secret.
+//! A judgehost's only HTTP endpoints: liveness, readiness and metrics. They expose no secrets.
 
 use std::io;
 use std::net::TcpListener;
@@ -11,10 +11,10 @@ use super::server::Running;
 use super::{health, metrics};
 use crate::system::System;
 
-/// Starts to answer.
+/// Starts the server.
 ///
 /// # Errors
-/// When the listener cannot be used.
+/// If the listener cannot be used.
 pub(crate) fn start(
     system: &web::Data<System>,
     counters: PrometheusHandle,

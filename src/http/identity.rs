@@ -1,4 +1,5 @@
-//! Who asks: reads the proof that a request shows, and has the service make a [`Caller`] of it. A handler gets one in no other way.
+//! Authentication: reads a request's credentials and has the service layer turn them into a
+//! [`Caller`]. Handlers have no other way to get one.
 
 use actix_web::dev::Payload;
 use actix_web::http::header::{AUTHORIZATION, COOKIE, HeaderMap, HeaderName, UPGRADE};
@@ -14,12 +15,13 @@ use crate::service::{Caller, Refusal};
 use crate::system::System;
 
 const USER: HeaderName = HeaderName::from_static("x-gavel-user");
-/// The name of a session's cookie.
+/// The name of the session cookie.
 pub(super) const SESSION: &str = "gavel_session";
-/// They say why a gateway does not get on, so they do not wait until it has read the stream.
+/// Diagnostic endpoints must respond while the gateway is still catching up.
 const DIAGNOSES: [&str; 2] = ["/api/v1/system", "/metrics"];
 
-/// An app on a sibling of the page's host could plant a session of its maker in a visitor's browser, but none with this prefix.
+/// Returns the cookie name. The `__Host-` prefix stops an app on a sibling domain from planting its
+/// author's session in a visitor's browser.
 pub(crate) fn session_cookie(config: &crate::config::model::Config) -> &'static str {
     let is_secure = config.http.tls.is_on() || config.http.public_url.starts_with("https:");
     if is_secure && !config.apps.url.is_empty() {
@@ -43,7 +45,7 @@ impl FromRequest for Caller {
     }
 }
 
-/// Who asks, and by what.
+/// Authenticates a request. Returns the caller and how it was authenticated.
 pub(super) async fn identify(
     system: &System,
     request: &HttpRequest,
@@ -68,7 +70,7 @@ pub(super) async fn identify(
     )?;
     if let Some(user) = headers.get(USER) {
         let spoken = access.speak_for(&mut caller, user.to_str().unwrap_or_default());
-        // The name decides nothing about what is read.
+        // The header does not affect reads, so an error is ignored for them.
         spoken.or_else(|refusal| if only_reads { Ok(()) } else { Err(refusal) })?;
     }
     Ok((caller, grant))
@@ -78,7 +80,7 @@ pub(super) fn address(system: &System, request: &HttpRequest) -> Option<std::net
     proxies::client(request, &system.proxies).address
 }
 
-/// Counts a request that has proved nothing against its address.
+/// Applies the per-address rate limit to an unauthenticated request.
 pub(super) fn counted(
     system: &System,
     request: &HttpRequest,
@@ -106,7 +108,7 @@ fn proof<'a>(headers: &'a HeaderMap, cookie: &str) -> Proof<'a> {
             .and_then(authorization)
             .unwrap_or(Proof::Unreadable);
     }
-    // Cookies of other programs on this host may be any bytes.
+    // Cookies of other applications on this host may not be UTF-8.
     let cookies = headers
         .get_all(COOKIE)
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));

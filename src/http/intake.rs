@@ -1,4 +1,5 @@
-//! The body of a POST, and what it hands in. Whether that is sound is asked later; nothing here talks to anybody.
+//! Parses the body of a submission request into a draft, without I/O. The service layer validates
+//! it later.
 
 use judging::drafts::{Fields, Names};
 use judging::submissions::Priority;
@@ -19,27 +20,27 @@ pub(crate) struct CreateBody {
     /// Id of a problem.
     #[schema(example = "hello")]
     problem: String,
-    /// Id or alias of a language.
-    /// Answers to a submit-answer problem need none.
+    /// Id or alias of a language. Required except for submit-answer problems.
     #[schema(example = "cpp")]
     language: Option<String>,
-    /// The only source file; or use `files`.
+    /// A single source file. Use either `source` or `files`.
     source: Option<String>,
-    /// The source files; or use `source`.
+    /// The source files. Use either `source` or `files`.
     files: Option<Vec<FileBody>>,
-    /// Main file or main class, where the language needs one named.
+    /// The main file or main class, if the language needs one.
     entry_point: Option<String>,
-    /// Id of a contest; then `team` is needed too. `contestId` and `teamId`, as answers call them, mean the same, also with `_id`.
+    /// Id of a contest. Requires `team`. The spellings `contestId`, `teamId`, `contest_id` and
+    /// `team_id` are also accepted.
     contest: Option<String>,
     /// Id of a team of the contest.
     team: Option<String>,
-    /// `high`, `normal` or `low`; contest submissions are `high` unless said otherwise.
+    /// `high`, `normal` or `low`. Contest submissions default to `high`.
     priority: Option<Priority>,
-    /// Whom to tell of it.
+    /// A webhook to notify about this submission.
     webhook: Option<Asked>,
 }
 
-/// A `.zip` or `.kpp`.
+/// A `.zip` or `.kpp` archive.
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it only describes what an upload sends")]
 #[schema(value_type = String, format = Binary)]
@@ -52,13 +53,13 @@ pub(super) struct Archive(Vec<u8>);
 pub(crate) struct FileBody {
     /// A bare file name.
     name: String,
-    /// Text.
+    /// The content as text.
     content: Option<String>,
-    /// Bytes in base64.
+    /// The content in base64.
     content_base64: Option<String>,
 }
 
-/// Reads the body; also names the fields that mean nothing here.
+/// Parses the body. Also returns the unknown fields.
 pub(super) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
     let mut fields = Fields::of(json, Names::AsGiven)?;
     Ok((
@@ -73,7 +74,7 @@ pub(super) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
 pub(super) fn webhook(fields: &mut Fields) -> Result<Option<Box<Asked>>, ApiError> {
     Ok(fields.value(
         &["webhook"],
-        "an object with url, and perhaps events (accepted, finished), fields and secret",
+        "an object with url, and optionally events (accepted, finished), fields and secret",
     )?)
 }
 

@@ -1,4 +1,4 @@
-//! `/api/jobs`: races.
+//! `/api/jobs`: races, in which several workspaces build the same repository.
 
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -18,10 +18,10 @@ use crate::service::{Caller, Service};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct NewJob {
     repository_url: String,
-    /// Profiles.
+    /// The workspace profiles that compete.
     contenders: Option<Vec<String>>,
     timeout: Option<Lifetime>,
-    /// Whether several may type at once.
+    /// Whether several clients may type into a terminal at the same time.
     shared_input: Option<bool>,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct JobList {
     jobs: Vec<JobView>,
 }
 
-/// Starts a race of builders on a repository.
+/// Starts a race in which several profiles build a repository.
 #[utoipa::path(post, path = "/api/jobs", operation_id = "create_job", tag = "workspaces", request_body = NewJob,
     responses((status = 201, body = JobCreated), (status = 409, body = ErrorBody)))]
 pub(super) async fn create(
@@ -88,7 +88,7 @@ pub(super) async fn list(
     }))
 }
 
-/// Reads a race.
+/// Returns a race.
 #[utoipa::path(get, path = "/api/jobs/{id}", operation_id = "read_job", tag = "workspaces",
     params(("id" = String, Path, description = "a race's id")),
     responses((status = 200, body = OneJob), (status = 404, body = ErrorBody)))]
@@ -102,7 +102,7 @@ pub(super) async fn read(
     }))
 }
 
-/// Ends all contenders, and answers when they are gone.
+/// Cancels a race. Responds when all its workspaces have stopped.
 #[utoipa::path(post, path = "/api/jobs/{id}/cancel", operation_id = "cancel_job", tag = "workspaces",
     params(("id" = String, Path, description = "a race's id")),
     responses((status = 200, body = OneJob), (status = 404, body = ErrorBody)))]

@@ -1,4 +1,4 @@
-//! The languages one can submit in: whether they work here, and why not.
+//! Lists the languages and their availability.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::system::System;
 /// All languages.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Languages {
-    /// By id.
+    /// Sorted by id.
     languages: Vec<LanguageView>,
 }
 
@@ -23,29 +23,30 @@ pub(crate) struct Languages {
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct LanguageView {
-    /// As the ICPC Contest API spells it.
+    /// The language id, as in the ICPC Contest API.
     #[schema(example = "cpp")]
     id: String,
     name: String,
     aliases: Vec<String>,
     extensions: Vec<String>,
-    /// Whether such a file means this language when nobody names one; not for a second implementation of a language.
+    /// Whether these extensions select this language when none is specified. False for an
+    /// alternative implementation of a language.
     detected: bool,
-    /// `on`, `off`, or `testing` while its self-test has not ended.
+    /// `on`, `off`, or `testing` while its self-test is running.
     state: &'static str,
-    /// What its version command printed.
+    /// The output of the toolchain's version command.
     #[serde(skip_serializing_if = "Option::is_none")]
     version: Option<String>,
-    /// Why it is off.
+    /// The reason why the language is off.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
-    /// What a problem's time limit is multiplied with.
+    /// The multiplier for a problem's time limit.
     time_factor: f64,
-    /// The same for each pool: work goes where a language is on.
+    /// The state in each pool. Submissions run in a pool where the language is on.
     pools: Vec<InPoolView>,
 }
 
-/// A language behind the wall of one pool.
+/// The state of a language in one pool.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct InPoolView {
     /// `container`, `microvm` or `trusted`.
@@ -56,7 +57,7 @@ pub(crate) struct InPoolView {
     version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
-    /// Set while something is being made that will make compiling or starting faster.
+    /// True while files that speed up compilation or startup are being precompiled.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     preparing: bool,
 }
@@ -79,7 +80,7 @@ pub(crate) async fn list(system: web::Data<System>, _counted: Caller) -> web::Js
     web::Json(Languages { languages })
 }
 
-/// The languages of the judgehosts that are there.
+/// Returns the languages that the live judgehosts support.
 fn spoken(system: &System) -> BTreeSet<String> {
     let mut spoken = BTreeSet::new();
     if let Some(gateway) = system.gateway() {
@@ -90,10 +91,10 @@ fn spoken(system: &System) -> BTreeSet<String> {
     spoken
 }
 
-/// A language as a gateway knows it.
+/// Describes a language on a gateway, which has no pools of its own.
 fn elsewhere(spoken: &BTreeSet<String>, language: &Language) -> LanguageView {
     let on = spoken.contains(&language.id);
-    let reason = "no judgehost that speaks it has been heard of lately";
+    let reason = "no live judgehost supports this language";
     LanguageView {
         id: language.id.clone(),
         name: language.name.clone(),

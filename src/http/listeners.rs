@@ -1,4 +1,5 @@
-//! Where a process listens, by its role: clients, other members of its cluster, and whoever asks for a judgehost's health.
+//! Opens the listeners that a process's role needs: for clients, for cluster members and for
+//! judgehost health checks.
 
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ use crate::config::model::Config;
 use crate::process::service_manager;
 use crate::system::{Role, System};
 
-/// Where it will listen.
+/// The bound addresses, before listening starts.
 pub(crate) struct Addresses {
     api: Option<BoundAddress>,
     apps: Option<BoundAddress>,
@@ -27,7 +28,7 @@ pub(crate) struct Addresses {
     tls: Option<ServerConfig>,
 }
 
-/// What listens.
+/// The running servers.
 pub(crate) struct Listeners {
     pub(crate) api: Option<Running>,
     packages: Option<Running>,
@@ -36,7 +37,7 @@ pub(crate) struct Listeners {
 }
 
 impl Addresses {
-    /// Binds all that a role has.
+    /// Binds all addresses that the role needs.
     pub(crate) fn bind(config: &Config, role: Role) -> anyhow::Result<Self> {
         let tls = Some(&config.http.tls).filter(|tls| role.keeps() && tls.is_on());
         let bind = |wanted: bool, address: Option<_>, setting| {
@@ -59,7 +60,8 @@ impl Addresses {
         })
     }
 
-    /// Begins to answer; a gateway that faces the network once there is an account.
+    /// Starts the servers. A gateway that is exposed to the network first waits until an account
+    /// exists.
     pub(crate) async fn listen(
         self,
         config: &Config,
@@ -101,7 +103,8 @@ impl Addresses {
 }
 
 impl Listeners {
-    /// Stops them around the system: clients are gone before the store, and a judgehost answers until it has drained.
+    /// Stops the client listeners, then the system, then the health listener. Clients thus leave
+    /// before the store closes, and a judgehost responds until it has drained.
     pub(crate) async fn stop(self, system: impl Future<Output = ()>) {
         for running in [self.api, self.packages]
             .into_iter()
@@ -117,11 +120,11 @@ impl Listeners {
     }
 }
 
-/// Lets `gavel admin` in, and returns when clients may come, too.
+/// Starts the admin socket, and returns when it is safe to accept clients.
 async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> {
     let (access, http) = (system.service().access(), &config.http);
     let served = admin_socket::serve(config.paths.clone(), Arc::clone(system.service()));
-    served.context("failed to make the socket for gavel admin in the data directory")?;
+    served.context("failed to create the socket for gavel admin in the data directory")?;
     let exposed = Api::ports(config)
         .find(|(_, address, _)| http.listen.ip().is_loopback() && !address.ip().is_loopback());
     let (listen, key) = exposed.map_or((http.listen, "http.listen"), |(_, address, key)| {
@@ -132,29 +135,29 @@ async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> 
     let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
     if !access.is_open()? {
         if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
-            tracing::warn!(%listen, "passwords and keys travel in clear: see http.tls");
+            tracing::warn!(%listen, "passwords and API keys are sent unencrypted: configure http.tls");
         }
     } else if is_local {
         tracing::info!(
-            "there are no accounts: all on this machine may do everything, until {command}"
+            "there are no accounts: every local user has full access until you run {command}"
         );
     } else if http.behind_access_control {
-        tracing::warn!(%listen, "http.behind_access_control is on: whoever reaches this address may run programs and read everything");
+        tracing::warn!(%listen, "http.behind_access_control is on: anyone who can reach this address may run programs and read everything");
     } else {
         let way = if listen.ip().is_loopback() {
-            "http.trusted_proxies: a proxy leads here".to_owned()
+            "http.trusted_proxies: the server is behind a proxy".to_owned()
         } else {
-            format!("{key}: {listen} is no loopback address")
+            format!("{key}: {listen} is not a loopback address")
         };
         let reason = format!(
-            "{way}, and without an account anyone who connects could run programs here. Make the first one: {command}"
+            "{way}, and without an account anyone who connects could run programs here. Create the first account: {command}"
         );
         anyhow::ensure!(
             system.gateway().is_some(),
-            "{reason}\nOr, where something in front authenticates, say so: http.behind_access_control = true"
+            "{reason}\nOr, if a reverse proxy authenticates all requests, set http.behind_access_control = true"
         );
         tracing::warn!("{reason}");
-        // Waiting is no failure to start.
+        // Report readiness, so that waiting for the first account is not taken for a failed start.
         service_manager::tell("READY=1");
         access.closed().await;
     }

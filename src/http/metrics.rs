@@ -1,5 +1,5 @@
-//! `/metrics`: counters in the Prometheus text form. The exporter keeps every histogram sample until somebody drains it,
-//! so a timer does.
+//! `/metrics` in the Prometheus text format. The exporter keeps every histogram sample until it is
+//! drained, so a timer drains it regularly.
 
 use std::time::Duration;
 
@@ -11,20 +11,20 @@ use super::error::ApiError;
 use crate::service::{Caller, Scope};
 use crate::system::System;
 
-/// Between two drains; a busy server collects some hundred thousand samples in it.
+/// The interval between drains. A busy server collects a few hundred thousand samples in it.
 const UPKEEP: Duration = Duration::from_secs(5);
 
-/// Upper bounds of what takes time here, seconds.
+/// The histogram buckets for durations, in seconds.
 const SECONDS: [f64; 14] = [
     0.000_1, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 30.0,
 ];
 
 const BUILD_SECONDS: [f64; 8] = [1.0, 5.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0];
 
-/// Installs the recorder; from then on counters count.
+/// Installs the global metrics recorder.
 ///
 /// # Errors
-/// When a recorder is installed already.
+/// If a recorder is already installed.
 pub(crate) fn install() -> Result<PrometheusHandle, BuildError> {
     PrometheusBuilder::new()
         .set_buckets_for_metric(Matcher::Prefix("gavel_build_".to_owned()), &BUILD_SECONDS)?
@@ -32,7 +32,7 @@ pub(crate) fn install() -> Result<PrometheusHandle, BuildError> {
         .install_recorder()
 }
 
-/// Drains the histograms from time to time.
+/// Spawns a task that drains the histograms periodically.
 pub(crate) fn keep_up(handle: PrometheusHandle) {
     actix::spawn(async move {
         let mut timer = tokio::time::interval(UPKEEP);
@@ -43,7 +43,7 @@ pub(crate) fn keep_up(handle: PrometheusHandle) {
     });
 }
 
-/// All counters.
+/// Returns the Prometheus metrics.
 #[utoipa::path(get, path = "/metrics", tag = "system", responses((status = 200, body = String, description = "Prometheus text format")))]
 pub(crate) async fn metrics(
     handle: web::Data<PrometheusHandle>,
@@ -58,7 +58,7 @@ pub(crate) async fn metrics(
     Ok(render(handle).await)
 }
 
-/// All counters, for whoever asks.
+/// Renders the metrics without checking permissions.
 pub(super) async fn render(handle: web::Data<PrometheusHandle>) -> HttpResponse {
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")

@@ -1,4 +1,4 @@
-//! HTTP and WebSocket: a file per resource.
+//! The HTTP and WebSocket API, with one file per resource.
 
 pub(crate) mod address;
 mod admin;

@@ -1,5 +1,5 @@
-//! `/api/openapi.json`: the interface, described by the handlers themselves. What all of them share is added here.
-//! `deploy/api-check` holds it against a running server.
+//! `/api/openapi.json`: generated from the handlers' annotations, with common responses and headers
+//! added here. `deploy/api-check` validates it against a running server.
 
 use std::sync::LazyLock;
 
@@ -17,7 +17,7 @@ use super::{
 #[openapi(
     info(
         title = "Gavel",
-        description = "A judge: programs in, verdicts with evidence out."
+        description = "Compiles and runs programs in sandboxes, and returns verdicts with their resource usage."
     ),
     paths(
         create::create,
@@ -94,46 +94,46 @@ pub(crate) async fn document() -> impl Responder {
         .body(TEXT.as_str())
 }
 
-/// What a status means where its route says nothing more.
+/// The default description of each status.
 const STATUSES: [(&str, &str); 17] = [
-    ("200", "the answer"),
-    ("201", "it was made"),
-    ("202", "it is on disk and will be judged"),
-    ("204", "it is done"),
+    ("200", "success"),
+    ("201", "created"),
+    ("202", "stored durably and queued for judging"),
+    ("204", "success, without a response body"),
     ("400", "the request is malformed"),
-    ("401", "a proof is missing or wrong"),
-    ("403", "the caller, or the page that calls, may not"),
-    ("404", "there is no such thing, or not for this caller"),
-    ("408", "the request came too slowly"),
-    ("409", "it contradicts what is there"),
-    ("413", "the body, or what is in it, is too large"),
-    ("415", "the body has another media type"),
-    ("422", "it can never be taken as it is"),
-    ("429", "this caller sends too much"),
-    ("500", "the server failed"),
-    ("501", "a gateway cannot do this"),
-    ("503", "not now; ask again"),
+    ("401", "credentials are missing or invalid"),
+    ("403", "the caller lacks permission, or the origin is not allowed"),
+    ("404", "not found, or not visible to the caller"),
+    ("408", "timed out reading the request"),
+    ("409", "the request conflicts with the current state"),
+    ("413", "the body or its content is too large"),
+    ("415", "the content type is not supported"),
+    ("422", "validation failed; do not retry unchanged"),
+    ("429", "the caller exceeded a rate limit or quota"),
+    ("500", "internal server error"),
+    ("501", "not supported on a gateway"),
+    ("503", "temporarily unavailable; retry later"),
 ];
 
-/// Headers of answers: the name, the statuses that may have it, and what it says.
+/// Response headers: the name, the statuses that may have it, and the description.
 const HEADERS: [(&str, &str, &str); 5] = [
-    ("Location", "202", "where to read it"),
-    ("X-Gavel-Offset", "202", "`min_offset` for another gateway"),
-    ("Retry-After", "429 503", "seconds until it would pass"),
-    ("RateLimit", "202 429", "what is left of each limit"),
-    ("RateLimit-Policy", "202 429", "the limits"),
+    ("Location", "202", "the URL of the resource"),
+    ("X-Gavel-Offset", "202", "pass it as `min_offset` to read this write from another gateway"),
+    ("Retry-After", "429 503", "seconds to wait before retrying"),
+    ("RateLimit", "202 429", "the remaining quota of each rate limit"),
+    ("RateLimit-Policy", "202 429", "the rate limits that apply"),
 ];
 
 const TAGS: [(&str, &str); 10] = [
     ("access", "Signing in and out."),
-    ("admin", "Tenants, accounts and keys."),
+    ("admin", "Tenants, accounts and API keys."),
     ("contests", "Contests and their scoreboards."),
-    ("languages", "What programs may be written in."),
+    ("languages", "Supported programming languages."),
     ("problems", "Problems and their packages."),
     ("runs", "Programs with their own input."),
     ("submissions", "Programs and their verdicts."),
     ("system", "The state of the server."),
-    ("webhooks", "Being told of submissions and runs."),
+    ("webhooks", "Notifications about submissions and runs."),
     ("workspaces", "Sandboxes with terminals: races and apps."),
 ];
 
@@ -146,7 +146,8 @@ pub(crate) fn whole() -> Value {
         "password": {"type": "http", "scheme": "basic"},
         "session": {"type": "apiKey", "in": "cookie", "name": super::identity::SESSION},
     });
-    // The last one: the public, and everybody while there are no accounts.
+    // The empty entry allows anonymous access: public data, or everything on a server without
+    // accounts.
     document["security"] = json!([{"key": []}, {"password": []}, {"session": []}, {}]);
     for (path, item) in members(&mut document["paths"]) {
         members(item).for_each(|(_, operation)| complete(path, operation));
@@ -181,7 +182,7 @@ fn complete(path: &str, operation: &mut Value) {
             response["headers"][name] = json!({"description": text, "schema": {"type": "string"}});
         }
     }
-    // A header is there or not, and never null.
+    // A header is present or absent, but never null.
     let parameters = operation
         .get_mut("parameters")
         .and_then(Value::as_array_mut);
@@ -197,7 +198,8 @@ fn complete(path: &str, operation: &mut Value) {
     }
 }
 
-/// Says the length of a tuple by numbers: generators of clients do not read `items: false`.
+/// Describes tuples with `minItems` and `maxItems`, because client generators do not support
+/// `items: false`.
 fn plain_tuples(value: &mut Value) {
     if let Some(length) = value["prefixItems"].as_array().map(Vec::len)
         && let Some(tuple) = value.as_object_mut()

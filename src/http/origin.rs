@@ -1,4 +1,5 @@
-//! Which pages a browser may let in. Browsers send `Origin` with every WebSocket and every POST; programs send none.
+//! Checks the `Origin` header against cross-site request forgery. Browsers send it with every
+//! WebSocket handshake and POST. Other clients do not.
 
 use actix_web::http::Uri;
 use actix_web::http::header::{HOST, HeaderMap, ORIGIN};
@@ -7,7 +8,7 @@ use super::error::{ApiError, Code};
 use crate::config::model::Http;
 use crate::system::System;
 
-/// Refuses a page of a foreign site: it would act with the address or the cookie of the person who visits it.
+/// Rejects a request from another site, which could abuse its visitor's IP address or cookie.
 ///
 /// # Errors
 /// [`Code::ForbiddenOrigin`].
@@ -26,13 +27,13 @@ pub(super) fn check(headers: &HeaderMap, system: &System) -> Result<(), ApiError
     }
     Err(ApiError::new(
         Code::ForbiddenOrigin,
-        "pages of this origin may not call this server; see http.public_url and http.allowed_origins",
+        "requests from this origin are not allowed; see http.public_url and http.allowed_origins",
     ))
 }
 
-/// Those that the configuration names. An open server also lets in the pages of this machine; `Host` is no help there, for a page that
-/// rebinds its own name to a loopback address sends a matching one. With accounts it is the other way round: such a page has no cookie,
-/// and one on another port of this machine has.
+/// Configured origins are always allowed. A server without accounts also allows local origins. It
+/// cannot rely on `Host`, which matches in a DNS rebinding attack. A server with accounts compares
+/// with `Host` instead: a rebinding site has no cookie, but a site on another local port does.
 fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> bool {
     let own = Some(http.public_url.trim_end_matches('/')).filter(|url| !url.is_empty());
     let mut named = http.allowed_origins.iter().map(String::as_str).chain(own);
@@ -40,7 +41,7 @@ fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> b
     {
         return true;
     }
-    // Under the name of an app, cookies are that app's on every port.
+    // An app controls the cookies of its host name on every port.
     if workspaces::apps::is_app(origin) {
         return false;
     }

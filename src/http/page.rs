@@ -1,4 +1,5 @@
-//! The page: what `web/` builds, out of the binary or of `http.page`. It holds no data, so nobody is asked who they are.
+//! Serves the web UI built from `web/`, embedded in the binary or from `http.page`. It contains no
+//! data, so it needs no authentication.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -20,7 +21,7 @@ use crate::system::System;
 #[allow_missing = true]
 struct Built;
 
-/// Those of `web/src/Pages.svelte`.
+/// The routes of `web/src/Pages.svelte`.
 const ADDRESSES: [&str; 9] = [
     "GET /apps",
     "GET /jobs",
@@ -32,7 +33,7 @@ const ADDRESSES: [&str; 9] = [
     "GET /problems/{id}",
     "GET /contests/{rest:.+}",
 ];
-/// Editor and terminal make style sheets, for which they get a nonce. Scripts get none.
+/// The editor and the terminal create style sheets, so styles get a nonce. Scripts do not.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'nonce-NONCE'; img-src 'self' data:; font-src 'self'; \
     connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
@@ -55,7 +56,7 @@ async fn index(system: web::Data<System>) -> HttpResponse {
         .body(html.replace("NONCE", &nonce))
 }
 
-/// Assets are kept compressed, and named by their content.
+/// Serves an asset. Assets are stored compressed and named by content hash.
 async fn asset(
     system: web::Data<System>,
     request: HttpRequest,

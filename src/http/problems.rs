@@ -1,4 +1,4 @@
-//! The problems one can submit to.
+//! Lists and reads problems.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,15 +14,15 @@ use crate::service::views::times;
 use crate::service::{Caller, Scope};
 use crate::system::System;
 
-/// Statements longer than this are not worth an answer.
+/// The text of a statement larger than this is omitted from the response.
 const STATEMENT_CAP: u64 = 1 << 20;
 
 /// All problems.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Problems {
-    /// By id.
+    /// Sorted by id.
     problems: Vec<ProblemView>,
-    /// Packages that break a rule and cannot be judged with.
+    /// Invalid packages, which cannot be used for judging.
     broken: Vec<BrokenView>,
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct Problems {
 pub(crate) struct ProblemView {
     id: String,
     name: String,
-    /// CPU time of a run; absent until it was measured with the jury's own solutions.
+    /// The CPU time limit per run. Absent until it has been derived from the jury's solutions.
     #[serde(skip_serializing_if = "Option::is_none")]
     time_limit_ms: Option<f64>,
     memory_limit_bytes: u64,
@@ -41,18 +41,18 @@ pub(crate) struct ProblemView {
     sample_count: usize,
     /// `pass-fail` or `scoring`.
     r#type: &'static str,
-    /// Set when the answers themselves are handed in.
+    /// True if contestants submit answer files instead of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     submit_answer: bool,
     /// Content hash of the package.
     package: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
     format: Format,
-    /// Whether it was uploaded; else it lies in a directory of the configuration.
+    /// Whether the package was uploaded. Otherwise it is stored in a configured directory.
     uploaded: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
-    /// Only when one problem is asked for.
+    /// Included only when a single problem is requested.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     statements: Vec<StatementView>,
 }
@@ -60,23 +60,23 @@ pub(crate) struct ProblemView {
 /// A statement in one language.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct StatementView {
-    /// `en`.
+    /// A language code, such as `en`.
     language: String,
     /// `tex`, `md`, `txt`, `pdf`, ...
     format: String,
-    /// The text, where it is one.
+    /// The content, if the format is textual.
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<String>,
 }
 
-/// A package that breaks a rule.
+/// An invalid problem package.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct BrokenView {
     /// Name of its directory.
     package: String,
-    /// Stable, for programs.
+    /// A stable, machine-readable error code.
     code: &'static str,
-    /// The file and the rule.
+    /// Names the file and the rule that it violates.
     message: String,
 }
 
@@ -111,7 +111,7 @@ pub(crate) async fn list(
     }))
 }
 
-/// Reads one problem with its statements.
+/// Returns a problem with its statements.
 #[utoipa::path(get, path = "/api/v1/problems/{id}", operation_id = "read_problem", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
     responses((status = 200, body = ProblemView), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn read(

@@ -1,16 +1,17 @@
-//! Where a request comes from, when proxies that the configuration trusts stand between.
+//! Determines the client address of a request that passed through trusted proxies.
 //!
-//! **Invariant**: the way is read backwards and only as far as trusted proxies wrote it; what a client says of itself is never reached.
+//! **Invariant**: the forwarding chain is read from the end, and only as far as trusted proxies
+//! wrote it. Entries supplied by the client are never used.
 
 use std::net::{IpAddr, SocketAddr};
 
 use actix_web::HttpRequest;
 use ipnet::IpNet;
 
-/// The far end of a request.
+/// The original client of a request.
 pub(super) struct Client {
     pub(super) address: Option<IpAddr>,
-    /// Whether a proxy says that it came by TLS.
+    /// Whether a trusted proxy reports that the client used TLS.
     pub(super) is_secure: bool,
 }
 
@@ -36,7 +37,7 @@ pub(super) fn client(request: &HttpRequest, trusted: &[IpNet]) -> Client {
     let standard = elements(request, "forwarded").map(|hop| node(parameter(hop, "for")?));
     let usual = elements(request, "x-forwarded-for").map(node);
     let address = match (origin(standard.collect()), origin(usual.collect())) {
-        // A proxy that writes one header passes the other on, and nothing tells which is the client's own.
+        // A proxy that writes one header forwards the other unchanged, so either could be forged.
         (Some(one), Some(other)) if one != other => address,
         (one, other) => one.or(other).or(address),
     };

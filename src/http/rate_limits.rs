@@ -1,4 +1,5 @@
-//! `RateLimit` and `RateLimit-Policy` (draft-ietf-httpapi-ratelimit-headers): on answers and refusals alike.
+//! The `RateLimit` and `RateLimit-Policy` headers (draft-ietf-httpapi-ratelimit-headers), on both
+//! successful and failed responses.
 
 use std::time::Duration;
 
@@ -10,14 +11,14 @@ use actors::admission::Standing;
 pub(super) const LEFT: HeaderName = HeaderName::from_static("ratelimit");
 pub(super) const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
 
-/// Keeps with a request what its answer has to say.
+/// Stores the rate limit state in the request, for its response.
 pub(super) fn note(request: &HttpRequest, standings: Vec<Standing>) {
     if !standings.is_empty() {
         request.extensions_mut().insert(standings);
     }
 }
 
-/// Writes what was noted.
+/// Adds the headers for the stored state.
 pub(super) fn write<B>(response: &mut ServiceResponse<B>) {
     let noted = response
         .request()
@@ -26,7 +27,7 @@ pub(super) fn write<B>(response: &mut ServiceResponse<B>) {
     say(response.headers_mut(), &noted.unwrap_or_default());
 }
 
-/// Says in an answer what is left of these limits.
+/// Formats the limits and their remaining quotas as headers.
 fn say(headers: &mut HeaderMap, all: &[Standing]) {
     let policy = |one: &Standing| {
         item(
@@ -47,14 +48,14 @@ fn say(headers: &mut HeaderMap, all: &[Standing]) {
     }
 }
 
-/// A limit with two parameters: `"rate";r=9;t=1`.
+/// Formats a limit with two parameters: `"rate";r=9;t=1`.
 fn item(name: &str, count: (&str, u32), time: (&str, u64)) -> String {
     let (mut first, mut second) = (itoa::Buffer::new(), itoa::Buffer::new());
     let (many, seconds) = (first.format(count.1), second.format(time.1));
     ["\"", name, "\"", count.0, many, time.0, seconds].concat()
 }
 
-/// Whole seconds, never too early.
+/// Rounds up to whole seconds.
 pub(super) fn seconds(time: Duration) -> u64 {
     time.as_secs() + u64::from(time.subsec_nanos() > 0)
 }

@@ -1,4 +1,4 @@
-//! What a client may say over a WebSocket, and how often.
+//! Parses and rate-limits WebSocket messages from clients.
 
 use std::time::Instant;
 
@@ -13,22 +13,22 @@ use super::error::{ApiError, Code};
 use crate::service::submission_id;
 use crate::service::workspaces::following::Form;
 
-/// One message of a client.
+/// A message from a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
-    /// Send the events of a topic, those after `since` first.
+    /// Subscribes to a topic, first replaying the events after `since`.
     Subscribe {
         topic: Topic,
         since: Option<u64>,
         queue: bool,
     },
-    /// Send no more of them.
+    /// Ends a subscription.
     Unsubscribe {
         topic: Topic,
     },
-    /// Say that you are there.
+    /// Asks for a `pong`.
     Ping,
-    /// Of a workspace or a race.
+    /// Subscribes to a workspace or a race.
     Follow(Uuid, Form),
     Unfollow(Uuid),
     Type(Typed, Input),
@@ -41,12 +41,12 @@ struct Message {
     payload: serde_json::Map<String, serde_json::Value>,
 }
 
-/// Keys or a size for a terminal that the session follows.
+/// Input or a new size for a terminal that the session is subscribed to.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Typed {
     pub(super) workspace_id: Option<String>,
-    /// With `tool`, in place of `workspaceId`.
+    /// Use with `tool`, instead of `workspaceId`.
     pub(super) job_id: Option<String>,
     pub(super) tool: Option<String>,
     data: Option<String>,
@@ -60,20 +60,21 @@ pub(crate) struct Typed {
 pub(super) struct Payload {
     submission_id: Option<String>,
     contest_id: Option<String>,
-    /// A race, or else a submission.
+    /// The id of a race or a submission.
     job_id: Option<String>,
-    /// A run is followed as a submission is.
+    /// The id of a run. Runs have the same events as submissions.
     run_id: Option<String>,
     since: Option<u64>,
-    /// Which board of a contest: the public one unless it says `jury`.
+    /// The scoreboard view: `public` (the default) or `jury`.
     view: Option<View>,
     workspace_id: Option<String>,
-    /// Whether the output of terminals comes as binary messages.
+    /// Whether terminal output is sent as binary messages.
     #[serde(default)]
     binary: bool,
-    /// False for the states of workspaces alone.
+    /// Set to false to receive workspace states without terminal output.
     terminals: Option<bool>,
-    /// With `contestId`: in place of the board, `submission_changed` for one's own submissions; for staff, for all.
+    /// With `contestId`, subscribes to `submission_changed` instead of the scoreboard. Staff
+    /// receive all submissions, and others their own.
     #[serde(default)]
     submissions: bool,
     /// Whether `queue_position` is sent while a submission waits.
@@ -86,9 +87,9 @@ pub(super) struct Payload {
 /// # Errors
 /// [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
 pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Request, ApiError> {
-    let malformed = |error| ApiError::new(Code::MalformedJson, format!("not a message: {error}"));
+    let malformed = |error| ApiError::new(Code::MalformedJson, format!("invalid message: {error}"));
     let json = judging::json::parse(text.as_bytes())
-        .map_err(|error| ApiError::new(Code::MalformedJson, format!("not a message: {error}")))?;
+        .map_err(|error| ApiError::new(Code::MalformedJson, format!("invalid message: {error}")))?;
     let Message { r#type, payload } = judging::json::from_value(json).map_err(malformed)?;
     if ["terminal_input", "terminal_resize"].contains(&&*r#type) {
         let mut to = Typed::deserialize(payload).map_err(malformed)?;
@@ -98,7 +99,7 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Reques
             .map(|(cols, rows)| Input::Size(cols, rows)));
         return Ok(Request::Type(
             to,
-            input.ok_or_else(|| invalid("input has data, a size has cols and rows"))?,
+            input.ok_or_else(|| invalid("terminal_input needs data, and terminal_resize needs cols and rows"))?,
         ));
     }
     let payload = Payload::deserialize(payload).map_err(malformed)?;
@@ -134,7 +135,7 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Reques
         }),
         ("ping", _) => Ok(Request::Ping),
         _ => Err(invalid(
-            "the type is one of subscribe, unsubscribe, ping, terminal_input, terminal_resize",
+            "type must be one of subscribe, unsubscribe, ping, terminal_input, terminal_resize",
         )),
     }
 }
@@ -150,7 +151,7 @@ fn topic(payload: Payload) -> Result<Topic, ApiError> {
             ContestId(id),
             payload.view.unwrap_or(View::Public),
         )),
-        _ => Err(invalid("name one topic: submissionId, contestId or jobId")),
+        _ => Err(invalid("specify exactly one topic: submissionId, contestId or jobId")),
     }
 }
 
@@ -158,7 +159,7 @@ fn invalid(sentence: &str) -> ApiError {
     ApiError::new(Code::InvalidRequest, sentence)
 }
 
-/// How many messages a client may still send: a bucket that fills with time.
+/// A token bucket that limits a client's message rate.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Allowance {
     burst: f64,
@@ -168,7 +169,7 @@ pub(crate) struct Allowance {
 }
 
 impl Allowance {
-    /// A full one.
+    /// Creates a full bucket.
     pub(crate) fn new(burst: u32, per_second: u32, now: Instant) -> Self {
         Self {
             burst: f64::from(burst),
@@ -178,7 +179,7 @@ impl Allowance {
         }
     }
 
-    /// Takes one; false when none is left.
+    /// Takes a token. Returns false if none is left.
     pub(crate) fn take(&mut self, now: Instant) -> bool {
         let passed = now.saturating_duration_since(self.at).as_secs_f64();
         self.left = (self.left + passed * self.per_second).min(self.burst);
@@ -190,7 +191,7 @@ impl Allowance {
         allowed
     }
 
-    /// Makes the last message count less.
+    /// Refunds part of the last token.
     pub(crate) fn give_back(&mut self, part: f64) {
         self.left += part;
     }

@@ -1,4 +1,5 @@
-//! Every route of the API. `tests/program/access/routes.rs` reads this list, and fails for one of which it does not say who may call it.
+//! Every route of the API. `tests/program/access/routes.rs` parses this list, and fails if it has
+//! no access rule for a route.
 
 use actix_web::http::Method;
 use actix_web::{FromRequest, Handler, Responder, Route, web};
@@ -10,7 +11,7 @@ use super::{
     websocket, workspaces,
 };
 
-/// Adds them to an application. A path answers other methods with those that it has.
+/// Registers the routes. An unsupported method returns 405 with the allowed ones.
 pub(super) fn configure(app: &mut web::ServiceConfig) {
     let mut all = Routes::default();
     of_judging(&mut all);
@@ -22,7 +23,7 @@ pub(super) fn configure(app: &mut web::ServiceConfig) {
 }
 
 fn of_judging(all: &mut Routes) {
-    // Routes are tried in this order, and this one is asked for most.
+    // Routes are matched in order, so the most frequent one comes first.
     all.add("POST /api/v1/submissions", create::create);
     all.add("GET /api/v1/submissions", submissions::list);
     all.add("GET /healthz", health::healthz);
@@ -118,12 +119,12 @@ fn of_access(all: &mut Routes) {
     all.add("DELETE /api/v1/admin/keys/{id}", admin::revoke_key);
 }
 
-/// By path, in the order in which they are tried.
+/// Routes grouped by path, in matching order.
 #[derive(Default)]
 pub(super) struct Routes(Vec<(&'static str, Vec<Route>)>);
 
 impl Routes {
-    /// What can be read answers `HEAD` too.
+    /// Registers the routes. GET routes also handle `HEAD`.
     pub(super) fn mount(self, app: &mut web::ServiceConfig) {
         for (path, routes) in self.0 {
             app.service(

@@ -1,4 +1,4 @@
-//! Runs without a problem: making one, reading one, waiting for it.
+//! Creates, reads and waits for runs: programs executed on their own input, without a problem.
 #![expect(
     unused_qualifications,
     reason = "the path macro spells the type of the query out in full"
@@ -26,19 +26,20 @@ use crate::service::webhooks::Asked;
 use crate::service::{Caller, Ran, Refusal, Scope, Service, SnippetDraft, submission_id};
 use crate::system::System;
 
-/// A program with its own input. Each field `…Base64` takes any bytes in place of the text.
+/// A program with its own input. Each `…Base64` field takes arbitrary bytes instead of the
+/// corresponding text field.
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it only describes what `draft` reads")]
 #[schema(rename_all = "camelCase")]
 #[schema(examples(json!({"language": "python3", "source": "print(input()[::-1])", "stdin": "abc"})))]
 pub(super) struct RunBody {
     language: String,
-    /// With it, `files` and `zipBase64` only lie beside the program.
+    /// The source code. If it is set, `files` and `zipBase64` are only placed next to the program.
     source: Option<String>,
     source_base64: Option<String>,
-    /// Their names may have folders.
+    /// Files, whose names may include directories.
     files: Option<Vec<FileBody>>,
-    /// Further files.
+    /// Additional files, as a ZIP archive in base64.
     zip_base64: Option<String>,
     /// Main file or main class.
     entry_point: Option<String>,
@@ -46,16 +47,18 @@ pub(super) struct RunBody {
     stdin_base64: Option<String>,
     args: Option<Vec<String>>,
     compiler_options: Option<Vec<String>>,
-    /// Compared but for white space at the ends of lines and at the end.
+    /// The expected output. White space at the ends of lines and at the end of the output is
+    /// ignored.
     expected_output: Option<String>,
     expected_output_base64: Option<String>,
-    /// CPU time; 5000.
+    /// The CPU time limit. Defaults to 5000.
     time_limit_ms: Option<u64>,
-    /// Twice the CPU time, and a second more than that at least.
+    /// The wall-clock time limit. Defaults to twice the CPU time limit, and at least one second
+    /// more than that limit.
     wall_time_limit_ms: Option<u64>,
-    /// What the pool gives.
+    /// The memory limit. The default depends on the pool.
     memory_limit_bytes: Option<u64>,
-    /// 4 MiB.
+    /// The output limit. Defaults to 4 MiB.
     output_limit_bytes: Option<u64>,
     priority: Option<Priority>,
     webhook: Option<Asked>,
@@ -64,7 +67,7 @@ pub(super) struct RunBody {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Wait {
-    /// Seconds to wait for its end.
+    /// Seconds to wait for the run to finish.
     #[param(minimum = 0, maximum = 300)]
     wait: Option<f64>,
 }
@@ -74,14 +77,15 @@ impl Wait {
         let seconds = Some(self.wait.unwrap_or(0.0)).filter(|it| (0.0..=300.0).contains(it));
         seconds
             .map(Duration::from_secs_f64)
-            .ok_or_else(|| ApiError::new(Code::InvalidRequest, "wait is 0 to 300 seconds"))
+            .ok_or_else(|| ApiError::new(Code::InvalidRequest, "wait must be 0 to 300 seconds"))
     }
 }
 
-/// Runs a program on its own input. With `wait` it goes first among those of its tenant, unless its priority is `low`.
+/// Runs a program on its own input. With `wait`, it goes ahead of the tenant's other runs unless
+/// its priority is `low`.
 #[utoipa::path(post, path = "/api/v1/runs", operation_id = "create_run", tag = "runs", request_body = RunBody,
-    params(Wait, ("Idempotency-Key" = Option<String>, Header, description = "makes a repeated request of the same user harmless")),
-    responses((status = 200, body = SnippetView, description = "it ended within `wait`"), (status = 202, body = SnippetView),
+    params(Wait, ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one run")),
+    responses((status = 200, body = SnippetView, description = "the run finished within `wait`"), (status = 202, body = SnippetView),
         (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(super) async fn create(
     system: web::Data<System>,
@@ -116,7 +120,7 @@ pub(super) async fn create(
         .json(view))
 }
 
-/// Reads a run: its outcome and outputs, or how far it has come.
+/// Returns a run: its result and output, or its progress.
 #[utoipa::path(get, path = "/api/v1/runs/{id}", operation_id = "read_run", tag = "runs",
     params(("id" = String, Path, description = "a run's id"), Wait, ReadQuery),
     responses((status = 200, body = SnippetView), (status = 404, body = ErrorBody)))]
@@ -136,7 +140,7 @@ pub(super) async fn read(
     )))
 }
 
-/// Reads the body; also names the fields that mean nothing here.
+/// Parses the body. Also returns the unknown fields.
 pub(super) fn draft(
     service: &Service,
     json: Value,
@@ -152,7 +156,7 @@ pub(super) fn draft(
     ))
 }
 
-/// A server that stops lets nobody wait: with the id its client can ask again.
+/// Waits for a run, but returns early if the server is stopping. The client can then poll by id.
 pub(super) async fn waited(
     system: &System,
     caller: &Caller,

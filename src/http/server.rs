@@ -1,4 +1,4 @@
-//! The HTTP server: routes, limits, the guard around everything.
+//! Configures and starts the HTTP server with its routes, limits and middleware.
 
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
@@ -20,15 +20,15 @@ use super::{bodies, guard, routes};
 use crate::config::model::Config;
 use crate::system::System;
 
-/// A server that listens.
+/// A running server.
 pub(crate) struct Running {
-    /// Where it listens; the port is the real one when 0 was asked for.
+    /// The listening address, with the actual port if port 0 was requested.
     pub(crate) address: SocketAddr,
     handle: ServerHandle,
 }
 
 impl Running {
-    /// Lets a server that is bound serve.
+    /// Spawns a bound server.
     pub(super) fn spawn(address: SocketAddr, server: Server, name: &'static str) -> Self {
         let handle = server.handle();
         actix::spawn(async move {
@@ -39,16 +39,16 @@ impl Running {
         Self { address, handle }
     }
 
-    /// Accepts no more connections, lets requests end, then returns.
+    /// Stops accepting connections and waits for requests in progress.
     pub(crate) async fn stop(&self) {
         self.handle.stop(true).await;
     }
 }
 
-/// Starts to serve.
+/// Starts the server.
 ///
 /// # Errors
-/// When the listener cannot be used.
+/// If the listener cannot be used.
 pub(crate) fn start(
     config: &Config,
     system: &web::Data<System>,
@@ -91,7 +91,7 @@ pub(crate) fn start(
     })
     .workers(workers)
     .max_connections(http.max_connections.div_ceil(workers))
-    // Ours instead: connections.rs.
+    // Disabled, because `connections.rs` implements this timeout.
     .client_request_timeout(Duration::ZERO)
     .keep_alive(http.keep_alive.0)
     .shutdown_timeout(3)
@@ -112,7 +112,7 @@ pub(crate) fn start(
     Ok(Running::spawn(address, server.run(), "api"))
 }
 
-/// All routes, or `only` those of another judge's API.
+/// Registers all routes, or `only` those of one compatible API.
 fn serve(app: &mut web::ServiceConfig, only: Option<Api>) {
     if let Some(api) = only {
         return api.mount(app, "");
@@ -126,6 +126,6 @@ fn serve(app: &mut web::ServiceConfig, only: Option<Api>) {
 fn bad_query(error: &QueryPayloadError) -> ApiError {
     ApiError::new(
         Code::InvalidRequest,
-        format!("the query is not understood: {error}"),
+        format!("invalid query string: {error}"),
     )
 }

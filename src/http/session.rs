@@ -1,8 +1,10 @@
-//! One Session actor per WebSocket: reads what the client asks, sends what the hub has for it, dies with its connection.
+//! One `Session` actor per WebSocket. It handles client messages, forwards events from the hub and
+//! stops with its connection.
 //!
-//! **Invariant**: nothing here grows with what a client does. Frames are capped, messages are counted against an allowance, topics
-//! and queued events are bounded by the hub. A client that does not read freezes this actor with its timers (its future is
-//! polled by the socket), so the socket itself evicts it: see `server.rs`.
+//! **Invariant**: a client cannot make memory use grow without bound. Frames are capped, messages
+//! are rate-limited, and the hub bounds topics and queued events. A client that stops reading also
+//! freezes this actor's timers, because the socket polls its future. The socket's own timeout
+//! therefore disconnects it: see `connections.rs`.
 
 pub(super) mod frames;
 mod terminals;
@@ -31,18 +33,18 @@ use crate::service::views::{feed, times};
 use crate::service::{Caller, Watch};
 use crate::system::System;
 
-/// How long a submission that another gateway has just taken in may take to be known here.
+/// How long to wait for a submission that another gateway has just accepted to be replicated here.
 const ARRIVAL: Duration = Duration::from_secs(5);
-/// Between two looks at the queue.
+/// The interval between checks of queue positions.
 const MOVES: Duration = Duration::from_secs(1);
-/// Pings without any sign of life after them, until a connection ends.
+/// The number of unanswered pings after which the connection is closed.
 const PINGS: u32 = 3;
 
-/// Counts open sessions; the last thing a session gives back.
+/// A guard that counts an open session. It is released last.
 pub(crate) struct Place(Arc<AtomicUsize>);
 
 impl Place {
-    /// Takes a place; `None` when all are taken.
+    /// Takes a slot. Returns `None` if the limit is reached.
     pub(crate) fn take(open: &Arc<AtomicUsize>, most: usize) -> Option<Self> {
         let taken = open.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |now| {
             (now < most).then_some(now + 1)
@@ -57,46 +59,47 @@ impl Drop for Place {
     }
 }
 
-/// The actor.
+/// The actor of one WebSocket connection.
 pub(crate) struct Session {
     system: web::Data<System>,
     watch: Watch,
     followed: HashMap<uuid::Uuid, terminals::Followed>,
     inbox: Option<Inbox>,
-    /// Ends when its caller's proof does.
+    /// Completes when the caller's credentials become invalid.
     lapsed: Option<LocalBoxFuture<'static, ()>>,
     allowance: Allowance,
-    /// Of a message that comes in several frames.
+    /// The buffer for a fragmented message.
     pieces: Vec<u8>,
-    /// The last ping.
+    /// The time of the last ping.
     asked: Instant,
-    /// Pings since the client was heard.
+    /// Pings since the client's last message.
     unanswered: u32,
     tells_moves: bool,
     adopted: Option<Adopted>,
     _place: Place,
 }
 
-/// What an `error` message says.
+/// The payload of an `error` message.
 #[derive(Serialize, ToSchema)]
 pub(super) struct Complaint<'a> {
     code: &'a str,
     message: &'a str,
 }
 
-/// What a `resync` message says: everything up to `lastSeq` was dropped for this slow client.
+/// The payload of a `resync` message: events up to `lastSeq` were dropped because the client read
+/// too slowly.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Dropped {
     last_seq: u64,
 }
 
-/// What `ping` and `pong` say.
+/// The empty payload of `ping` and `pong`.
 #[derive(Serialize, ToSchema)]
 pub(super) struct Nothing {}
 
 impl Session {
-    /// A session in the place it took.
+    /// Creates a session that occupies `place`.
     pub(crate) fn new(
         system: web::Data<System>,
         caller: Caller,
@@ -177,7 +180,7 @@ impl Session {
         Ok(())
     }
 
-    /// Looks for moves in the queue from then on, as long as something waits.
+    /// Reports queue positions after `pause`, and repeatedly while a submission is queued.
     fn tell_moves_after(&mut self, pause: Duration, ctx: &mut WebsocketContext<Self>) {
         if std::mem::replace(&mut self.tells_moves, true) {
             return;
@@ -191,7 +194,7 @@ impl Session {
         });
     }
 
-    /// Puts a message together that comes in several frames; it may be as large as a single one.
+    /// Reassembles a fragmented message, under the same size limit as a single frame.
     fn gather(&mut self, item: Item, ctx: &mut WebsocketContext<Self>) {
         let (piece, is_last) = match item {
             Item::FirstBinary(_) => return Self::end(ctx, CloseCode::Unsupported, "send text"),
@@ -205,7 +208,7 @@ impl Session {
         if is_last {
             match String::from_utf8(std::mem::take(&mut self.pieces)) {
                 Ok(text) => self.obey(&text, ctx),
-                Err(_) => Self::end(ctx, CloseCode::Invalid, "that is no text"),
+                Err(_) => Self::end(ctx, CloseCode::Invalid, "the message is not UTF-8"),
             }
         }
     }
@@ -243,7 +246,7 @@ impl Actor for Session {
         }
         if let Some(lapsed) = self.lapsed.take() {
             ctx.spawn(wrap_future::<_, Self>(lapsed).map(|(), _, ctx| {
-                let reason = "what this connection was opened with holds no more";
+                let reason = "the credentials of this connection are no longer valid";
                 complain(&ApiError::new(Code::Unauthorized, reason), ctx);
                 Self::end(ctx, CloseCode::Policy, reason);
             }));
@@ -256,9 +259,10 @@ impl Actor for Session {
 }
 
 impl Session {
-    /// Asks for a sign of life, and ends a connection that gave none.
+    /// Sends a ping, or closes the connection after too many unanswered ones.
     fn beat(&mut self, every: Duration, ctx: &mut WebsocketContext<Self>) {
-        // After a pause of the server the beats it missed come at once, and no client had the time to answer.
+        // After the server was paused, missed ticks fire in a burst, leaving clients no time to
+        // respond.
         if self.asked.elapsed() < every / 2 {
             return;
         }
@@ -270,7 +274,8 @@ impl Session {
         ctx.ping(b"");
     }
 
-    /// The server stops: the client goes on at another one, from the number that it has everything up to.
+    /// Closes the connection at shutdown, with the sequence number from which to resume on another
+    /// server.
     fn send_elsewhere(&mut self, ctx: &mut WebsocketContext<Self>) {
         let seq = self.watch.resumable();
         let reason = format!("the server is stopping; resume elsewhere with since {seq}");
@@ -278,14 +283,14 @@ impl Session {
     }
 }
 
-/// What the client sends.
+/// Handles messages from the client.
 impl StreamHandler<Result<Message, ProtocolError>> for Session {
     fn handle(&mut self, message: Result<Message, ProtocolError>, ctx: &mut Self::Context) {
         self.unanswered = 0;
         if !self.allowance.take(Instant::now()) {
             let refusal = ApiError::new(
                 Code::TooManyMessages,
-                "too many messages; the connection ends",
+                "too many messages; closing the connection",
             );
             complain(&refusal, ctx);
             return Self::end(ctx, CloseCode::Policy, "too many messages");
@@ -303,12 +308,12 @@ impl StreamHandler<Result<Message, ProtocolError>> for Session {
             Err(error) if frames::is_overflow(&error) => {
                 Self::end(ctx, CloseCode::Size, "the message is too large")
             }
-            Err(_) => Self::end(ctx, CloseCode::Protocol, "that is no WebSocket frame"),
+            Err(_) => Self::end(ctx, CloseCode::Protocol, "invalid WebSocket frame"),
         }
     }
 }
 
-/// What the hub has for it.
+/// Forwards events from the hub.
 impl StreamHandler<Delivery> for Session {
     fn handle(&mut self, delivery: Delivery, ctx: &mut Self::Context) {
         match delivery {

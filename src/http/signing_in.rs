@@ -1,4 +1,4 @@
-//! `/api/v1/session` and `/api/v1/whoami`: signing in and out, and who the server takes a caller for.
+//! `/api/v1/session` and `/api/v1/whoami`: login, logout and the caller's identity.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::service::views::times;
 use crate::service::{Caller, Rights, Role, Scope};
 use crate::system::System;
 
-/// Who signs in.
+/// Login credentials.
 #[derive(Deserialize, ToSchema)]
 pub(super) struct Login {
     /// `NAME` or `TENANT/NAME`.
@@ -31,27 +31,27 @@ pub(super) struct Login {
     unknown: BTreeMap<String, IgnoredAny>,
 }
 
-/// Who asks.
+/// The caller's identity and permissions.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Identity {
-    /// Whether the server has no accounts, so that everybody is an operator.
+    /// Whether the server has no accounts, so that every caller is an operator.
     open: bool,
     tenant: Option<String>,
     user: Option<String>,
     #[serde(flatten)]
     rights: Rights,
     scopes: Vec<Scope>,
-    /// Where the server takes it to call from.
+    /// The caller's IP address as the server sees it.
     address: Option<String>,
-    /// When its session, key or token ends.
+    /// When the session, API key or JWT expires.
     expires_at: Option<String>,
-    /// Fields of the body that mean nothing here.
+    /// Warnings about unknown fields in the request body.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
 
-/// Signs in: the answer sets the cookie of a session.
+/// Signs in. The response sets the session cookie.
 #[utoipa::path(post, path = "/api/v1/session", tag = "access", request_body = Login,
     params(("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields")),
     responses((status = 200, body = Identity), (status = 401, body = ErrorBody), (status = 429, body = ErrorBody)))]
@@ -75,7 +75,7 @@ pub(super) async fn sign_in(
         }))
 }
 
-/// Signs out, at all gateways.
+/// Signs out. The session ends on all gateways.
 #[utoipa::path(delete, path = "/api/v1/session", tag = "access", responses((status = 204)))]
 pub(super) async fn sign_out(
     system: web::Data<System>,
@@ -88,7 +88,7 @@ pub(super) async fn sign_out(
         .finish())
 }
 
-/// Says who the server takes the caller for.
+/// Returns the caller's identity and permissions.
 #[utoipa::path(get, path = "/api/v1/whoami", tag = "access", responses((status = 200, body = Identity)))]
 pub(super) async fn whoami(
     system: web::Data<System>,

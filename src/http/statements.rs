@@ -1,4 +1,4 @@
-//! Statements as HTML, and their pictures.
+//! Problem statements as HTML, and their images.
 
 use actix_web::http::header::{ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_SECURITY_POLICY};
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -8,7 +8,8 @@ use serde::Deserialize;
 use super::error::{ApiError, ErrorBody};
 use crate::service::{Caller, RenderedStatement, Service};
 
-/// An SVG that is opened by itself is a stranger's document: it gets no origin and runs nothing.
+/// An SVG that is opened directly is an untrusted document, so it gets an opaque origin and may not
+/// run scripts.
 const OF_PICTURES: &str = "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'";
 
 #[derive(Deserialize)]
@@ -16,10 +17,10 @@ pub(super) struct Wish {
     language: Option<String>,
 }
 
-/// Reads the statement of a problem as HTML, with its samples.
+/// Returns a problem's statement as HTML, with its samples.
 #[utoipa::path(get, path = "/api/v1/problems/{id}/statement", operation_id = "read_statement", tag = "problems",
     params(("id" = String, Path, description = "a problem's id"),
-        ("language" = Option<String>, Query, description = "by default as `Accept-Language` says")),
+        ("language" = Option<String>, Query, description = "the statement's language; defaults to `Accept-Language`")),
     responses((status = 200, body = RenderedStatement), (status = 404, body = ErrorBody)))]
 pub(super) async fn read(
     service: web::Data<Service>,
@@ -41,9 +42,9 @@ pub(super) async fn read(
     ))
 }
 
-/// Reads a picture of a statement, or its PDF.
+/// Returns an image of a statement, or its PDF.
 #[utoipa::path(get, path = "/api/v1/problems/{id}/statement/{file}", operation_id = "read_statement_file", tag = "problems",
-    params(("id" = String, Path, description = "a problem's id"), ("file" = String, Path, description = "as the statement names it")),
+    params(("id" = String, Path, description = "a problem's id"), ("file" = String, Path, description = "the file name used in the statement")),
     responses((status = 200), (status = 404, body = ErrorBody)))]
 pub(super) async fn file(
     service: web::Data<Service>,

@@ -1,4 +1,4 @@
-//! Submissions: reading one, a list, the sources; cancelling one. Making one is in `create.rs`.
+//! Reads, lists and cancels submissions. `create.rs` creates them.
 
 #![expect(
     unused_qualifications,
@@ -19,39 +19,39 @@ use crate::service::views::lists::{Sources, SubmissionPage};
 use crate::service::views::shapes::{Status, SubmissionView};
 use crate::service::{Caller, Service, submission_id};
 
-/// What to list. A filter that is not one of these would match everything, so it is refused.
+/// The list filters. An unknown filter is rejected, because ignoring it would match everything.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ListQuery {
-    /// For this problem.
+    /// Filter by problem id.
     #[serde(alias = "problemId")]
     problem: Option<String>,
-    /// In this language, by id or alias.
+    /// Filter by language id or alias.
     #[serde(alias = "languageId")]
     language: Option<String>,
-    /// In this contest.
+    /// Filter by contest id.
     #[serde(alias = "contestId")]
     contest: Option<String>,
-    /// Of this team.
+    /// Filter by team id.
     #[serde(alias = "teamId")]
     team: Option<String>,
-    /// By this user.
+    /// Filter by user.
     #[serde(alias = "userId")]
     user: Option<String>,
-    /// Of this tenant; for operators.
+    /// Filter by tenant. For operators.
     tenant: Option<String>,
-    /// With this verdict.
+    /// Filter by verdict.
     verdict: Option<String>,
-    /// That have come so far: `queued`, `judging` or `done`.
+    /// Filter by status: `queued`, `judging` or `done`.
     #[param(inline)]
     status: Option<Status>,
-    /// The `next` of the page before.
+    /// The pagination cursor: `next` from the previous page.
     before: Option<u64>,
-    /// At most so many, 50 unless said otherwise, 200 at most.
+    /// The page size. Defaults to 50, with a maximum of 200.
     #[param(minimum = 1, maximum = 200)]
     limit: Option<usize>,
-    /// Says nothing: pages add it lest an old answer is taken for a new one.
+    /// Ignored. Browser clients add it to bypass caches.
     #[serde(rename = "_")]
     #[param(ignore)]
     _unique: Option<String>,
@@ -98,15 +98,16 @@ pub(crate) async fn list(
     ))
 }
 
-/// What one submission is read with.
+/// The query for reading one submission.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ReadQuery {
-    /// The `x-gavel-offset` of an answer of any gateway: what was known there is known here, or this is refused.
+    /// The `x-gavel-offset` header of an earlier response from any gateway. The request fails
+    /// unless this gateway catches up to that offset.
     pub(super) min_offset: Option<u64>,
 }
 
-/// Reads one submission: its verdict with the evidence, or how far it has come.
+/// Returns a submission: its verdict and runs, or its progress.
 #[utoipa::path(get, path = "/api/v1/submissions/{id}", operation_id = "read_submission", tag = "submissions",
     params(("id" = String, Path, description = "a submission's id"), ReadQuery),
     responses((status = 200, body = SubmissionView), (status = 404, body = super::error::ErrorBody),
@@ -124,7 +125,7 @@ pub(crate) async fn read(
     Ok(web::Json(service.read(&caller, id).await?))
 }
 
-/// Reads the sources of one submission.
+/// Returns the source files of a submission.
 #[utoipa::path(get, path = "/api/v1/submissions/{id}/source", tag = "submissions", params(("id" = String, Path, description = "a submission's id")),
     responses((status = 200, body = Sources), (status = 404, body = super::error::ErrorBody)))]
 pub(crate) async fn source(
@@ -136,11 +137,13 @@ pub(crate) async fn source(
     Ok(web::Json(service.sources(&caller, id).await?))
 }
 
-/// Cancels a submission that waits or runs: it ends as `JE` with `cancelled`, and scoreboards leave it out. Repeating it is harmless.
+/// Cancels a queued or running submission.
+///
+/// It ends as `JE` with `cancelled` set, and scoreboards ignore it. The request is idempotent.
 #[utoipa::path(post, path = "/api/v1/submissions/{id}/cancel", tag = "submissions", params(("id" = String, Path, description = "a submission's id")),
-    responses((status = 200, body = SubmissionView, description = "it is cancelled"),
+    responses((status = 200, body = SubmissionView, description = "the submission is cancelled"),
         (status = 404, body = super::error::ErrorBody, description = "there is no such submission"),
-        (status = 409, body = super::error::ErrorBody, description = "its verdict came first"),
+        (status = 409, body = super::error::ErrorBody, description = "the submission already has a verdict"),
         (status = 503, body = super::error::ErrorBody, description = "the log cannot be written")))]
 pub(crate) async fn cancel(
     service: web::Data<Service>,
@@ -155,7 +158,7 @@ fn parse_verdict(text: &str) -> Result<Verdict, ApiError> {
     serde_json::from_value(serde_json::Value::from(text.to_uppercase())).map_err(|_| {
         ApiError::new(
             Code::InvalidRequest,
-            "verdict is one of AC, WA, TLE, MLE, OLE, RTE, CE, JE",
+            "verdict must be one of AC, WA, TLE, MLE, OLE, RTE, CE, JE",
         )
     })
 }

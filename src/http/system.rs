@@ -1,4 +1,5 @@
-//! The state of the whole: actors and their restarts, breakers, pools, queues. And, when switched on, failures to plant.
+//! `/api/v1/system`: the status of actors, circuit breakers, pools and queues. Also fault
+//! injection, if it is enabled.
 
 use actix_web::web;
 use actors::admission::GateStatus;
@@ -19,7 +20,7 @@ use crate::service::views::times;
 use crate::service::{Caller, Scope, StoreView};
 use crate::system::System;
 
-/// Everything.
+/// The status of the server.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SystemView {
@@ -28,11 +29,11 @@ pub(crate) struct SystemView {
     draining: bool,
     /// Long-lived actors and threads by name; children by kind.
     actors: Vec<ActorStatus>,
-    /// Who is let in, and the breakers of admission.
+    /// The state of admission control and its circuit breakers.
     admission: GateStatus,
     pools: Vec<PoolView>,
     queue: QueueView,
-    /// Judgements under way, oldest first.
+    /// Judgements in progress, oldest first.
     running: Vec<RunningView>,
     jobs: JobsView,
     sessions: usize,
@@ -48,28 +49,28 @@ pub(crate) struct SystemView {
 pub(crate) struct PoolView {
     kind: &'static str,
     wall: &'static str,
-    /// Programs at once, at most.
+    /// The maximum number of concurrent programs.
     slots: usize,
     /// Slots that are kept ready now.
     live: usize,
-    /// Sandboxes that are ready and wait for work.
+    /// Idle sandboxes that are ready for use.
     spares: usize,
     busy: usize,
     waiting: usize,
-    /// Memory of all its programs together, at most.
+    /// The maximum total memory of the pool's programs.
     memory_budget_bytes: u64,
-    /// Memory that programs under way may use.
+    /// The memory reserved for running programs.
     memory_used_bytes: u64,
-    /// How many times as long as elsewhere programs take behind its wall.
+    /// The slowdown factor of the pool's sandbox backend.
     time_factor: f64,
-    /// How long making the last sandbox took.
+    /// How long the last sandbox took to create.
     #[serde(skip_serializing_if = "Option::is_none")]
     cold_start_ms: Option<f64>,
-    /// The breaker of its wall.
+    /// The circuit breaker of the sandbox backend.
     breaker: BreakerState,
 }
 
-/// Jobs that wait.
+/// The numbers of queued jobs by priority.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct QueueView {
     high: usize,
@@ -78,7 +79,7 @@ pub(crate) struct QueueView {
     total: usize,
 }
 
-/// A judgement under way.
+/// A judgement in progress.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RunningView {
@@ -92,7 +93,7 @@ pub(crate) struct RunningView {
     since: String,
 }
 
-/// Jobs since the start.
+/// Job counts since the server started.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct JobsView {
@@ -107,17 +108,18 @@ pub(crate) struct JobsView {
 pub(crate) struct ClusterView {
     /// The name of this gateway.
     name: String,
-    /// `up`, `blocked` while the broker takes nothing, or `down`.
+    /// The broker's state: `up`, `blocked` (not accepting messages) or `down`.
     broker: &'static str,
-    /// Why it is not up.
+    /// The reason why the broker is not up.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
-    /// Whether this gateway leads.
+    /// Whether this gateway is the leader.
     leads: bool,
-    /// How long ago it stood at the end of the stream; absent before it ever did.
+    /// The time since this gateway was last caught up with the stream. Absent until it first
+    /// catches up.
     #[serde(skip_serializing_if = "Option::is_none")]
     lag_ms: Option<f64>,
-    /// Gateways and judgehosts that were heard of lately.
+    /// Gateways and judgehosts that have announced themselves recently.
     members: Vec<MemberView>,
 }
 
@@ -125,14 +127,15 @@ pub(crate) struct ClusterView {
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct MemberView {
-    /// Since it was last heard.
+    /// The time since its last announcement.
     silent_ms: u64,
-    /// What it says of itself: role, name, slots, walls, languages, what runs, load.
+    /// Its last announcement: role, name, slots, sandbox backends, languages, running jobs and
+    /// load.
     #[serde(flatten)]
     says: Announcement,
 }
 
-/// Shows the state of the whole.
+/// Returns the status of the server and its cluster.
 #[utoipa::path(get, path = "/api/v1/system", operation_id = "read_system", tag = "system", responses((status = 200, body = SystemView)))]
 pub(crate) async fn read(
     system: web::Data<System>,
@@ -230,21 +233,21 @@ fn pool(report: PoolReport) -> PoolView {
     }
 }
 
-/// A failure to plant.
+/// A fault to inject.
 #[derive(Deserialize)]
 #[serde(untagged)]
 pub(crate) enum Fault {
     /// A panic.
     Panic {
-        /// Name of an actor or kind, as the list of actors has it.
+        /// The name or kind of an actor, as in the list of actors.
         actor: String,
         place: Place,
     },
-    /// A wall that fails.
+    /// A failing sandbox backend.
     Wall {
         /// The kind of its pool.
         pool: PoolKind,
-        /// How many sandboxes it fails to make from now on.
+        /// The number of upcoming sandbox creations that fail.
         failures: u64,
     },
 }
@@ -257,14 +260,14 @@ pub(crate) enum Place {
     Spawned,
 }
 
-/// What became of it.
+/// The result of an injection.
 #[derive(Serialize)]
 pub(crate) struct Planted {
-    /// Whether an actor was there to panic.
+    /// Whether the target exists.
     hit: bool,
 }
 
-/// Makes an actor panic or a wall fail. Not there at all unless `debug.faults` is on.
+/// Makes an actor panic or a sandbox backend fail. Returns 404 unless `debug.faults` is on.
 pub(crate) async fn plant(
     system: web::Data<System>,
     caller: Caller,

@@ -1,4 +1,4 @@
-//! TLS for the listener. A renewed certificate is taken over for new connections, once its key fits it.
+//! TLS for the listener. New connections use a renewed certificate as soon as the key matches it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -27,11 +27,11 @@ fn read(files: &[Vec<u8>]) -> Result<CertifiedKey, String> {
     let [chain, key] = [0, 1].map(|at| judging::text::without_mark(&files[at]));
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(chain).collect();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
-    let chain = chain.ok_or("it has no certificate in PEM")?;
+    let chain = chain.ok_or("the file has no PEM certificate")?;
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|_| "http.tls.key has no unencrypted private key in PEM")?;
     CertifiedKey::from_der(chain, key, &default_provider())
-        .map_err(|error| format!("http.tls.key does not fit it: {error}"))
+        .map_err(|error| format!("http.tls.key does not fit the certificate: {error}"))
 }
 
 impl ResolvesServerCert for Certificate {

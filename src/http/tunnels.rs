@@ -1,4 +1,5 @@
-//! Where hosts of workspaces call a gateway: a WebSocket on the cluster's listener, handed on as its bytes.
+//! Accepts tunnels from workspace hosts: a WebSocket on the cluster listener, passed on as raw
+//! bytes.
 
 use actix_web::{Error, HttpRequest, HttpResponse, web};
 use futures_util::TryStreamExt;

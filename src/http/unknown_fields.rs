@@ -1,16 +1,17 @@
-//! Fields of a body that mean nothing here: named in `warnings`, or refused on `Prefer: handling=strict` (RFC 7240, 4.4).
+//! Reports unknown body fields in `warnings`, or rejects them with `Prefer: handling=strict` (RFC
+//! 7240, 4.4).
 
 use actix_web::HttpRequest;
 
 use super::error::{ApiError, Code};
 
-/// So many are named, each with so many characters: an answer must not grow with what a client makes up.
+/// The maximum number of fields to report, and characters of each. This bounds the response size.
 const NAMED: (usize, usize) = (16, 80);
 
 /// The warnings for these fields, which are JSON pointers.
 pub(super) fn warnings(request: &HttpRequest, unknown: &[String]) -> Result<Vec<String>, ApiError> {
     let (fields, characters) = NAMED;
-    let warn = |field: &String| format!("the field {field:.characters$} is unknown or said twice");
+    let warn = |field: &String| format!("the field {field:.characters$} is unknown or duplicated");
     let warnings: Vec<_> = unknown.iter().take(fields).map(warn).collect();
     if !warnings.is_empty() && is_strict(request) {
         return Err(ApiError::new(Code::InvalidRequest, warnings.join("; ")));

@@ -1,5 +1,5 @@
-//! Problem packages over HTTP: upload, versions, deletion. The archive is streamed to disk, bounded, and unpacked there;
-//! nothing of it is served before all of it is checked and durable.
+//! Uploads, lists and deletes versions of problem packages. An archive is streamed to disk under a
+//! size limit and unpacked there. A package is used only after it is fully validated and durable.
 
 #![expect(
     unused_qualifications,
@@ -31,45 +31,48 @@ use crate::service::views::times;
 use crate::service::{Caller, Scope};
 use crate::system::System;
 
-/// Uploads at once: each may write as much as `http.max_package`, and is hashed on a thread of its own.
+/// Limits concurrent uploads. Each may write up to `http.max_package` and is hashed on its own
+/// thread.
 static AT_ONCE: Semaphore = Semaphore::const_new(2);
-/// Pieces of a body between the network and the disk: a client faster than the disk waits.
+/// The number of chunks buffered between network and disk. A faster client has to wait.
 const PIECES: usize = 16;
-/// What an upload is called while it is received.
+/// The temporary file name of an upload.
 const ARCHIVE: &str = "upload.zip";
 
-/// How an upload is named.
+/// The query of an upload.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct UploadQuery {
-    /// The problem's id; else the name of the archive, or of the only directory in it.
+    /// The problem's id. Defaults to the name of the archive's only directory, or else of the
+    /// archive.
     id: Option<String>,
 }
 
-/// What is deleted although it is in use.
+/// The query of a deletion.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct DeleteQuery {
-    /// Also when submissions wait for it or a contest has it: they end in JE.
+    /// Deletes the problem even if a contest uses it or submissions are queued for it. Those
+    /// submissions end as JE.
     #[serde(default)]
     force: bool,
 }
 
-/// A package that was taken in.
+/// An uploaded problem package.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct UploadedView {
     id: String,
     name: String,
-    /// Content hash: names this version.
+    /// The content hash, which identifies this version.
     hash: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
     format: Format,
     testcases: usize,
     samples: usize,
-    /// Jury submissions in it.
+    /// The number of jury submissions in the package.
     submissions: usize,
-    /// Whether this version was not there before.
+    /// Whether this version is new.
     created: bool,
     warnings: Vec<String>,
 }
@@ -77,33 +80,36 @@ pub(crate) struct UploadedView {
 /// The versions of a problem.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Versions {
-    /// The newest first.
+    /// Newest first.
     versions: Vec<VersionView>,
 }
 
-/// One version.
+/// A version of a problem package.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct VersionView {
     /// Content hash.
     hash: String,
-    /// Whether it is the one that is judged with.
+    /// Whether this version is used for judging.
     active: bool,
     /// `upload`, or `directory` for a package of the configured directories.
     source: &'static str,
-    /// When; absent for one that was not uploaded.
+    /// The upload time. Absent for a package from a configured directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     uploaded_at: Option<String>,
     name: String,
     testcases: usize,
 }
 
-/// Takes a problem package in: a `.zip` or `.kpp` as the body, or as a file of a form. It is judged with from then on.
+/// Uploads a problem package.
+///
+/// Send a `.zip` or `.kpp` archive as the body or as a file of a multipart form. It becomes the
+/// active version of the problem.
 #[utoipa::path(post, path = "/api/v1/problems", tag = "problems", params(UploadQuery),
     request_body(content((inline(Archive) = "application/octet-stream")), description = "the archive; application/zip and multipart/form-data work too"),
     responses(
         (status = 201, body = UploadedView, description = "a new version"),
-        (status = 200, body = UploadedView, description = "this version was there already"),
+        (status = 200, body = UploadedView, description = "this version already exists"),
         (status = 400, body = super::error::ErrorBody), (status = 413, body = super::error::ErrorBody),
         (status = 415, body = super::error::ErrorBody), (status = 422, body = super::error::ErrorBody),
         (status = 503, body = super::error::ErrorBody)))]
@@ -131,7 +137,7 @@ pub(crate) async fn upload(
     let file_name = receive(&system, &request, body, &archive).await?;
     let by_file = file_name.as_deref().and_then(stem).map(str::to_owned);
     let (is_named, called) = (named.is_some(), by_file.clone());
-    let failed = |error| ApiError::internal("take a package in", &error);
+    let failed = |error| ApiError::internal("import a package", &error);
     let read = web::block(move || {
         let id = unpack(&received, &incoming, named, by_file)?;
         let staged = Staged::read(&incoming, &id).map_err(refused)?;
@@ -153,9 +159,9 @@ pub(crate) async fn upload(
     if let (Some(called), Some(before)) = (called, before)
         && before.hash != taken.package.hash
     {
-        // Archives of different problems often have folders of one name.
+        // Archives of different problems often have folders with the same name.
         view.warnings.push(format!(
-            "the archive {called} has the folder {:?}, so this package replaces {:?}; with ?id={called} there are two problems",
+            "the archive {called} has the folder {:?}, so this package replaces {:?}; upload it with ?id={called} to create a separate problem",
             view.id, before.name
         ));
     }
@@ -169,7 +175,8 @@ pub(crate) async fn upload(
         .json(view))
 }
 
-/// Unpacks the archive in `received` into `staged`, in a directory of the problem's id.
+/// Unpacks the archive in `received` into a directory of `staged` that is named after the problem's
+/// id.
 fn unpack(
     received: &Incoming,
     staged: &Incoming,
@@ -188,7 +195,7 @@ fn unpack(
         (Some(id), _) => id,
         (None, Some(name)) => problem_id(name)?,
         (None, None) => {
-            let sentence = "the archive does not say which problem it is: give it a name ending in .zip, or say ?id=";
+            let sentence = "cannot determine the problem id: give the archive a name ending in .zip, or add ?id=";
             return Err(ApiError::new(Code::InvalidProblemId, sentence));
         }
     };
@@ -237,7 +244,7 @@ pub(crate) async fn versions(
     Ok(web::Json(Versions { versions }))
 }
 
-/// Deletes an uploaded problem with all its versions. Judgements under way end as they would have.
+/// Deletes an uploaded problem with all its versions. Judgements in progress finish normally.
 #[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery),
     responses((status = 204), (status = 404, body = super::error::ErrorBody), (status = 409, body = super::error::ErrorBody)))]
 pub(crate) async fn delete(
@@ -256,7 +263,8 @@ pub(crate) async fn delete(
     .await
 }
 
-/// Deletes one uploaded version of a problem; the one before it is judged with from then on.
+/// Deletes one uploaded version of a problem. If it was active, the previous version becomes
+/// active.
 #[utoipa::path(delete, path = "/api/v1/problems/{id}/versions/{hash}", tag = "problems",
     params(("id" = String, Path, description = "a problem's id"), ("hash" = String, Path, description = "a content hash"), DeleteQuery),
     responses((status = 204), (status = 404, body = super::error::ErrorBody), (status = 409, body = super::error::ErrorBody)))]
@@ -270,7 +278,7 @@ pub(crate) async fn delete_version(
     let hash = hash.parse().map_err(|_| {
         ApiError::new(
             Code::VersionNotFound,
-            "a version is named by 64 hexadecimal digits",
+            "the version hash must be 64 hexadecimal digits",
         )
     })?;
     remove(&system, caller, ProblemId(id), Some(hash), query.force).await
@@ -295,7 +303,7 @@ async fn remove(
         let library = &owner.problems;
         let versions = library.versions(&id).map_err(refused)?;
         if versions.is_empty() {
-            let sentence = "this problem lies in a directory of the configuration; only uploaded ones can be deleted here";
+            let sentence = "this problem is stored in a configured directory; only uploaded problems can be deleted";
             return Err(ApiError::new(Code::ProblemNotUploaded, sentence));
         }
         let last = only.is_none_or(|only| versions.iter().all(|version| version.hash == only));
@@ -310,25 +318,25 @@ async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Whoever waits for a problem that is gone ends in JE: better to be told before.
+/// Fails if the problem is in use, because submissions to a deleted problem end as JE.
 fn check_unused(system: &System, caller: &Caller, id: &ProblemId) -> Result<(), ApiError> {
     let (contest, waiting) = system.service().use_of(caller, id)?;
     if let Some(contest) = contest {
         let sentence =
-            format!("the contest {contest} has this problem; ?force=true deletes it all the same");
+            format!("the contest {contest} has this problem; add ?force=true to delete it anyway");
         return Err(ApiError::new(Code::ProblemInUse, sentence));
     }
 
     if waiting > 0 {
         let sentence = format!(
-            "{waiting} submissions to this problem wait for their verdict; ?force=true deletes it all the same"
+            "{waiting} submissions to this problem wait for their verdict; add ?force=true to delete it anyway"
         );
         return Err(ApiError::new(Code::ProblemInUse, sentence).retry_after(Duration::from_secs(5)));
     }
     Ok(())
 }
 
-/// Streams the body, or the first file of a form, into `archive`. Returns the name it came with.
+/// Streams the body, or the first file of a form, into `archive`. Returns the client's file name.
 async fn receive(
     system: &System,
     request: &HttpRequest,
@@ -417,7 +425,7 @@ fn broken_off(error: &MultipartError) -> ApiError {
         MultipartError::Payload(error) => error.into(),
         error => ApiError::new(
             Code::InvalidRequest,
-            format!("the form is not understood: {error}"),
+            format!("invalid multipart form: {error}"),
         ),
     }
 }
@@ -427,11 +435,11 @@ fn refused(error: UploadError) -> ApiError {
         UploadError::Package(broken) => ApiError::package(broken.code, broken.message),
         UploadError::NoVersion => ApiError::new(Code::VersionNotFound, error.to_string()),
         UploadError::Off => ApiError::new(Code::NotFound, error.to_string()),
-        UploadError::Disk(error) => ApiError::internal("keep a package", &error),
+        UploadError::Disk(error) => ApiError::internal("store a package", &error),
     }
 }
 
-/// An id as directories may be called: legacy and 2025-09, "Problem package".
+/// Validates an id by the rule for directory names (legacy and 2025-09 formats, "Problem package").
 fn problem_id(name: impl Into<String>) -> Result<ProblemId, ApiError> {
     let name = name.into();
     let mut bytes = name.bytes();
@@ -442,11 +450,11 @@ fn problem_id(name: impl Into<String>) -> Result<ProblemId, ApiError> {
     if first && rest && name.len() <= 100 {
         return Ok(ProblemId(name));
     }
-    let sentence = "a problem's id is 1 to 100 letters, digits, '_', '.' and '-', beginning with a letter, digit or '_'";
+    let sentence = "a problem id must be 1 to 100 letters, digits, '_', '.' and '-', beginning with a letter, digit or '_'";
     Err(ApiError::new(Code::InvalidProblemId, sentence))
 }
 
-/// `hello` of `hello.zip`.
+/// Returns `hello` for `hello.zip`.
 fn stem(file_name: &str) -> Option<&str> {
     let base = file_name.rsplit(['/', '\\']).next()?;
     let (stem, extension) = base.rsplit_once('.')?;

@@ -1,5 +1,5 @@
-//! `POST /api/v1/problems/{id}/verify`: the jury's submissions to a problem, judged here and held against what they promise.
-//! The answer is one JSON object per line, as they come, and one with the sums at the end.
+//! `POST /api/v1/problems/{id}/verify`: judges a problem's jury submissions and compares them with
+//! their expected verdicts. The response streams one JSON object per line and ends with a summary.
 
 use std::sync::Arc;
 
@@ -21,10 +21,10 @@ use crate::verify::outcome::{Line, Verified};
 use crate::verify::package::{Bench, OnBench};
 use crate::verify::wishes::Wishes;
 
-/// Verifications at once: one keeps a slot busy as long as no contestant wants it.
+/// Allows one verification at a time, because it occupies the slots that contestants leave free.
 static AT_ONCE: Semaphore = Semaphore::const_new(1);
 
-/// The last line.
+/// The summary, which is the last line.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 struct Sums {
@@ -36,7 +36,7 @@ struct Sums {
     cost: Cost,
 }
 
-/// The last line when there will be no more.
+/// The last line if verification was aborted by an error.
 #[derive(Serialize, ToSchema)]
 struct BrokenOff<'a> {
     summary: bool,
@@ -45,7 +45,7 @@ struct BrokenOff<'a> {
     message: &'a str,
 }
 
-/// One line of the answer.
+/// One line of the response.
 #[derive(Serialize, ToSchema)]
 #[serde(untagged)]
 enum VerifyLine<'a> {
@@ -54,7 +54,7 @@ enum VerifyLine<'a> {
     BrokenOff(BrokenOff<'a>),
 }
 
-/// Ends the work when nobody reads its lines any more.
+/// Aborts the verification when the response is dropped.
 struct Working {
     lines: mpsc::UnboundedReceiver<String>,
     work: JoinHandle<()>,
@@ -66,9 +66,9 @@ impl Drop for Working {
     }
 }
 
-/// Judges every jury submission of a problem and answers with a line for each, as they are judged.
+/// Judges all jury submissions of a problem, and streams one line per result.
 #[utoipa::path(post, path = "/api/v1/problems/{id}/verify", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
-    responses((status = 200, body = VerifyLine<'_>, content_type = "application/x-ndjson", description = "a line per submission, then one with the sums"),
+    responses((status = 200, body = VerifyLine<'_>, content_type = "application/x-ndjson", description = "a line per submission, then a summary"),
         (status = 404, body = super::error::ErrorBody), (status = 501, body = super::error::ErrorBody), (status = 503, body = super::error::ErrorBody)))]
 pub(crate) async fn verify(
     system: web::Data<System>,
@@ -82,7 +82,7 @@ pub(crate) async fn verify(
         .ok_or_else(|| ApiError::new(Code::ProblemNotFound, "there is no problem with this id"))?;
     if system.judging().is_none() {
         let sentence =
-            "a gateway judges nothing itself; verify the package on a judgehost: gavel verify";
+            "a gateway cannot verify packages; run gavel verify on a judgehost";
         return Err(ApiError::new(Code::NotHere, sentence));
     }
     let permit = AT_ONCE
@@ -103,7 +103,7 @@ pub(crate) async fn verify(
         .streaming(body))
 }
 
-/// Sends the lines of a problem; bounded by the number of its submissions.
+/// Sends the result lines. The number of jury submissions bounds the channel.
 async fn work(
     system: &System,
     package: Arc<ProblemPackage>,
@@ -111,13 +111,14 @@ async fn work(
 ) {
     let bench = Bench {
         system,
-        // Contestants come first: jury submissions have low priority, and only this many wait at a time.
+        // Contestants go first: jury submissions have low priority, and only this many are queued
+        // at a time.
         permits: Semaphore::new(system.judges().pools.slots()),
         ledger: Ledger::default(),
         wishes: Wishes::default(),
     };
     let send = |line: VerifyLine<'_>| {
-        // Who does not read any more is noticed when the answer is dropped.
+        // A disconnected client is noticed when the response is dropped.
         let _ = lines.send(serde_json::to_string(&line).unwrap_or_default() + "\n");
     };
     let tell = |line: Line| send(VerifyLine::Submission(line));

@@ -38,7 +38,7 @@ pub(super) async fn list(
     }))
 }
 
-/// Has a receiver told of all submissions and runs from now on.
+/// Registers a webhook for all future submissions and runs of the tenant.
 #[utoipa::path(post, path = "/api/v1/webhooks", operation_id = "add_webhook", tag = "webhooks", request_body = Asked,
     responses((status = 201, body = WebhookView), (status = 409, body = ErrorBody)))]
 pub(super) async fn add(
@@ -49,7 +49,7 @@ pub(super) async fn add(
     Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.0).await?))
 }
 
-/// Removes a webhook; what waits for it is dropped.
+/// Deletes a webhook and drops its pending events.
 #[utoipa::path(delete, path = "/api/v1/webhooks/{id}", operation_id = "remove_webhook", tag = "webhooks",
     params(("id" = String, Path, description = "a webhook's id")), responses((status = 204), (status = 404, body = ErrorBody)))]
 pub(super) async fn remove(
@@ -61,7 +61,7 @@ pub(super) async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// The secret that webhooks of requests are signed with when they bring none.
+/// Returns the secret that signs per-request webhooks that have no secret of their own.
 #[utoipa::path(get, path = "/api/v1/webhooks/secret", operation_id = "webhook_secret", tag = "webhooks", responses((status = 200, body = WebhookSecret)))]
 pub(super) async fn secret(
     service: web::Data<Service>,
@@ -72,7 +72,7 @@ pub(super) async fn secret(
     }))
 }
 
-/// Lists the events that were given up, oldest first.
+/// Lists the events that could not be delivered, oldest first.
 #[utoipa::path(get, path = "/api/v1/webhooks/dead-letters", tag = "webhooks", responses((status = 200, body = DeadLetters)))]
 pub(super) async fn dead_letters(
     service: web::Data<Service>,
@@ -83,7 +83,7 @@ pub(super) async fn dead_letters(
     }))
 }
 
-/// Sends a dead letter once more, and says what came of it.
+/// Retries the delivery of a dead letter and returns the result.
 #[utoipa::path(post, path = "/api/v1/webhooks/dead-letters/{id}/resend", tag = "webhooks",
     params(("id" = u64, Path, description = "a dead letter's id")), responses((status = 200, body = Resent), (status = 404, body = ErrorBody)))]
 pub(super) async fn resend(

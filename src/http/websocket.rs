@@ -1,4 +1,4 @@
-//! `GET /ws`: who may open a WebSocket, and how many there are.
+//! `GET /ws`: authenticates WebSocket connections and limits their number.
 
 use actix_web::http::header::SEC_WEBSOCKET_KEY;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -20,18 +20,18 @@ pub(crate) async fn open(
     let (caller, grant) = identity::identify(&system, &request).await?;
     if !request.headers().contains_key(SEC_WEBSOCKET_KEY) {
         return Err(
-            ApiError::new(Code::InvalidRequest, "this is a WebSocket: send an upgrade").into(),
+            ApiError::new(Code::InvalidRequest, "this endpoint requires a WebSocket upgrade").into(),
         );
     }
     if system.is_draining() {
         return Err(ApiError::new(Code::Draining, "the server is stopping").into());
     }
     let limits = &system.websocket;
-    // A tenth of all connections is for everybody else.
+    // Reserve a tenth of all connections for ordinary requests.
     let all = system.http.max_connections;
     let most = (all - all.div_ceil(10)).clamp(1, limits.max_sessions);
     let place = Place::take(&system.open_sessions, most).ok_or_else(|| {
-        ApiError::new(Code::TooManySessions, "all sessions are taken")
+        ApiError::new(Code::TooManySessions, "too many WebSocket sessions; retry later")
             .retry_after(limits.ping_interval.0)
     })?;
     let frame = limits.max_frame.bytes();

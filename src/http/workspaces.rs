@@ -22,14 +22,14 @@ use crate::service::views::workspaces::WorkspaceView;
 use crate::service::workspaces::making::Asked;
 use crate::service::{Caller, Service};
 
-/// The largest files fit, in base64.
+/// Large enough for the maximum file size in base64.
 const MOST_BODY: usize = 16 << 20;
 
-/// Seconds, or a text with a unit: `10m`.
+/// A number of seconds, or a string with a unit, such as `10m`.
 #[derive(Deserialize, ToSchema)]
 #[serde(
     untagged,
-    expecting = "a time is a number of seconds, or a text like 10m"
+    expecting = "a duration must be a number of seconds or a string such as 10m"
 )]
 pub(super) enum Lifetime {
     Seconds(f64),
@@ -39,20 +39,20 @@ pub(super) enum Lifetime {
 #[derive(Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct NewWorkspace {
-    /// By default `static-site` where there is a prompt or a file, else `shell`.
+    /// Defaults to `static-site` if there is a prompt or a file, and otherwise to `shell`.
     profile: Option<String>,
     prompt: Option<String>,
     files: Option<Vec<WorkspaceFile>>,
     repository_url: Option<String>,
     ttl: Option<Lifetime>,
-    /// Whether several may type at once.
+    /// Whether several clients may type into the terminal at the same time.
     shared_input: Option<bool>,
 }
 
 #[derive(Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct WorkspaceFile {
-    /// A path below the work directory.
+    /// A path relative to the working directory.
     #[serde(alias = "path")]
     name: String,
     content: Option<String>,
@@ -62,7 +62,7 @@ struct WorkspaceFile {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Extension {
-    /// By default the profile's.
+    /// Defaults to the profile's lifetime.
     ttl: Option<Lifetime>,
 }
 
@@ -74,7 +74,7 @@ pub(super) struct WorkspaceList {
 #[derive(Serialize, ToSchema)]
 pub(super) struct Profiles {
     profiles: Vec<Offer>,
-    /// Of a race that names none.
+    /// The default contenders of a race.
     contenders: Vec<String>,
 }
 
@@ -102,12 +102,12 @@ pub(super) fn duration(given: Option<Lifetime>) -> Result<Option<Duration>, ApiE
     read.filter(|it| it.as_secs() > 0).map(Some).ok_or_else(|| {
         ApiError::new(
             Code::InvalidRequest,
-            "a time is at least a second: 90, \"10m\", \"2d\"",
+            "a duration must be at least one second, such as 90, \"10m\", \"2d\"",
         )
     })
 }
 
-/// No body is an empty object.
+/// Reads a JSON body. An empty body counts as an empty object.
 pub(super) async fn body<T: DeserializeOwned>(
     request: &HttpRequest,
     payload: web::Payload,
@@ -126,7 +126,7 @@ pub(super) async fn body<T: DeserializeOwned>(
 
 /// Starts a workspace.
 #[utoipa::path(post, path = "/api/v1/workspaces", operation_id = "create_workspace", tag = "workspaces", request_body = NewWorkspace,
-    responses((status = 202, body = WorkspaceView, description = "it is on disk and will start"), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+    responses((status = 202, body = WorkspaceView, description = "the workspace is stored and will start"), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(super) async fn create(
     service: web::Data<Service>,
     caller: Caller,
@@ -143,7 +143,7 @@ pub(super) async fn create(
         Ok((
             judging::snippets::plain_path(&it.name),
             content.ok_or_else(|| {
-                ApiError::new(Code::InvalidRequest, "a file has content or contentBase64")
+                ApiError::new(Code::InvalidRequest, "each file must have either content or contentBase64")
             })?,
         ))
     };
@@ -172,7 +172,7 @@ pub(super) async fn create(
         .json(made))
 }
 
-/// Lists the workspaces that live, and the last hundred that have ended.
+/// Lists the active workspaces and the last hundred that have ended.
 #[utoipa::path(get, path = "/api/v1/workspaces", operation_id = "list_workspaces", tag = "workspaces", responses((status = 200, body = WorkspaceList)))]
 pub(super) async fn list(
     service: web::Data<Service>,
@@ -183,7 +183,7 @@ pub(super) async fn list(
     }))
 }
 
-/// Lists what the caller can make workspaces of.
+/// Lists the workspace profiles available to the caller.
 #[utoipa::path(get, path = "/api/v1/profiles", operation_id = "list_profiles", tag = "workspaces", responses((status = 200, body = Profiles)))]
 pub(super) async fn profiles(service: web::Data<Service>, caller: Caller) -> web::Json<Profiles> {
     let (profiles, contenders) = service.profiles(&caller);
@@ -193,7 +193,7 @@ pub(super) async fn profiles(service: web::Data<Service>, caller: Caller) -> web
     })
 }
 
-/// Reads a workspace.
+/// Returns a workspace.
 #[utoipa::path(get, path = "/api/v1/workspaces/{id}", operation_id = "read_workspace", tag = "workspaces",
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
@@ -205,7 +205,7 @@ pub(super) async fn read(
     Ok(web::Json(service.workspace(&caller, *id)?))
 }
 
-/// Says how far an app is.
+/// Returns the status and progress of an app.
 #[utoipa::path(get, path = "/api/status/{id}", operation_id = "app_status", tag = "workspaces",
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, body = AppStatus), (status = 404, body = ErrorBody)))]
@@ -236,7 +236,7 @@ pub(super) async fn status(
     }))
 }
 
-/// Ends a workspace; its result and its recording stay.
+/// Stops a workspace. Its result and recording are kept.
 #[utoipa::path(delete, path = "/api/v1/workspaces/{id}", operation_id = "end_workspace", tag = "workspaces",
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
@@ -248,7 +248,7 @@ pub(super) async fn end(
     Ok(web::Json(service.cancel_workspace(&caller, *id).await?))
 }
 
-/// Lets a workspace live longer, as far as its profile allows.
+/// Extends the lifetime of a workspace, up to its profile's maximum.
 #[utoipa::path(post, path = "/api/v1/workspaces/{id}/extend", operation_id = "extend_workspace", tag = "workspaces",
     params(("id" = String, Path, description = "a workspace's id")), request_body = Extension,
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
@@ -267,7 +267,7 @@ pub(super) async fn extend(
     ))
 }
 
-/// Reads the recording of its terminal so far, as asciicast v3.
+/// Returns the workspace's terminal recording so far, as asciicast v3.
 #[utoipa::path(get, path = "/api/v1/workspaces/{id}/recording", operation_id = "read_recording", tag = "workspaces",
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200), (status = 404, body = ErrorBody)))]

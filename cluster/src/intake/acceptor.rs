@@ -1,4 +1,4 @@
-//! What the intake needs of the gateway that it reads for: somebody who makes submissions of requests.
+//! The interface through which the intake submits requests to its gateway.
 
 use std::time::Duration;
 
@@ -7,40 +7,42 @@ use judging::judgements::VerdictReport;
 
 use super::{Problem, SubmissionRequest};
 
-/// A request was taken and is durable.
+/// A request was accepted and is durable.
 #[derive(Clone, Debug)]
 pub struct Accepted {
-    /// Its place in the log.
+    /// Its sequence number in the event log.
     pub seq: u64,
-    /// Whether it had been taken before: the message came a second time.
+    /// Whether the message is a duplicate of one that was accepted earlier.
     pub repeated: bool,
-    /// The verdict, when a repeated request has one already: then its producer is told at once.
+    /// The verdict, if a repeated request already has one. It is sent to the producer immediately.
     pub verdict: Option<VerdictReport>,
 }
 
-/// A request was not taken.
+/// A request was not accepted.
 #[derive(Clone, Debug)]
 pub enum Refused {
-    /// Not now: too much is waiting, or the broker takes nothing.
+    /// Temporary: the queue is full, or the broker accepts no messages.
     Later {
-        /// When to offer it again.
+        /// The delay before the next attempt.
         retry_after: Duration,
     },
-    /// Never: it names what does not exist, or another submission has its id.
+    /// Permanent: the request refers to something that does not exist, or another submission has
+    /// its id.
     Never(Problem),
 }
 
-/// Makes submissions of requests. The same request may be offered twice; its id is the same then.
+/// Creates submissions from requests. A request may be passed twice, with the same id.
 pub trait Acceptor: Send + Sync {
-    /// Takes a request; returns when it is as durable as a `202` promises.
+    /// Accepts a request. Returns when it is as durable as after an HTTP `202`.
     fn accept(&self, request: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>>;
 
-    /// Whether requests can be taken here at all. While they cannot, the intake leaves them to the other gateways.
+    /// Whether this gateway can accept requests. If not, the intake leaves them to other gateways.
     fn is_open(&self) -> bool {
         true
     }
 
-    /// Whether this request was taken before. Then it is offered even after it has expired, so that its producer hears what became of it.
+    /// Whether this request was accepted earlier. If so, it is passed on even after it has expired,
+    /// so that its producer receives the result.
     fn knows(&self, _request: &SubmissionRequest) -> bool {
         false
     }

@@ -1,4 +1,4 @@
-//! Between the client library's messages and ours: nothing is decided here.
+//! Converts between lapin's message types and the intake's.
 
 use judging::ids::Timestamp;
 use judging::judgements::VerdictReport;
@@ -12,7 +12,7 @@ use crate::messages::ReplyTo;
 use crate::messages::{text as text_of, with_header};
 use crate::publisher::Message;
 
-/// What a delivery says; takes its body, for nobody needs that twice.
+/// Converts a delivery. Moves its body out to avoid a copy.
 #[must_use]
 pub fn incoming(delivery: &mut Delivery, arrived_at: Timestamp) -> Incoming {
     let properties = &delivery.properties;
@@ -83,13 +83,14 @@ fn header(value: &AMQPValue) -> HeaderValue {
     }
 }
 
-/// The copy of a verdict for the producer, for [`Publisher::transient`](crate::publisher::Publisher::transient).
+/// Builds the verdict reply for the producer, for
+/// [`Publisher::transient`](crate::publisher::Publisher::transient).
 #[must_use]
 pub fn verdict_reply(to: &ReplyTo, report: &VerdictReport) -> Message {
     message(judged(to, report))
 }
 
-/// A reply as a message to its queue.
+/// Converts a reply into a message to its queue.
 #[must_use]
 pub fn message(reply: Reply) -> Message {
     let mut properties = BasicProperties::default()
@@ -97,7 +98,7 @@ pub fn message(reply: Reply) -> Message {
         .with_content_encoding("utf-8".into())
         .with_type(reply.kind.into())
         .with_app_id("gavel".into());
-    // ids out of a body may be longer than a property can be; then they are no ids of ours
+    // An id from a body may be too long for an AMQP property. Such an id is invalid and is omitted.
     if let Some(id) = reply.correlation_id.and_then(short) {
         properties = properties.with_correlation_id(id);
     }
@@ -112,7 +113,7 @@ pub fn message(reply: Reply) -> Message {
     }
 }
 
-/// The message as part of the trace that its request belongs to (W3C Trace Context).
+/// Adds the request's `traceparent` header (W3C Trace Context) to a message.
 #[must_use]
 pub fn traced(message: Message, traceparent: Option<&str>) -> Message {
     let Some(traceparent) = traceparent else {

@@ -1,6 +1,8 @@
-//! Tells producers their verdicts, as they come through the stream. What is decided about it is in [`crate::rules::replies`].
+//! Sends verdicts to producers as they arrive on the stream. The decision logic is in
+//! [`crate::rules::replies`].
 //!
-//! It follows the log with a stored cursor: what was on disk and perhaps not told when this gateway ended is told when it starts.
+//! A stored cursor follows the event log. Verdicts that were stored but possibly not sent when this
+//! gateway stopped are sent when it starts again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,44 +24,45 @@ use crate::publisher::Publisher;
 use crate::rules::Millis;
 use crate::rules::replies::{Address, Replies};
 
-/// A verdict whose message is older was sent to its producer long ago: a replica is built anew, or reads the stream again. All gateways may
-/// have been away for less, and clocks may differ by much less. Milliseconds.
+/// A verdict older than this many milliseconds is assumed to have been sent already. Such verdicts
+/// appear when a replica is rebuilt or reads the stream again. An outage of all gateways must be
+/// shorter than this, and clock skew much smaller.
 const TOLD: i64 = 3_600_000;
-/// How often to look whether another gateway is gone.
+/// The interval between checks for gateways that have left.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Events that are read at once.
+/// The number of events per read.
 const CHUNK: usize = 256;
 
-/// What answering needs.
+/// The dependencies of [`Answering`].
 pub struct AnsweringParts {
-    /// Where replies go out.
+    /// Publishes the replies.
     pub publisher: Publisher,
-    /// Where verdicts are.
+    /// The store that holds the verdicts.
     pub store: Store,
-    /// The processes of the cluster that are there.
+    /// The live members of the cluster.
     pub members: Arc<Members>,
-    /// Whether this gateway leads.
+    /// Whether this gateway is the leader.
     pub leading: Leading,
-    /// The time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
     /// The name of this gateway.
     pub name: String,
-    /// Planted failures.
+    /// Injected faults.
     pub faults: Faults,
 }
 
-/// Sends verdicts to the producers that wait for them; cheap to clone.
+/// Sends verdicts to the producers that wait for them. Cheap to clone.
 #[derive(Clone)]
 pub struct Answering {
     parts: Arc<AnsweringParts>,
     replies: Arc<Mutex<Replies<ReplyTo>>>,
-    /// How far the log was when this process began: what comes later is heard.
+    /// The last sequence number of the log at startup. Later verdicts go through [`Self::heard`].
     began_at: u64,
 }
 
 impl Answering {
-    /// Nobody waits yet.
+    /// Creates an instance without pending replies.
     #[must_use]
     pub fn new(parts: AnsweringParts) -> Self {
         Self {
@@ -73,7 +76,8 @@ impl Answering {
         self.parts.clock.monotonic_ms()
     }
 
-    /// A message of the stream is on disk: when it was written, and whether it said something new.
+    /// Handles a stream message that has been stored. `at` is when it was written, and `is_new` is
+    /// false for a duplicate.
     pub fn heard(&self, message: &StreamMessage, at: Timestamp, is_new: bool) {
         match message {
             StreamMessage::Accepted(envelope) if is_new => {
@@ -102,10 +106,11 @@ impl Answering {
         }
     }
 
-    /// A producer repeated a request, and wants the verdict perhaps elsewhere than before. Returns the verdict, or remembers where to send it.
+    /// Handles a repeated request, which may name a different reply queue. Returns the verdict if
+    /// there is one, and otherwise records where to send it.
     #[must_use]
     pub fn wanted(&self, submission: SubmissionId, to: ReplyTo) -> Option<VerdictReport> {
-        // Before the store is asked, so that a verdict that comes later finds the address.
+        // Register the address before reading the store, so that a concurrent verdict finds it.
         let address = Address {
             to: to.clone(),
             via: self.parts.name.clone(),
@@ -129,14 +134,14 @@ impl Answering {
             Ok(Some(report)) => self.tell(to, &report, None),
             Ok(None) => {}
             Err(error) => {
-                tracing::warn!(%judgement, %error, "failed to read a verdict that somebody waits for; again");
+                tracing::warn!(%judgement, %error, "failed to read a verdict for a producer; retrying");
                 let now = self.now();
                 self.replies.lock().again(judgement, to, now);
             }
         }
     }
 
-    /// Tells the verdicts between the stored cursor and the start of this process.
+    /// Sends the verdicts between the stored cursor and the start of this process.
     async fn resume(&self, follower: &str) -> Result<(), LogError> {
         let AnsweringParts { store, clock, .. } = &*self.parts;
         let failed = |error: actors::store::StoreError| LogError::Failed(error.to_string());
@@ -161,7 +166,8 @@ impl Answering {
         Ok(())
     }
 
-    /// Tells what this gateway before its start, or others, should have told, for ever.
+    /// Sends the replies that were missed before this gateway started or by other gateways. Never
+    /// returns.
     pub async fn run(&self) {
         let AnsweringParts {
             members,
@@ -173,16 +179,17 @@ impl Answering {
         } = &*self.parts;
         let follower = format!("replies/{name}");
         while let Err(error) = self.resume(&follower).await {
-            tracing::warn!(%error, "failed to look for verdicts that nobody was told; again");
+            tracing::warn!(%error, "failed to look for unsent verdicts; retrying");
             tokio::time::sleep(LOOK).await;
         }
         let mut cursor = 0;
         loop {
-            // Verdicts are heard a moment after they are on disk.
+            // A verdict reaches `heard` shortly after it is stored.
             let heard = store.log().last_seq();
             tokio::time::sleep(LOOK).await;
             let now = self.now();
-            // A gateway that does not even hear itself cannot say which others are gone.
+            // A gateway that does not receive its own announcements cannot know which others have
+            // left.
             let hears = members.has_gateway(name);
             let is_there = |via: &str| !hears || members.has_gateway(via);
             let leads = leading.is_leader(now);

@@ -1,7 +1,9 @@
-//! Calls of Celery, message protocol 2: who has `app.send_task("gavel.submit", kwargs={...})` needs nothing else.
+//! Parses Celery task messages (protocol 2), as sent by
+//! `app.send_task("gavel.submit", kwargs={...})`.
 //!
-//! Headers name the task and its id; the body is `[args, kwargs, embed]`, and the named arguments are the request.
-//! Protocol: <https://docs.celeryq.dev/en/stable/internals/protocol.html>.
+//! Headers hold the task's name and id. The body is `[args, kwargs, embed]`, and the keyword
+//! arguments are the request. Protocol:
+//! <https://docs.celeryq.dev/en/stable/internals/protocol.html>.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -12,28 +14,28 @@ use super::opened::{CREATE, Opened, check_media_type, json, object, of_propertie
 use super::{Code, HeaderValue, Incoming, Problem};
 use crate::messages::ReplyForm;
 
-/// The name of the one task there is.
+/// The name of the only supported task.
 const TASK: &str = "gavel.submit";
 
-/// Whether it is a call of a task at all.
+/// Whether the message is a Celery task.
 pub(super) fn is_call(incoming: &Incoming) -> bool {
     incoming.text("task").is_some()
 }
 
-/// Takes the named arguments out of a call.
+/// Extracts the keyword arguments of a task.
 pub(super) fn open(incoming: &Incoming) -> Result<Opened, Problem> {
     let task = incoming.text("task").unwrap_or_default();
     if task != TASK {
-        let sentence = format!("there is no task {:?}, only {TASK}", shortened(task));
+        let sentence = format!("unknown task {:?}: use {TASK}", shortened(task));
         return Err(Problem::new(Code::UnknownType, sentence));
     }
     check_media_type(incoming, "application/json")?;
     if let Some(compression) = incoming.text("compression") {
-        let sentence = format!("compression is {:?}, not none", shortened(compression));
+        let sentence = format!("compression {:?} is not supported", shortened(compression));
         return Err(Problem::new(Code::UnsupportedMediaType, sentence));
     }
     if incoming.text("eta").is_some() {
-        let sentence = "eta and countdown are not obeyed: send it when it is due";
+        let sentence = "eta and countdown are not supported: send the task when it is due";
         return Err(Problem::new(Code::InvalidRequest, sentence));
     }
     let kwargs = named_arguments(json(&bytes(incoming)?)?)?;
@@ -46,14 +48,14 @@ pub(super) fn open(incoming: &Incoming) -> Result<Opened, Problem> {
         root: "/1",
         form: ReplyForm::Celery,
         silent: incoming.headers.get("ignore_result") == Some(&HeaderValue::Boolean(true)),
-        // kombu writes 0 into every message whose sender said nothing
+        // kombu sets the priority to 0 when the sender specifies none.
         priority: incoming.priority.filter(|priority| *priority > 0),
         expires_at: incoming.text("expires").map(expiry).transpose()?,
         ..of_properties(incoming)
     })
 }
 
-/// The id Celery knows the call by.
+/// Returns Celery's id of the task.
 pub(super) fn task_id(incoming: &Incoming) -> Option<String> {
     incoming
         .text("id")
@@ -61,7 +63,7 @@ pub(super) fn task_id(incoming: &Incoming) -> Option<String> {
         .or_else(|| incoming.correlation_id.clone())
 }
 
-/// The body; kombu's transports may send it in base64 and say so.
+/// Returns the body, decoded if a kombu transport has marked it as base64.
 fn bytes(incoming: &Incoming) -> Result<Vec<u8>, Problem> {
     match incoming.text("body_encoding") {
         Some("base64") => STANDARD.decode(&incoming.body).map_err(|error| {
@@ -75,20 +77,20 @@ fn bytes(incoming: &Incoming) -> Result<Vec<u8>, Problem> {
 fn named_arguments(body: Value) -> Result<Value, Problem> {
     let wrong = |sentence: &str| Problem::new(Code::InvalidRequest, sentence);
     let Value::Array(mut parts) = body else {
-        return Err(wrong("the body of a call is [args, kwargs, embed]").at(""));
+        return Err(wrong("a Celery body must be [args, kwargs, embed]").at(""));
     };
     if parts.len() != 3 {
-        return Err(wrong("the body of a call is [args, kwargs, embed]").at(""));
+        return Err(wrong("a Celery body must be [args, kwargs, embed]").at(""));
     }
     if parts[0].as_array().is_none_or(|args| !args.is_empty()) {
-        return Err(wrong("give everything by name: args should be empty").at("/0"));
+        return Err(wrong("args must be empty: use keyword arguments").at("/0"));
     }
     Ok(parts.swap_remove(1))
 }
 
 fn expiry(text: &str) -> Result<judging::ids::Timestamp, Problem> {
     parse_time(text).ok_or_else(|| {
-        let sentence = format!("expires is {:?}, no time with its zone", shortened(text));
+        let sentence = format!("expires must be a time with a time zone, not {:?}", shortened(text));
         Problem::new(Code::InvalidProperty, sentence)
     })
 }

@@ -1,5 +1,5 @@
-//! CloudEvents 1.0. The official binding is of AMQP 1.0; over 0.9.1 both of its modes are read with the prefixes that
-//! are in use for the attributes: `cloudEvents:` and `cloudEvents_`.
+//! Parses CloudEvents 1.0. The official binding is for AMQP 1.0. Both of its modes are accepted
+//! over AMQP 0.9.1, with the attribute prefixes in common use: `cloudEvents:` and `cloudEvents_`.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -12,7 +12,7 @@ use super::{Code, Incoming, Problem};
 const STRUCTURED: &str = "application/cloudevents+json";
 const PREFIXES: [&str; 2] = ["cloudEvents:", "cloudEvents_"];
 
-/// Whether the body is an event with its attributes.
+/// Whether the message uses structured mode, with the attributes in the body.
 pub(super) fn is_structured(incoming: &Incoming) -> bool {
     is_media_type(
         incoming.content_type.as_deref().unwrap_or_default(),
@@ -20,12 +20,12 @@ pub(super) fn is_structured(incoming: &Incoming) -> bool {
     )
 }
 
-/// Whether the headers hold the attributes of an event.
+/// Whether the message uses binary mode, with the attributes in the headers.
 pub(super) fn is_binary(incoming: &Incoming) -> bool {
     header(incoming, "specversion").is_some()
 }
 
-/// Opens an event that is all in the body.
+/// Unwraps an event in structured mode.
 pub(super) fn open_structured(incoming: &Incoming) -> Result<Opened, Problem> {
     check_media_type(incoming, STRUCTURED)?;
     let mut event = object(json(&incoming.body)?, "")?;
@@ -53,12 +53,12 @@ fn data(event: &mut Map<String, Value>) -> Result<(Value, &'static str), Problem
         }
         _ => Err(Problem::new(
             Code::InvalidRequest,
-            "an event has data or data_base64",
+            "the event must have either data or data_base64",
         )),
     }
 }
 
-/// Opens an event whose attributes are headers.
+/// Unwraps an event in binary mode.
 pub(super) fn open_binary(incoming: &Incoming) -> Result<Opened, Problem> {
     check_media_type(incoming, "application/json")?;
     let opened = attributes(incoming, |name| header(incoming, name))?;
@@ -75,7 +75,8 @@ fn header(incoming: &Incoming, name: &str) -> Option<String> {
         .map(ToOwned::to_owned)
 }
 
-/// What the attributes say; `get` reads one. Attributes go before properties: they are what the producer wrote himself.
+/// Reads the attributes through `get`. They override AMQP properties, because the producer set them
+/// explicitly.
 fn attributes(
     incoming: &Incoming,
     get: impl Fn(&str) -> Option<String>,
@@ -91,7 +92,7 @@ fn attributes(
         return Err(Problem::new(Code::UnsupportedMediaType, sentence));
     }
     let (Some(id), Some(kind), Some(source)) = (get("id"), get("type"), get("source")) else {
-        let sentence = "an event has id, type and source";
+        let sentence = "the event must have id, type and source";
         return Err(Problem::new(Code::InvalidRequest, sentence));
     };
     let properties = of_properties(incoming);

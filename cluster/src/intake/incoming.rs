@@ -1,4 +1,4 @@
-//! A message of another service before anybody has read it, and what its producer may do.
+//! An unparsed message from a producer, and the limits and permissions that apply to it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,54 +6,55 @@ use std::time::Duration;
 use judging::ids::{TenantId, Timestamp};
 use judging::submissions::Priority;
 
-/// The value of a header; what no rule asks for is [`HeaderValue::Other`].
+/// The value of a header. Types that the intake does not use become [`HeaderValue::Other`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HeaderValue {
     /// UTF-8 text.
     Text(String),
-    /// A yes or no.
+    /// A boolean.
     Boolean(bool),
-    /// Numbers, lists, tables, bytes that are no text, nothing.
+    /// A number, a list, a table, bytes that are not UTF-8, or void.
     Other,
 }
 
-/// A message as it came from the broker.
+/// A message as the broker delivered it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Incoming {
-    /// `application/json` and kin.
+    /// The media type, such as `application/json`.
     pub content_type: Option<String>,
     /// `utf-8` or absent.
     pub content_encoding: Option<String>,
-    /// 2 says persistent.
+    /// 2 means persistent.
     pub delivery_mode: Option<u8>,
-    /// What makes a repeated message harmless.
+    /// The producer's id of the message, used for deduplication.
     pub message_id: Option<String>,
-    /// The property `type`: what kind of message it is.
+    /// The `type` property.
     pub kind: Option<String>,
-    /// When the producer says it sent it, in seconds since the Unix epoch.
+    /// The send time according to the producer, in seconds since the Unix epoch.
     pub timestamp: Option<u64>,
-    /// The producer's program; read by nobody but people.
+    /// The name of the producing application. Informational only.
     pub app_id: Option<String>,
-    /// Who published it; the broker refuses a message whose `user_id` is not that of its connection.
+    /// The publishing user. The broker rejects a `user_id` that differs from that of the
+    /// connection.
     pub user_id: Option<String>,
     /// Echoed in replies.
     pub correlation_id: Option<String>,
-    /// The queue replies go to.
+    /// The reply queue.
     pub reply_to: Option<String>,
-    /// 0 to 9.
+    /// The priority, from 0 to 9.
     pub priority: Option<u8>,
-    /// Milliseconds until the producer has no use for a verdict any more.
+    /// The time to live in milliseconds, after which the producer no longer needs a verdict.
     pub expiration: Option<String>,
-    /// Everything else.
+    /// The application headers.
     pub headers: BTreeMap<String, HeaderValue>,
-    /// The bytes.
+    /// The raw body.
     pub body: Vec<u8>,
-    /// When this process got it.
+    /// When this process received the message.
     pub arrived_at: Timestamp,
 }
 
 impl Incoming {
-    /// The header when it is a text.
+    /// Returns the value of a header if it is text.
     #[must_use]
     pub fn text(&self, header: &str) -> Option<&str> {
         match self.headers.get(header) {
@@ -63,14 +64,14 @@ impl Incoming {
     }
 }
 
-/// What one producer may do.
+/// The permissions of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Producer {
-    /// Priorities above it are lowered to it.
+    /// The maximum priority. Higher priorities are lowered to it.
     pub highest: Priority,
-    /// Whether its messages may name another tenant: a platform that speaks for many.
+    /// Whether its messages may name another tenant, as a multi-tenant platform needs.
     pub may_impersonate: bool,
-    /// Beginnings of the names of further queues that it may have replies sent to.
+    /// Name prefixes of additional queues that it may use for replies.
     pub reply_prefixes: Vec<String>,
 }
 
@@ -84,23 +85,24 @@ impl Default for Producer {
     }
 }
 
-/// Bounds of what is taken in, and the rules about producers.
+/// The intake's size limits and producer permissions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IntakeBounds {
-    /// The body of a message.
+    /// The maximum size of a message body.
     pub body_bytes: usize,
-    /// All files of a submission together.
+    /// The maximum total size of a submission's files.
     pub source_bytes: usize,
-    /// How many files.
+    /// The maximum number of files.
     pub files: usize,
-    /// How long a request that has to wait is held until the broker has it again: less than its consumer timeout (30 minutes), which would take
-    /// the whole channel.
+    /// How long a deferred request is held before it is requeued. Must be less than the broker's
+    /// consumer timeout (30 minutes), which closes the whole channel.
     pub hold: Duration,
-    /// The tenant of messages without `user_id`, as clients send that cannot set it; `None` refuses them.
+    /// The tenant for messages without `user_id`, which some clients cannot set. `None` rejects
+    /// such messages.
     pub anonymous: Option<TenantId>,
-    /// What producers may do that `producers` does not name.
+    /// The permissions of producers that are not in `producers`.
     pub usual: Producer,
-    /// By the broker's name of the user.
+    /// Permissions by broker user name.
     pub producers: BTreeMap<String, Producer>,
 }
 
@@ -119,7 +121,7 @@ impl Default for IntakeBounds {
 }
 
 impl IntakeBounds {
-    /// What this user of the broker may do.
+    /// Returns the permissions of a broker user.
     #[must_use]
     pub fn producer(&self, user: &str) -> &Producer {
         self.producers.get(user).unwrap_or(&self.usual)

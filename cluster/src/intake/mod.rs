@@ -1,10 +1,11 @@
-//! What other services hand in over RabbitMQ: from the bytes of a message to a [`SubmissionRequest`], and from what became of it to a reply.
+//! Submissions over RabbitMQ: parses a message into a [`SubmissionRequest`] and builds the replies.
 //!
-//! `read` and what it calls is pure: no broker, no clock. `amqp`, `parking` and `service` are the only files that know the client library;
-//! `answering` tells verdicts as they come.
+//! `read` and its callees are pure and use neither broker nor clock. `amqp`, `parking`, `parked`
+//! and `service` are the only modules that use lapin. `answering` sends verdicts as they arrive.
 //!
-//! Invariants: no message makes reading panic; who a message is from is what the broker verified, never what it says of itself;
-//! a reply goes only to a queue that belongs to the producer or has a name nobody guesses.
+//! Invariants: no message makes parsing panic. The sender is the user that the broker verified,
+//! never one that the message claims. A reply goes only to a queue that belongs to the producer or
+//! has an unguessable name.
 
 pub mod acceptor;
 pub mod amqp;

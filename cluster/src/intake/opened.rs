@@ -1,4 +1,4 @@
-//! What a message of a producer holds once its wrapping is off, and what every wrapping is read with.
+//! A message with its envelope removed, and the parsing helpers that all envelope formats share.
 
 use judging::ids::Timestamp;
 use judging::json::JsonError;
@@ -7,37 +7,37 @@ use serde_json::{Map, Value};
 use super::{Code, Incoming, Problem};
 use crate::messages::ReplyForm;
 
-/// The only type of message read here.
+/// The only supported message type.
 pub(super) const CREATE: &str = "submission.create.v1";
 
-/// The fields of a request, and what the wrapping says beside the properties of AMQP.
+/// The fields of a request, with metadata from the envelope and the AMQP properties.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Opened {
-    /// The kind of message.
+    /// The message type.
     pub(super) kind: Option<String>,
     pub(super) message_id: Option<String>,
-    /// Within what the message id is unique, besides its producer.
+    /// The scope within which the producer's message id is unique.
     pub(super) source: Option<String>,
     pub(super) correlation_id: Option<String>,
     /// The fields of the request.
     pub(super) body: Map<String, Value>,
-    /// Where `body` lies in the message, as a JSON pointer.
+    /// The location of `body` in the message, as a JSON pointer.
     pub(super) root: &'static str,
     pub(super) form: ReplyForm,
-    /// Whether the producer said that it wants no reply.
+    /// Whether the producer asked for no reply.
     pub(super) silent: bool,
     pub(super) priority: Option<u8>,
-    /// A tenant it may mean; counts only if its producer may speak for others.
+    /// A suggested tenant. It applies only if the producer may impersonate others.
     pub(super) tenant_hint: Option<String>,
     pub(super) sent_at: Option<Timestamp>,
     pub(super) expires_at: Option<Timestamp>,
     pub(super) traceparent: Option<String>,
 }
 
-/// The header of W3C Trace Context.
+/// The W3C Trace Context header.
 pub(super) const TRACEPARENT: &str = "traceparent";
 
-/// What the properties of AMQP say.
+/// Reads the metadata from the AMQP properties.
 pub(super) fn of_properties(incoming: &Incoming) -> Opened {
     Opened {
         kind: incoming.kind.clone(),
@@ -50,13 +50,13 @@ pub(super) fn of_properties(incoming: &Incoming) -> Opened {
     }
 }
 
-/// The end of that second: nothing expires before its time.
+/// Returns the end of that second, so that nothing expires early.
 fn from_seconds(seconds: u64) -> Option<Timestamp> {
     let ms = i64::try_from(seconds).ok()?.checked_mul(1000)?;
     Some(Timestamp(ms.checked_add(999)?))
 }
 
-/// Holds content type and encoding against the only ones taken.
+/// Checks the content type and the content encoding.
 pub(super) fn check_media_type(incoming: &Incoming, wanted: &str) -> Result<(), Problem> {
     let kind = incoming.content_type.as_deref().unwrap_or_default();
     if !is_media_type(kind, wanted) {
@@ -78,7 +78,7 @@ pub(super) fn check_media_type(incoming: &Incoming, wanted: &str) -> Result<(), 
     ))
 }
 
-/// Whether a content type, parameters aside, is `wanted`.
+/// Whether a content type is `wanted`, ignoring parameters.
 pub(super) fn is_media_type(kind: &str, wanted: &str) -> bool {
     let kind = kind.split(';').next().unwrap_or_default().trim();
     kind.eq_ignore_ascii_case(wanted)
@@ -98,15 +98,15 @@ pub(super) fn json(bytes: &[u8]) -> Result<Value, Problem> {
     })
 }
 
-/// The fields of a JSON object that lies at `root`.
+/// Returns the fields of the JSON object at the pointer `root`.
 pub(super) fn object(value: Value, root: &str) -> Result<Map<String, Value>, Problem> {
     match value {
         Value::Object(fields) => Ok(fields),
-        _ => Err(Problem::new(Code::InvalidRequest, "this should be an object").at(root)),
+        _ => Err(Problem::new(Code::InvalidRequest, "expected a JSON object").at(root)),
     }
 }
 
-/// The first characters of a text that a stranger chose.
+/// Truncates untrusted text for use in an error message.
 pub(super) fn shortened(text: &str) -> String {
     text.chars().take(64).collect()
 }

@@ -1,6 +1,7 @@
-//! Who a message is from, for whom it may speak, and where replies to it may go.
+//! Determines a message's producer, tenant and reply queue.
 //!
-//! Invariant: nothing here believes what a message says of itself; `user_id` was verified by the broker.
+//! Invariant: the identity comes from `user_id`, which the broker has verified. Other claims in a
+//! message are not trusted.
 
 use judging::ids::TenantId;
 use judging::submissions::is_name;
@@ -10,10 +11,11 @@ use super::opened::{Opened, shortened};
 use super::{Code, Incoming, IntakeBounds, Problem, Producer};
 use crate::messages::ReplyTo;
 
-/// The header that names the producer of a message that somebody else hands in again.
+/// The header that names the original producer of a replayed message.
 pub(super) const FOR: &str = "x-gavel-user-id";
 
-/// The user that sent it, as the broker verified. A user that hands in what others sent names them, and counts only if it is trusted.
+/// Returns the sender that the broker verified. A user who replays messages may name the original
+/// sender, but only if that user is trusted.
 pub(super) fn sender<'a>(incoming: &'a Incoming, bounds: &IntakeBounds) -> Option<&'a str> {
     let user = incoming.user_id.as_deref()?;
     let other = incoming.text(FOR);
@@ -21,19 +23,19 @@ pub(super) fn sender<'a>(incoming: &'a Incoming, bounds: &IntakeBounds) -> Optio
     Some(other.unwrap_or(user))
 }
 
-/// The producer as the broker knows it.
+/// Returns the producer's broker user name, or the anonymous tenant.
 pub(super) fn producer(incoming: &Incoming, bounds: &IntakeBounds) -> Result<String, Problem> {
     match (sender(incoming, bounds), &bounds.anonymous) {
         (Some(user), _) if !user.is_empty() => Ok(user.to_owned()),
         (_, Some(tenant)) => Ok(tenant.0.clone()),
         (_, None) => Err(Problem::new(
             Code::MissingUserId,
-            "set user_id to the name your connection has at the broker",
+            "user_id is missing: set it to the user name of your broker connection",
         )),
     }
 }
 
-/// Whose quota it counts against.
+/// Returns the tenant whose quota the submission counts against.
 pub(super) fn tenant(
     incoming: &Incoming,
     opened: &Opened,
@@ -46,7 +48,7 @@ pub(super) fn tenant(
         Some(named) if named == producer => Ok(own),
         Some(named) if may && is_name(named) => Ok(TenantId(named.to_owned())),
         Some(named) => {
-            let sentence = format!("{producer:?} may not speak for {:?}", shortened(named));
+            let sentence = format!("{producer:?} may not submit for the tenant {:?}", shortened(named));
             Err(Problem::new(Code::ForbiddenTenant, sentence))
         }
         None => Ok(opened
@@ -57,8 +59,9 @@ pub(super) fn tenant(
     }
 }
 
-/// Where replies may go. The gateway may write to every queue, its producers may not: without this rule one could have a reply
-/// sent among the jobs, or a forged verdict to another.
+/// Validates the reply queue. The gateway may write to every queue, but producers may not. Without
+/// this check a producer could direct a reply into a job queue, or send a forged verdict to another
+/// producer.
 pub(super) fn reply_to(
     incoming: &Incoming,
     opened: &Opened,
@@ -72,10 +75,10 @@ pub(super) fn reply_to(
     if !may_reply_to(queue, &producer, bounds.producer(&producer)) {
         let unknown = match sender(incoming, bounds) {
             Some(_) => "",
-            None => ", which messages without user_id are from",
+            None => " (the producer of messages without user_id)",
         };
         let sentence = format!(
-            "no replies go to {:?} for {producer:?}{unknown}: use direct reply-to, a queue that the broker named, or one called \
+            "the reply queue {:?} is not allowed for {producer:?}{unknown}: use direct reply-to, a queue that the broker named, or one called \
              gavel.reply.{producer}.*; or allow it in amqp.producer_replies",
             shortened(queue)
         );
@@ -92,7 +95,7 @@ pub(super) fn reply_to(
 }
 
 fn may_reply_to(queue: &str, producer: &str, rules: &Producer) -> bool {
-    // names nobody guesses: direct reply-to, queues named by the broker, and those of Celery's clients
+    // Unguessable names: direct reply-to, broker-named queues and the queues of Celery clients.
     queue.starts_with("amq.rabbitmq.reply-to.")
         || queue.starts_with("amq.gen-")
         || (queue.len() == 36 && Uuid::try_parse(queue).is_ok())
@@ -103,7 +106,8 @@ fn may_reply_to(queue: &str, producer: &str, rules: &Producer) -> bool {
             .any(|prefix| queue.starts_with(prefix))
 }
 
-/// Whether a text is a `traceparent` of W3C Trace Context, section 3.2. One that is not starts no trace and hinders nothing.
+/// Whether a text is a valid `traceparent` (W3C Trace Context, section 3.2). An invalid one is
+/// ignored.
 pub(super) fn is_traceparent(text: &str) -> bool {
     let hex = |part: &str, digits: usize| {
         part.len() == digits
@@ -125,7 +129,7 @@ pub(super) fn is_traceparent(text: &str) -> bool {
         && hex(parent, 16)
         && !zero(parent)
         && hex(flags, 2)
-        // later versions may append, the first may not
+        // Later versions may append fields, but version 00 may not.
         && (version != "00" || parts.next().is_none())
         && text.len() <= 128
 }

@@ -1,4 +1,4 @@
-//! What operators do with messages that could not become submissions: look at them, and hand them in again once the reason is mended.
+//! Lists rejected (parked) messages for operators, and replays them once the cause is fixed.
 
 use lapin::options::{BasicAckOptions, BasicGetOptions};
 use lapin::types::FieldTable;
@@ -10,9 +10,9 @@ use crate::messages::{text, with_header, word};
 use crate::publisher::{Message, PublishError, Publisher};
 use crate::topology::Topology;
 
-/// How long handing one in again may take.
+/// The timeout for republishing one message.
 const PATIENCE: std::time::Duration = std::time::Duration::from_secs(10);
-/// Headers that a gateway added, which a message that is handed in again has no more.
+/// Headers added during parking, which are removed on replay.
 const OURS: [&str; 5] = [
     "x-gavel-error",
     "x-gavel-gateway",
@@ -21,37 +21,37 @@ const OURS: [&str; 5] = [
     "x-death",
 ];
 
-/// A message that was set aside.
+/// A parked message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parked {
-    /// The producer's name for it.
+    /// The producer's message id.
     pub message_id: Option<String>,
-    /// Who sent it, as the broker verified.
+    /// The sender that the broker verified.
     pub user: Option<String>,
-    /// The problem document (RFC 9457) that says why.
+    /// The problem document (RFC 9457) with the reason.
     pub error: Option<String>,
-    /// How many bytes its body has.
+    /// The size of the body.
     pub bytes: usize,
 }
 
-/// What failed.
+/// An error while listing or replaying.
 #[derive(Debug, thiserror::Error)]
 pub enum ParkedError {
-    /// The broker cannot be used.
-    #[error("the broker cannot be used")]
+    /// The broker is unavailable.
+    #[error("failed to connect to the broker")]
     Broker(#[from] BrokerError),
     /// Reading failed.
-    #[error("failed to read the messages that were set aside")]
+    #[error("failed to read the queue of invalid messages")]
     Read(#[from] lapin::Error),
-    /// A message was cut when it was set aside: it is not whole.
-    #[error("message {0:?} is not whole: it was too large to keep")]
+    /// The message was truncated when it was parked.
+    #[error("message {0:?} cannot be replayed: it was too large and was truncated")]
     Cut(String),
-    /// Handing one in again failed; it is still set aside.
-    #[error("failed to hand a message in again")]
+    /// Republishing failed. The message is still parked.
+    #[error("failed to republish a message")]
     Publish(#[source] PublishError),
 }
 
-/// The messages that were set aside, oldest first, at most so many. All of them stay.
+/// Lists up to `limit` parked messages, oldest first, without removing them.
 ///
 /// # Errors
 /// [`ParkedError`].
@@ -72,19 +72,20 @@ pub async fn list(
             message.delivery.data.len(),
         ));
     }
-    // What was not acknowledged goes back to its place.
+    // Closing the connection requeues the unacknowledged messages.
     let closed = connection.close(200, "looked".into()).await;
     closed?;
     Ok(found)
 }
 
-/// Hands the oldest messages in again, at most so many: those of one message id, or all. Says how many.
+/// Replays up to `limit` of the oldest messages, optionally only those with the message id `only`.
+/// Returns their number.
 ///
-/// A message comes back under the name of whoever hands it in, for its producer (header `x-gavel-user-id`): that user has to be among
-/// `amqp.trusted_producers`.
+/// A message is republished by the replaying user on behalf of its producer (header
+/// `x-gavel-user-id`). That user must be in `amqp.trusted_producers`.
 ///
 /// # Errors
-/// [`ParkedError`]; what was handed in before stays handed in.
+/// [`ParkedError`]. Messages replayed before the error are not rolled back.
 pub async fn replay(
     broker: &Broker,
     topology: &Topology,
@@ -95,7 +96,7 @@ pub async fn replay(
     let connection = broker.connect_once(Purpose::Consume).await?;
     let channel = connection.create_channel().await?;
     let mut replayed = 0;
-    // Those that are passed over are held until the end, or they would come again and again.
+    // Skipped messages stay unacknowledged until the end, so that they are not delivered again.
     while replayed < limit {
         let Some(message) = get(&channel, topology).await? else {
             break;
@@ -145,7 +146,7 @@ fn describe(properties: &BasicProperties, bytes: usize) -> Parked {
     }
 }
 
-/// The properties of a message that `user` hands in again.
+/// Returns the properties for a message that `user` replays.
 fn again(properties: &BasicProperties, user: &str) -> BasicProperties {
     let mut headers = FieldTable::default();
     if let Some(kept) = properties.headers() {
@@ -162,7 +163,8 @@ fn again(properties: &BasicProperties, user: &str) -> BasicProperties {
     }
 }
 
-/// Who sent it, as the broker verified. It leaves messages that it sets aside itself as they are; gateways note it in those they copy.
+/// Returns the verified sender. A message that the broker dead-lettered keeps its `user_id`, and a
+/// gateway's copy has the sender in a header.
 fn sender(properties: &BasicProperties) -> Option<String> {
     let user = properties.user_id().as_ref();
     let user = user.map(|user| user.as_str().to_owned());

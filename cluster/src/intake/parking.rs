@@ -1,6 +1,7 @@
-//! What is kept of a message that can never become a submission: a copy for operators, with the reason.
+//! Parks a rejected message: builds a copy with the reason, for operators.
 //!
-//! Invariants: the copy reaches one queue and no other, whatever its headers ask for; it fits into a frame; it is bounded.
+//! Invariants: the copy reaches exactly one queue regardless of its headers, its headers fit into
+//! one frame, and its size is bounded.
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray, FieldTable, LongString, ShortString};
@@ -12,13 +13,15 @@ use crate::topology::Topology;
 
 /// The routing key of the queue of invalid messages.
 const KEY: &str = "invalid";
-/// Headers larger than this are left out: with ours added they might not fit into one frame (128 KiB) any more.
+/// Larger header tables are dropped, because with our additions they might exceed one frame (128
+/// KiB).
 const HEADER_BYTES: usize = 64 << 10;
-/// Headers that only others may write. `CC` and `BCC` are further routing keys for the broker: with them a producer could have the
-/// copy, which the gateway publishes, put among dead jobs. `x-death` is the broker's, and tells what it set aside itself.
+/// Headers that are not copied from the producer. The broker treats `CC` and `BCC` as additional
+/// routing keys, so a producer could route the gateway's copy to the dead job queue. `x-death`
+/// marks messages that the broker itself dead-lettered.
 const OF_OTHERS: [&str; 4] = ["CC", "BCC", "x-death", FOR];
 
-/// The copy. A body that is larger than allowed is cut: nobody replays what is too large.
+/// Builds the copy. An oversized body is truncated, since it could not be replayed anyway.
 pub(super) fn copy(
     topology: &Topology,
     gateway: &str,
@@ -34,7 +37,7 @@ pub(super) fn copy(
     };
     note("x-gavel-error", &problem.to_json());
     note("x-gavel-gateway", gateway);
-    // the property says who publishes, and the copy is the gateway's: the broker would refuse the producer's name
+    // The gateway publishes the copy, so the broker would reject the producer's name in `user_id`.
     if let Some(user) = sender(incoming, bounds) {
         note(FOR, user);
     }
@@ -50,7 +53,8 @@ pub(super) fn copy(
     }
 }
 
-/// The properties that still mean the same; without `expiration`, which would make the copy vanish.
+/// Copies the properties that still apply. `expiration` is dropped so that the copy does not
+/// expire.
 fn properties(original: &BasicProperties) -> BasicProperties {
     let texts: [(&Option<ShortString>, With); 7] = [
         (original.content_type(), BasicProperties::with_content_type),
@@ -99,7 +103,7 @@ fn kept(headers: Option<&FieldTable>) -> FieldTable {
     }
 }
 
-/// About as many bytes as it has in a frame, rather more.
+/// Estimates the encoded size, erring on the high side.
 fn table_bytes(table: &FieldTable) -> usize {
     table
         .inner()

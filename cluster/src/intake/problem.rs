@@ -1,28 +1,28 @@
-//! Why a message cannot become a submission: problem documents (RFC 9457) with codes that producers may rely on.
+//! The reasons for rejecting a message: problem documents (RFC 9457) with stable codes.
 
 use judging::drafts::{self, Refusal};
 use serde::Serialize;
 
-/// What is wrong. A code that HTTP has too is spelled and numbered the same there.
+/// An error code. Codes shared with the HTTP API have the same name and status there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Code {
     /// The body is not JSON.
     MalformedJson,
-    /// JSON of another form.
+    /// The JSON does not match the schema.
     InvalidRequest,
-    /// `id` is no UUID, or one of those that are made of message ids.
+    /// `id` is not a UUID, or has the version reserved for ids derived from message ids.
     InvalidId,
-    /// `message_id` is missing or has other characters.
+    /// `message_id` is missing or malformed.
     InvalidMessageId,
-    /// A property of the message has a value that means nothing.
+    /// An AMQP property has an invalid value.
     InvalidProperty,
-    /// A source that is no text.
+    /// A source file is not text.
     InvalidSource,
-    /// A file name that leads elsewhere.
+    /// A file name is invalid or points outside its directory.
     InvalidFileName,
-    /// `type` names a kind of message that nobody here reads.
+    /// The message `type` is not supported.
     UnknownType,
-    /// Nobody here speaks the language.
+    /// The language is unknown.
     UnknownLanguage,
     /// No judgehost has the language.
     LanguageUnavailable,
@@ -32,52 +32,52 @@ pub enum Code {
     UnknownContest,
     /// There is no such team.
     UnknownTeam,
-    /// The contest has not begun.
+    /// The contest has not started.
     ContestNotStarted,
     /// The contest is over.
     ContestOver,
     /// The contest does not have the problem.
     ProblemNotInContest,
-    /// The same id came with another submission before.
+    /// A different submission already has this id.
     IdConflict,
-    /// Its `expiration` passed before it could be taken in.
+    /// The message expired before it was accepted.
     Expired,
-    /// So much waited that it was given back to the broker as often as the broker allows.
+    /// The queue stayed full until the message reached the broker's delivery limit.
     Overloaded,
-    /// It does not survive a restart of the broker.
+    /// The message is not persistent.
     NotPersistent,
-    /// The broker did not verify who sent it.
+    /// The message has no verified sender.
     MissingUserId,
-    /// Its producer may not speak for that tenant.
+    /// The producer may not submit for that tenant.
     ForbiddenTenant,
-    /// Its producer may not have replies sent to that queue.
+    /// The producer may not use that reply queue.
     ForbiddenReplyTo,
-    /// All files together are larger than taken in.
+    /// The total size of the files exceeds the limit.
     SourceTooLarge,
-    /// The body is larger than taken in.
+    /// The body exceeds the size limit.
     BodyTooLarge,
-    /// Another content type or encoding.
+    /// The content type or encoding is not supported.
     UnsupportedMediaType,
 }
 
 impl Code {
-    /// The table: the status that HTTP has for it, its spelling, its title.
+    /// Returns the HTTP status, the code and the title.
     const fn row(self) -> (u16, &'static str, &'static str) {
         match self {
             Self::MalformedJson => (400, "malformed_json", "The body is not JSON"),
-            Self::InvalidRequest => (400, "invalid_request", "The body has another form"),
-            Self::InvalidId => (400, "invalid_id", "The id is no good"),
-            Self::InvalidMessageId => (400, "invalid_message_id", "The message id is no good"),
-            Self::InvalidProperty => (400, "invalid_property", "A property is no good"),
-            Self::InvalidSource => (422, "invalid_source", "The source is no text"),
-            Self::InvalidFileName => (422, "invalid_file_name", "The file name is no good"),
-            Self::UnknownType => (400, "unknown_type", "Nobody reads this type of message"),
-            Self::UnknownLanguage => (422, "unknown_language", "Nobody speaks this language"),
-            Self::LanguageUnavailable => (422, "language_unavailable", "Nobody has this language"),
+            Self::InvalidRequest => (400, "invalid_request", "The request is invalid"),
+            Self::InvalidId => (400, "invalid_id", "The id is invalid"),
+            Self::InvalidMessageId => (400, "invalid_message_id", "The message id is invalid"),
+            Self::InvalidProperty => (400, "invalid_property", "A property is invalid"),
+            Self::InvalidSource => (422, "invalid_source", "The source is not text"),
+            Self::InvalidFileName => (422, "invalid_file_name", "The file name is invalid"),
+            Self::UnknownType => (400, "unknown_type", "The message type is unknown"),
+            Self::UnknownLanguage => (422, "unknown_language", "The language is unknown"),
+            Self::LanguageUnavailable => (422, "language_unavailable", "The language is unavailable"),
             Self::UnknownProblem => (422, "unknown_problem", "There is no such problem"),
             Self::UnknownContest => (422, "unknown_contest", "There is no such contest"),
             Self::UnknownTeam => (422, "unknown_team", "There is no such team"),
-            Self::ContestNotStarted => (403, "contest_not_started", "The contest has not begun"),
+            Self::ContestNotStarted => (403, "contest_not_started", "The contest has not started"),
             Self::ContestOver => (403, "contest_over", "The contest is over"),
             Self::ProblemNotInContest => (
                 422,
@@ -85,23 +85,23 @@ impl Code {
                 "The contest does not have this problem",
             ),
             Self::IdConflict => (409, "id_conflict", "The id belongs to another submission"),
-            Self::Expired => (410, "expired", "The message came too late"),
-            Self::Overloaded => (503, "overloaded", "Too much waits"),
+            Self::Expired => (410, "expired", "The message has expired"),
+            Self::Overloaded => (503, "overloaded", "The queue is full"),
             Self::NotPersistent => (400, "not_persistent", "The message is not persistent"),
             Self::MissingUserId => (401, "missing_user_id", "The producer is not known"),
-            Self::ForbiddenTenant => (403, "forbidden_tenant", "The tenant is another's"),
-            Self::ForbiddenReplyTo => (403, "forbidden_reply_to", "The reply queue is another's"),
+            Self::ForbiddenTenant => (403, "forbidden_tenant", "The tenant is not allowed"),
+            Self::ForbiddenReplyTo => (403, "forbidden_reply_to", "The reply queue is not allowed"),
             Self::SourceTooLarge => (413, "source_too_large", "The source is too large"),
             Self::BodyTooLarge => (413, "body_too_large", "The body is too large"),
             Self::UnsupportedMediaType => (
                 415,
                 "unsupported_media_type",
-                "The content type or encoding is not taken",
+                "The content type or encoding is not supported",
             ),
         }
     }
 
-    /// The stable spelling.
+    /// Returns the stable code.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         self.row().1
@@ -130,24 +130,24 @@ impl From<drafts::Code> for Code {
 /// A problem document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Problem {
-    /// A URN that names the kind of problem.
+    /// A URN that identifies the problem type.
     #[serde(rename = "type")]
     pub kind: String,
-    /// The kind in words.
+    /// A human-readable summary of the problem type.
     pub title: &'static str,
-    /// What HTTP would have answered.
+    /// The equivalent HTTP status.
     pub status: u16,
-    /// What is wrong with this message.
+    /// An explanation specific to this message.
     pub detail: String,
     /// The stable code.
     pub code: &'static str,
-    /// Where in the body, as a JSON pointer in a fragment: `#/files/0/name`.
+    /// The location in the body, as a JSON pointer in a URI fragment: `#/files/0/name`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pointer: Option<String>,
 }
 
 impl Problem {
-    /// A problem with a sentence about this message.
+    /// Creates a problem with an explanation.
     #[must_use]
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
         let (status, spelling, title) = code.row();
@@ -161,7 +161,7 @@ impl Problem {
         }
     }
 
-    /// What is wrong with a draft; `root` is where its fields lie in the message.
+    /// Converts a validation error of a draft. `root` points to the draft's fields in the message.
     #[must_use]
     pub fn of(refusal: Refusal, root: &str) -> Self {
         let problem = Self::new(refusal.code.into(), refusal.sentence);
@@ -171,7 +171,7 @@ impl Problem {
         }
     }
 
-    /// Says where in the body it is.
+    /// Sets the location in the body.
     #[must_use]
     pub fn at(mut self, pointer: impl AsRef<str>) -> Self {
         self.pointer = Some(format!("#{}", pointer.as_ref()));

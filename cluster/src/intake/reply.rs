@@ -1,7 +1,7 @@
-//! What a producer is told: its request was taken, refused, or judged. Copies, and best effort: the truth is in the stream and
-//! at `GET /api/v1/submissions/{id}`.
+//! Replies to producers: accepted, rejected and judged. Delivery is best effort. The authoritative
+//! state is in the stream and at `GET /api/v1/submissions/{id}`.
 //!
-//! Invariant: no reply holds what only staff may read.
+//! Invariant: no reply contains staff-only data.
 
 use std::time::Duration;
 
@@ -13,29 +13,30 @@ use serde_json::{Map, Value, json};
 use super::{Problem, SubmissionRequest};
 use crate::messages::{ReplyForm, ReplyTo};
 
-/// The type of a reply about a request that was taken: when it comes, the submission will be judged.
+/// The reply type for an accepted request, which is guaranteed to be judged.
 pub(super) const ACCEPTED: &str = "submission.accepted.v1";
-/// The type of a reply about a message that will never be judged.
+/// The reply type for a rejected message.
 pub(super) const REJECTED: &str = "submission.rejected.v1";
-/// The type of a reply with a verdict.
+/// The reply type for a verdict.
 pub(super) const JUDGED: &str = "submission.judged.v1";
 
-/// A reply on its way to a queue.
+/// A reply to be published.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reply {
-    /// The queue.
+    /// The destination queue.
     pub queue: String,
     /// The property `type`.
     pub kind: &'static str,
     /// The property `correlation_id`.
     pub correlation_id: Option<String>,
-    /// The property `message_id`: the same for each copy of the same reply.
+    /// The property `message_id`, which is the same for duplicates of a reply.
     pub message_id: Option<String>,
-    /// JSON.
+    /// The JSON body.
     pub body: Value,
 }
 
-/// Says that a request was taken; `seq` is its place in the log. Celery's clients hear only of ends: `None` for them.
+/// Builds the reply to an accepted request with the log sequence number `seq`. Returns `None` for
+/// Celery clients, which receive only final results.
 #[must_use]
 pub fn accepted(
     to: &ReplyTo,
@@ -60,7 +61,7 @@ pub fn accepted(
     Some(reply(to, ACCEPTED, Some(request.id.to_string()), body))
 }
 
-/// Says that a message can never be judged, and why.
+/// Builds the reply to a rejected message.
 #[must_use]
 pub fn rejected(to: &ReplyTo, message_id: Option<&str>, problem: &Problem) -> Reply {
     let body = match to.form {
@@ -82,7 +83,7 @@ pub fn rejected(to: &ReplyTo, message_id: Option<&str>, problem: &Problem) -> Re
     reply(to, REJECTED, message_id.map(ToOwned::to_owned), body)
 }
 
-/// Says how a judgement ended. That no verdict could be reached (`JE`) is an end too.
+/// Builds the reply with a verdict, which may be `JE`.
 #[must_use]
 pub fn judged(to: &ReplyTo, report: &VerdictReport) -> Reply {
     let told = verdict(report);
@@ -103,7 +104,7 @@ fn reply(to: &ReplyTo, kind: &'static str, message_id: Option<String>, body: Val
     }
 }
 
-/// The form of Celery's result backends.
+/// Wraps a result in the format of Celery's result backends.
 fn celery(to: &ReplyTo, status: &str, result: Value) -> Value {
     json!({
         "status": status,
@@ -114,7 +115,7 @@ fn celery(to: &ReplyTo, status: &str, result: Value) -> Value {
     })
 }
 
-/// A verdict as contestants may see it, in the words of `GET /api/v1/submissions/{id}`.
+/// Renders the contestant's view of a verdict, with the fields of `GET /api/v1/submissions/{id}`.
 fn verdict(report: &VerdictReport) -> Value {
     let SubmissionId(id) = report.judgement.submission;
     let runs: Vec<Value> = report.runs.iter().map(run).collect();
@@ -166,6 +167,6 @@ fn drop_nulls(value: &mut Value, names: &[&str]) {
 }
 
 fn millis(duration: Duration) -> f64 {
-    // exact: microseconds below 2^53
+    // The conversion is exact below 2^53 microseconds.
     duration.as_micros() as f64 / 1_000.0
 }

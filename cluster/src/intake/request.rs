@@ -1,5 +1,5 @@
-//! From a message to a request: who sent it, what is to be judged, until when, and where replies go. Whether problem and
-//! language exist is asked later, by whoever takes the request.
+//! Parses a message into a request: sender, source, expiry and reply queue. The acceptor checks
+//! later whether the problem and the language exist.
 
 use judging::drafts::{Bounds, Fields, Names, Source};
 use judging::ids::{ContestId, ProblemId, SubmissionId, TeamId, TenantId, Timestamp, UserId};
@@ -11,56 +11,58 @@ use super::origin::{is_traceparent, producer, reply_to, tenant};
 use super::{Code, Incoming, IntakeBounds, Problem, celery, cloud_events};
 use crate::messages::{ReplyForm, ReplyTo};
 
-/// The space of ids made of a producer and its message ids; never changes, for a repeated message must get the same id. Everybody knows
-/// it, so no producer may name an id of this version: it could be that of another one's next message.
+/// The UUID namespace for ids derived from producer and message id. It must never change, because a
+/// repeated message must get the same id. It is public, so producers may not supply ids of this
+/// version: they could take the id of another producer's next message.
 const IDS: Uuid = Uuid::from_u128(0x6c1f_3b0e_52a7_4d58_9a3c_e07b_1d94_f826);
 
-/// The version of these ids.
+/// The UUID version of derived ids.
 const DERIVED: usize = 5;
-/// Older times of sending are taken for a mistake: a day.
+/// A send time more than a day old is considered wrong and is ignored.
 const LONGEST_WAIT_MS: i64 = 24 * 3600 * 1000;
 
-/// A sound message.
+/// A valid message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SubmissionRequest {
-    /// The same for each copy of the message: a UUIDv5 of producer and message id, or what the body names.
+    /// The id from the body, or a UUIDv5 of producer and message id. Duplicates have the same id.
     pub id: SubmissionId,
-    /// Whose quota it counts against.
+    /// The tenant whose quota applies.
     pub tenant: TenantId,
-    /// Who submits, within the tenant.
+    /// The submitting user within the tenant.
     pub user: UserId,
-    /// The problem it is for; may not exist.
+    /// The problem, which may not exist.
     pub problem: ProblemId,
-    /// Id or alias of a language; may not exist, and may be missing for answers.
+    /// The id or alias of a language, which may not exist. Optional for submit-answer problems.
     pub language: Option<String>,
     /// Main file or main class.
     pub entry_point: Option<String>,
-    /// What is to be judged.
+    /// The source to judge.
     pub source: Source,
-    /// The contest and the team; both or neither.
+    /// The contest and the team.
     pub entry: Option<(ContestId, TeamId)>,
-    /// How urgent it is, within what its producer may ask for.
+    /// The priority, capped at the producer's maximum.
     pub priority: Priority,
-    /// When it came; a redelivered message comes later.
+    /// The time of this delivery. A redelivered message has a later one.
     pub arrived_at: Timestamp,
-    /// What counts: in a contest when it was sent, if its producer says so, else when it came.
+    /// The official submission time: the send time for a contest submission that has one, otherwise
+    /// the arrival time.
     pub received_at: Timestamp,
-    /// From then on nobody has use for a verdict.
+    /// The time after which the producer no longer needs a verdict.
     pub expires_at: Option<Timestamp>,
-    /// The producer's name for it.
+    /// The producer's message id.
     pub message_id: String,
-    /// Where replies go.
+    /// The reply address.
     pub reply: Option<ReplyTo>,
-    /// W3C trace context, when it was a sound one.
+    /// The W3C trace context, if it was valid.
     pub traceparent: Option<String>,
-    /// Where these fields lie in the message, as a JSON pointer.
+    /// The location of these fields in the message, as a JSON pointer.
     pub at: &'static str,
 }
 
-/// Reads a message.
+/// Parses and validates a message.
 ///
 /// # Errors
-/// A problem document, for a message that can never become a request.
+/// A problem document if the message is invalid. Retrying does not help.
 pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequest, Problem> {
     if incoming.body.len() > bounds.body_bytes {
         let (has, most) = (incoming.body.len(), bounds.body_bytes);
@@ -71,7 +73,7 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     let opened = open(incoming)?;
     check_kind(opened.kind.as_deref())?;
     if incoming.delivery_mode != Some(2) {
-        let sentence = "delivery_mode should be 2: others do not survive a restart of the broker";
+        let sentence = "delivery_mode must be 2 (persistent), so that the message survives a broker restart";
         return Err(Problem::new(Code::NotPersistent, sentence));
     }
     let message_id = message_id(opened.message_id.as_deref())?;
@@ -120,10 +122,10 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     })
 }
 
-/// Takes the wrapping off: the same request comes as plain JSON, as a call of Celery or as a CloudEvent.
+/// Removes the envelope. A request arrives as plain JSON, a Celery task or a CloudEvent.
 ///
 /// # Errors
-/// Another content type or encoding, bytes that are no JSON, a wrapping of another form.
+/// An unsupported content type or encoding, invalid JSON, or a malformed envelope.
 fn open(incoming: &Incoming) -> Result<Opened, Problem> {
     if celery::is_call(incoming) {
         celery::open(incoming)
@@ -140,7 +142,8 @@ fn open(incoming: &Incoming) -> Result<Opened, Problem> {
     }
 }
 
-/// A contest goes on while a message waits for a gateway: there it counts when it was sent, if its producer says so.
+/// Returns the send time if it is plausible. Time spent in the queue must not count against a
+/// contestant.
 fn handed_in_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
     let arrived = incoming.arrived_at;
     let is_sound =
@@ -148,10 +151,10 @@ fn handed_in_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
     sent_at.filter(is_sound).unwrap_or(arrived)
 }
 
-/// Where a refusal goes, for a message that [`read`] refused.
+/// Returns the reply address of a message that [`read`] rejected.
 #[must_use]
 pub fn address(incoming: &Incoming, bounds: &IntakeBounds) -> Option<ReplyTo> {
-    // what is too large was not looked into, and will not be for this
+    // An oversized body is never parsed, not even to find the address.
     let opened = if incoming.body.len() > bounds.body_bytes {
         None
     } else {
@@ -161,7 +164,7 @@ pub fn address(incoming: &Incoming, bounds: &IntakeBounds) -> Option<ReplyTo> {
     reply_to(incoming, &opened, bounds).ok().flatten()
 }
 
-/// What is known of a message that could not be opened.
+/// Returns the metadata of a message that could not be unwrapped.
 fn outside(incoming: &Incoming) -> Opened {
     let mut opened = of_properties(incoming);
     if celery::is_call(incoming) {
@@ -189,13 +192,14 @@ fn message_id(id: Option<&str>) -> Result<String, Problem> {
                 .all(|byte| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte))
     };
     id.filter(sound).map(ToOwned::to_owned).ok_or_else(|| {
-        let sentence = "message_id is needed: 1 to 64 letters, digits, '.', '_', ':' or '-', the same when it is sent again";
+        let sentence = "message_id must be 1 to 64 letters, digits, '.', '_', ':' or '-'; reuse it when retrying";
         Problem::new(Code::InvalidMessageId, sentence)
     })
 }
 
-/// The same id for the same message id of the same producer; ids of events are unique within their source. A step for each, so that no
-/// name runs into the next.
+/// Derives a deterministic id from producer and message id. CloudEvents ids are unique only within
+/// their source. Each part is hashed separately, so that different parts cannot concatenate to the
+/// same input.
 fn derived_id(producer: &str, source: Option<&str>, message_id: &str) -> SubmissionId {
     let mut space = Uuid::new_v5(&IDS, producer.as_bytes());
     if let Some(source) = source {
@@ -217,7 +221,7 @@ fn user(named: Option<String>, tenant: &TenantId, at: &str) -> Result<UserId, Pr
 
 fn named_id(text: &str, at: &str) -> Result<SubmissionId, Problem> {
     const RULE: &str =
-        "id should be a UUID, of another version than 5; without it one is made of message_id";
+        "id must be a UUID of any version but 5; omit it to derive one from message_id";
     match Uuid::try_parse(text) {
         Ok(id) if !id.is_nil() && id.get_version_num() != DERIVED => Ok(SubmissionId(id)),
         _ => Err(Problem::new(Code::InvalidId, RULE).at(format!("{at}/id"))),
@@ -238,7 +242,8 @@ fn from_number(priority: Option<u8>) -> Result<Option<Priority>, Problem> {
     }
 }
 
-/// `expiration` counts from when the producer sent the message, if it says when, else from when the message came: a clock may be ahead.
+/// `expiration` counts from the send time if there is one, but at the latest from the arrival,
+/// because the producer's clock may be ahead.
 fn expires_at(incoming: &Incoming, opened: &Opened) -> Result<Option<Timestamp>, Problem> {
     let Some(text) = incoming.expiration.as_deref() else {
         return Ok(opened.expires_at);

@@ -1,10 +1,11 @@
-//! The gateway's reader of `gavel.v1.intake`: each message becomes an accepted request or is set aside with the reason, is answered,
-//! and only then leaves the queue.
+//! The gateway's consumer of `gavel.v1.intake`. Each message is accepted or parked with a reason,
+//! then replied to, and only then acknowledged.
 //!
-//! - **Invariant:** a message is acknowledged after its request is durable or its copy is confirmed, never before.
-//! - **Invariant:** a message that can never become a request is never returned to the queue.
-//! - **Invariant:** at most `PREFETCH` messages are here at once besides those that have to wait, of which there are at most `WAITING`, and
-//!   none is here longer than [`IntakeBounds::hold`].
+//! - **Invariant:** a message is acknowledged only after its request is durable or its parked copy
+//!   is confirmed.
+//! - **Invariant:** an invalid message is never requeued once it has been parked.
+//! - **Invariant:** at most `PREFETCH` messages are in progress, besides deferred ones, which
+//!   `WAITING` bounds. No message is held longer than [`IntakeBounds::hold`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -30,31 +31,33 @@ use crate::messages::{ReplyTo, number};
 use crate::publisher::Publisher;
 use crate::topology::{INTAKE_LIMIT, Topology};
 
-/// Messages a gateway holds at once: enough to have several publishes under way, few enough to leave the rest to its neighbours.
+/// The prefetch count: enough for several concurrent publishes, but low enough to leave messages
+/// for other gateways.
 const PREFETCH: u16 = 16;
-/// Messages that are here at most while others wait for a better time, and the bytes that they take. Urgent ones lie behind those that
-/// are told to come later.
+/// The maximum count and total bytes of held messages. The consumer reads past deferred messages
+/// because urgent ones may be queued behind them.
 const WAITING: (usize, usize) = (1000, 64 << 20);
-/// What is under way at the end gets this long.
+/// How long messages in progress may take to finish at shutdown.
 const DRAIN: Duration = Duration::from_secs(5);
-/// How long one attempt to set a message aside takes; then the next begins.
+/// The timeout of one attempt to park a message.
 const PARKING: Duration = Duration::from_secs(10);
-/// How often to look whether requests can be taken here at all.
+/// The interval between checks whether the acceptor is open.
 const LOOK: Duration = Duration::from_secs(1);
-/// Bounds of waiting before a request is offered again.
+/// The minimum and maximum delay before a deferred request is retried.
 const AGAIN: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(30));
-/// After a lost connection messages are taken one by one, this many and at most this long: a message that this client cannot even
-/// decode ends the connection, and its neighbours would be counted as delivered in vain as often as it.
+/// After a lost connection, messages are consumed one at a time, up to this count and duration. A
+/// message that lapin cannot decode closes the connection, which would also use up the delivery
+/// limit of the messages prefetched with it.
 const CAREFUL: (u32, Duration) = (2 * PREFETCH as u32, Duration::from_secs(10));
 
-/// The reader of one gateway. Cheap to clone.
+/// The intake consumer of one gateway. Cheap to clone.
 #[derive(Clone)]
 pub struct Intake {
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// Bytes of the messages that are here.
+    /// The total size of the held messages.
     bytes: Arc<AtomicUsize>,
     topology: Topology,
     publisher: Publisher,
@@ -63,45 +66,46 @@ struct Shared {
     gateway: String,
 }
 
-/// Why reading ended.
+/// The reason why a consumer stopped.
 #[derive(Debug, thiserror::Error)]
 enum Ended {
     #[error("asked to stop")]
     Stopped,
-    #[error("nothing can be taken here")]
+    #[error("this gateway is not accepting submissions")]
     Closed,
-    #[error("enough was read one by one")]
+    #[error("finished reading one message at a time")]
     Careful,
-    #[error("everything it brought has to wait")]
+    #[error("all prefetched messages are deferred")]
     Waiting,
     #[error("the broker cancelled the consumer")]
     Cancelled,
-    #[error("whoever takes orders panicked")]
+    #[error("an intake task panicked")]
     Panicked,
     #[error("failed to consume the intake")]
     Broker(#[source] lapin::Error),
 }
 
-/// A connection, the channel it is read from, and what came and is not settled yet.
+/// A connection, its consuming channel and the tasks of its unsettled messages.
 struct Line {
     connection: Connection,
     channel: Option<Channel>,
     works: JoinSet<()>,
 }
 
-/// How a connection is read.
+/// The consumption mode of a connection.
 #[derive(Clone, Copy)]
 struct Manner {
-    /// One by one at first.
+    /// Whether to start with one message at a time.
     careful: bool,
-    /// From when on more is read although everything that came has to wait. What cannot be decoded counts as a delivery in vain against
-    /// all that is here when it ends the connection, so after such a loss little may be here for a while.
+    /// The earliest time at which the consumer may read past deferred messages. An undecodable
+    /// message closes the connection and raises the delivery count of all held messages, so few are
+    /// held for a while after a connection loss.
     past_waiting: Instant,
 }
 
 impl Line {
-    /// Ends what is under way first: an acknowledgement must not come after its channel's end, and what is accepted twice is
-    /// accepted once.
+    /// Stops the tasks first, because an acknowledgement must not follow the close of its channel.
+    /// Redelivery is safe, since accepting is idempotent.
     async fn end(mut self) {
         self.works.shutdown().await;
         let close = self.connection.close(200, "done".into());
@@ -110,7 +114,7 @@ impl Line {
 }
 
 impl Intake {
-    /// A reader; `gateway` is the name under which messages are set aside.
+    /// Creates a consumer. `gateway` is the name recorded in parked messages.
     pub fn new(
         topology: Topology,
         publisher: Publisher,
@@ -131,8 +135,8 @@ impl Intake {
         }
     }
 
-    /// Reads until `stop` says true (or nobody can say it any more), over as many connections as it takes. What is under way then
-    /// is finished within five seconds or goes back to the queue.
+    /// Consumes until `stop` is true or its sender is dropped, reconnecting as needed. Messages in
+    /// progress then finish within five seconds or are requeued.
     pub async fn run(self, broker: Broker, mut stop: watch::Receiver<bool>) {
         let mut manner = Manner {
             careful: false,
@@ -148,9 +152,9 @@ impl Intake {
                 connection = broker.connect(Purpose::Intake) => connection,
                 _ = stop.wait_for(|stop| *stop) => return,
             };
-            // the publisher declares too, but may be later
+            // The publisher also declares the topology, but may not have done so yet.
             if let Err(error) = self.shared.topology.declare(&connection).await {
-                tracing::warn!(%error, "the intake cannot be declared; trying again");
+                tracing::warn!(%error, "failed to declare the intake queue; retrying");
                 pause(&mut stop).await;
                 continue;
             }
@@ -172,8 +176,9 @@ impl Intake {
         }
     }
 
-    /// Reads from one connection until it ends; at first one by one, if the last one was lost. Each consumer has places of its own for what
-    /// it brings, so a new one brings more when nothing of the last one can go on.
+    /// Consumes from one connection until it ends, at first one message at a time if the previous
+    /// connection was lost. Each consumer has its own prefetch window, so a new consumer is started
+    /// when all messages of the current one are deferred.
     async fn attend(
         &self,
         line: &mut Line,
@@ -206,7 +211,7 @@ impl Intake {
         }
     }
 
-    /// Takes no more; what came meanwhile is settled like the rest, on the channel that brought it.
+    /// Cancels the consumer. Messages that have already arrived are still settled on their channel.
     async fn cancel(
         &self,
         line: &mut Line,
@@ -296,7 +301,7 @@ impl Intake {
 }
 
 impl Shared {
-    /// From one delivery to its acknowledgement.
+    /// Processes one delivery and acknowledges or requeues it.
     async fn settle(self: Arc<Self>, mut delivery: Delivery, waiting: Arc<Waiting>) {
         let incoming = amqp::incoming(&mut delivery, wall_now());
         let bytes = incoming.body.len() + amqp::header_bytes(&delivery.properties);
@@ -305,10 +310,11 @@ impl Shared {
         let returned = number(&delivery.properties, "x-delivery-count").unwrap_or(0);
         let settled = match read(&incoming, &self.bounds) {
             Ok(request) => match self.offer(&request, until, &waiting).await {
-                // Once more, and the broker puts it away without a word to its producer.
+                // After another requeue the broker would dead-letter it without notifying the
+                // producer.
                 Settled::GiveBack if returned >= INTAKE_LIMIT => {
                     until += self.bounds.hold / 4;
-                    let problem = Problem::new(Code::Overloaded, "too much waits; send it again");
+                    let problem = Problem::new(Code::Overloaded, "the queue is full; send the message again later");
                     Settled::Refuse(Refusal::of(request, problem))
                 }
                 settled => settled,
@@ -326,18 +332,19 @@ impl Shared {
         let (outcome, answered) = match settled {
             Settled::Done(outcome) => (outcome, delivery.ack(BasicAckOptions::default()).await),
             Settled::Refuse(..) | Settled::GiveBack => {
-                // From RabbitMQ 4.3 on only this is counted, and not a nack.
+                // Since RabbitMQ 4.3, a reject counts towards the delivery limit and a nack does
+                // not.
                 let options = BasicRejectOptions { requeue: true };
                 ("given_back", delivery.reject(options).await)
             }
         };
-        // Otherwise the connection is gone: the broker delivers it again.
+        // On failure the connection is gone, and the broker redelivers the message.
         if matches!(answered, Ok(true)) {
             metrics::counter!("gavel_intake_messages_total", "outcome" => outcome).increment(1);
         }
     }
 
-    /// Offers a request until it is taken, refused for good, or held too long.
+    /// Retries a request until it is accepted, permanently rejected or held too long.
     async fn offer(
         &self,
         request: &SubmissionRequest,
@@ -349,7 +356,7 @@ impl Shared {
             let is_late = request.expires_at.is_some_and(|at| at <= wall_now());
             if is_late && !self.acceptor.knows(request) {
                 let problem =
-                    Problem::new(Code::Expired, "its expiration passed before it was taken");
+                    Problem::new(Code::Expired, "the message expired before it was accepted");
                 return Settled::Refuse(Refusal::of(request.clone(), problem));
             }
             match self.acceptor.accept(request.clone()).await {
@@ -379,7 +386,7 @@ impl Shared {
         let of_trace = |message| amqp::traced(message, request.traceparent.as_deref());
         let taken = taken.map(amqp::message).map(of_trace);
         let Some(report) = &accepted.verdict else {
-            // The verdict will say as much.
+            // Best effort suffices here, because the verdict reply implies acceptance.
             return taken
                 .into_iter()
                 .for_each(|one| self.publisher.transient(one));
@@ -390,7 +397,7 @@ impl Shared {
         }
     }
 
-    /// Keeps a copy of what can never be judged, and tells its producer.
+    /// Parks a copy of a rejected message and notifies its producer.
     async fn set_aside(
         &self,
         delivery: &Delivery,
@@ -408,10 +415,10 @@ impl Shared {
             &self.bounds,
         );
         while let Err(error) = self.publisher.publish(copy.clone(), PARKING).await {
-            tracing::warn!(%error, code, "a message of a producer could not be set aside; trying again");
+            tracing::warn!(%error, code, "failed to park a rejected message; retrying");
             let again = Instant::now() + AGAIN.1.min(PARKING);
             if again >= until {
-                // not its fault: the next gateway may be able to
+                // The message is not at fault, and another gateway may be able to park it.
                 return Settled::GiveBack;
             }
             tokio::time::sleep_until(again).await;
@@ -424,7 +431,7 @@ impl Shared {
                 code,
                 user = incoming.user_id,
                 message_id = incoming.message_id,
-                "set a message of a producer aside"
+                "rejected and parked a message"
             );
             let reply = reply::rejected(to, refusal.message_id.as_deref(), &refusal.problem);
             self.publisher.tell(amqp::message(reply));
@@ -433,7 +440,7 @@ impl Shared {
                 code,
                 user = incoming.user_id,
                 message_id = incoming.message_id,
-                "put a submission aside (gavel admin invalid list), and its producer does not hear of it: {}",
+                "rejected and parked a message (gavel admin invalid list); its producer cannot be notified: {}",
                 refusal.problem.detail
             );
         }
@@ -441,17 +448,17 @@ impl Shared {
     }
 }
 
-/// What becomes of a message.
+/// The outcome for a message.
 enum Settled {
     /// Acknowledge it.
     Done(&'static str),
-    /// Set it aside first.
+    /// Park it, then acknowledge it.
     Refuse(Refusal),
-    /// Somebody else may try.
+    /// Requeue it.
     GiveBack,
 }
 
-/// Why a message is refused, and where to say so.
+/// The reason for a rejection, and the reply address.
 struct Refusal {
     problem: Problem,
     to: Option<ReplyTo>,

@@ -1,4 +1,4 @@
-//! The contract, held against the schemas and examples that other services are given.
+//! Checks the intake against the published schemas and examples.
 
 mod replies;
 mod wrappings;
@@ -14,7 +14,7 @@ const NOW: Timestamp = Timestamp(1_800_000_000_000);
 const CREATE: &str = include_str!("../../../deploy/schemas/submission.create.v1.json");
 const REFUSED: &str = include_str!("../../../deploy/schemas/refused.json");
 
-/// A sound message of the producer `school` around `body`.
+/// Builds a valid message from the producer `school`.
 fn message(body: &Value) -> Incoming {
     Incoming {
         content_type: Some("application/json".to_owned()),
@@ -119,14 +119,14 @@ fn a_message_sent_again_is_the_same_submission() {
     assert_ne!(id("school", "17"), id("school", "18"));
     assert_ne!(id("school", "17"), id("platform", "17"));
     assert_ne!(id("school1", "7"), id("school", "17"));
-    // what was promised once: never changes
+    // Derived ids are part of the contract and must never change.
     let promised: SubmissionId = "e03740fe-c2c1-5adc-8470-8dbdae373b87".parse().unwrap();
     assert_eq!(id("school", "order-17"), promised);
     let own = json!({"problem": "p", "language": "c", "source": "", "id": Uuid::from_u128(7)});
     assert_eq!(good(&message(&own)).id, SubmissionId(Uuid::from_u128(7)));
 }
 
-/// Who may send messages can compute what id another producer's next message will get.
+/// Any producer can compute the id that another producer's next message will get.
 #[test]
 fn no_producer_takes_the_id_of_a_message_of_others() {
     let expected = good(&message(&hello())).id;

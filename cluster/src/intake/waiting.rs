@@ -1,36 +1,36 @@
-//! What is here and waits: requests that were told to come later hold a place among those that a consumer may have here at once, and every
-//! message holds memory.
+//! Accounts for held messages. A deferred request occupies a prefetch slot of its consumer, and
+//! every message occupies memory.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
 
-/// Those that one consumer brought.
+/// Counts the deferred requests of one consumer.
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
     requests: AtomicUsize,
     grown: Notify,
 }
 
-/// One of them, until it is dropped.
+/// A guard that counts one deferred request until it is dropped.
 #[derive(Debug)]
 pub(super) struct Waits(Arc<Waiting>);
 
 impl Waiting {
-    /// One more waits.
+    /// Registers a deferred request.
     pub(super) fn begin(self: &Arc<Self>) -> Waits {
         self.requests.fetch_add(1, Ordering::Relaxed);
         self.grown.notify_one();
         Waits(Arc::clone(self))
     }
 
-    /// How many wait.
+    /// Returns the number of deferred requests.
     pub(super) fn requests(&self) -> usize {
         self.requests.load(Ordering::Relaxed)
     }
 
-    /// Returns when one more waits, or did since this was asked last.
+    /// Waits until a request is deferred. Returns immediately if one was since the last call.
     pub(super) async fn grown(&self) {
         self.grown.notified().await;
     }
@@ -42,12 +42,12 @@ impl Drop for Waits {
     }
 }
 
-/// What a message holds of the memory, until it is dropped.
+/// A guard that counts a message's memory until it is dropped.
 #[derive(Debug)]
 pub(super) struct Weight(usize, Arc<AtomicUsize>);
 
 impl Weight {
-    /// Adds it to the bytes of all that are here.
+    /// Adds `bytes` to the total `all`.
     pub(super) fn of(bytes: usize, all: &Arc<AtomicUsize>) -> Self {
         all.fetch_add(bytes, Ordering::Relaxed);
         Self(bytes, Arc::clone(all))

@@ -1,4 +1,5 @@
-//! A topology of its own on the broker, an intake that reads it, a producer with a reply queue, and whoever takes the requests.
+//! The test fixture: a private topology, an intake, a producer with a reply queue, and a fake
+//! acceptor.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,12 +24,12 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// The longest anything here takes.
+/// The timeout for every operation.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 type Answer = dyn Fn(&SubmissionRequest, usize) -> Result<Accepted, Refused> + Send + Sync;
 
-/// What is answered to a request that was offered so many times before.
+/// Decides the response to a request, given the number of earlier attempts.
 #[derive(Clone)]
 pub(crate) struct Script(Arc<Answer>);
 
@@ -46,7 +47,7 @@ impl Default for Script {
     }
 }
 
-/// Takes requests as a script says.
+/// An acceptor that follows a script.
 struct Fake {
     script: Script,
     is_open: Arc<AtomicBool>,
@@ -83,7 +84,7 @@ pub(crate) struct Bench {
     pub(crate) user: String,
     /// The producer's queue for replies.
     pub(crate) replies: String,
-    /// Whether requests can be taken at all.
+    /// Whether the acceptor is open.
     pub(crate) is_open: Arc<AtomicBool>,
     offered: Arc<Mutex<Vec<SubmissionRequest>>>,
     channel: Channel,
@@ -92,7 +93,7 @@ pub(crate) struct Bench {
     running: JoinHandle<()>,
 }
 
-/// `GAVEL_TEST_AMQP`; without it these tests fail.
+/// Returns `GAVEL_TEST_AMQP`, which these tests require.
 pub(crate) fn url() -> String {
     std::env::var("GAVEL_TEST_AMQP").expect(
         "GAVEL_TEST_AMQP names no broker: run deploy/rabbitmq start and set it to a URL it prints",
@@ -108,7 +109,7 @@ impl Bench {
         Self::through(script, &url()).await
     }
 
-    /// The intake reaches the broker at `intake_url`, all else directly.
+    /// Connects the intake through `intake_url`, and everything else directly.
     pub(crate) async fn through(script: Script, intake_url: &str) -> Self {
         Self::with(script, intake_url, IntakeBounds::default()).await
     }
@@ -160,7 +161,7 @@ impl Bench {
         }
     }
 
-    /// Properties as a careful producer sets them.
+    /// Returns the properties of a well-behaved producer.
     pub(crate) fn properties(&self, message_id: &str) -> BasicProperties {
         BasicProperties::default()
             .with_content_type("application/json".into())
@@ -186,7 +187,7 @@ impl Bench {
         self.publisher.publish(message, PATIENCE).await.unwrap();
     }
 
-    /// The next reply: its type, its body, its properties.
+    /// Returns the type, body and properties of the next reply.
     pub(crate) async fn reply(&self) -> (String, Value, BasicProperties) {
         let message = self.take(&self.replies).await;
         let kind = message.properties.kind().clone().unwrap().to_string();
@@ -194,7 +195,7 @@ impl Bench {
         (kind, body, message.delivery.properties)
     }
 
-    /// The next message that was set aside.
+    /// Returns the next parked message.
     pub(crate) async fn parked(&self) -> BasicGetMessage {
         self.take(&self.topology.invalid()).await
     }
@@ -233,7 +234,7 @@ impl Bench {
             });
     }
 
-    /// Messages that are ready in a queue.
+    /// Counts the ready messages in a queue.
     pub(crate) async fn count(&self, queue: &str) -> u32 {
         let passive = QueueDeclareOptions {
             passive: true,
@@ -246,7 +247,7 @@ impl Bench {
             .message_count()
     }
 
-    /// Stops the intake: so many messages are in its queue then, so many were set aside and not looked at.
+    /// Stops the intake and asserts how many messages remain in the intake and invalid queues.
     pub(crate) async fn end(mut self, left: u32, set_aside: u32) {
         self.stop.send(true).unwrap();
         let running = &mut self.running;
@@ -258,7 +259,7 @@ impl Bench {
             (self.topology.intake(), left),
             (self.topology.invalid(), set_aside),
         ] {
-            // what was not acknowledged comes back with the end of the channel, a moment later
+            // Unacknowledged messages are requeued shortly after the channel closes.
             let mut last = u32::MAX;
             for _ in 0..1000 {
                 last = self.count(&queue).await;
@@ -278,7 +279,7 @@ impl Bench {
     }
 }
 
-/// A request that was taken as the first.
+/// Returns the result for a newly accepted request.
 pub(crate) fn taken() -> Accepted {
     Accepted {
         seq: 1,

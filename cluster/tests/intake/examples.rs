@@ -1,4 +1,5 @@
-//! The examples other services start from, run with the real client libraries: `deploy/examples/prepare` gets them.
+//! Runs the example producers with their real client libraries, which `deploy/examples/prepare`
+//! installs.
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
@@ -17,7 +18,7 @@ fn top() -> PathBuf {
         .to_owned()
 }
 
-/// How to run each example, as `prepare` prints it.
+/// Returns the command of each example, as `prepare` prints it.
 async fn commands() -> Vec<String> {
     let prepared = Command::new("deploy/examples/prepare")
         .current_dir(top())
@@ -114,7 +115,7 @@ async fn each_example_says_when_it_is_refused() {
     bench.end(0, 0).await;
 }
 
-/// Where nobody reads, libraries with confirms fail at once.
+/// Clients with publisher confirms fail immediately if the message is unroutable.
 #[tokio::test]
 async fn each_example_with_confirms_notices_that_nobody_reads() {
     let bench = Bench::new(Script::default()).await;
@@ -123,7 +124,7 @@ async fn each_example_with_confirms_notices_that_nobody_reads() {
         .iter()
         .filter(|command| !command.contains("amqp_publish"))
     {
-        // an exchange that is there and that leads nowhere with such keys
+        // This exchange exists, but has no binding for these routing keys.
         let output = run(command, &bench.topology.wake_exchange()).await;
         assert_eq!(output.status.code(), Some(1), "{command}: {output:?}");
         let said = String::from_utf8_lossy(&output.stderr);

@@ -1,4 +1,4 @@
-//! Lost connections, a message that the client library cannot decode, and an acceptor that panics: nobody else's message is lost.
+//! Tests that lost connections, undecodable messages and acceptor panics lose no other message.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ async fn a_lost_connection_loses_no_message() {
     let proxy = Proxy::new(&bench::url(), b"", b"").await;
     let script = Script::of(|request, before| {
         if before == 0 && request.message_id.len() == 1 {
-            // held until the line is cut
+            // Defer the request until the connection is cut.
             return Err(Refused::Later {
                 retry_after: Duration::from_secs(30),
             });
@@ -57,12 +57,12 @@ async fn what_waits_since_a_loss_keeps_its_place_and_hinders_nobody() {
     bench.until(|| bench.requests().len() == 2).await;
     bench.send("quick", &hello()).await;
     assert_eq!(bench.reply().await.1["messageId"], "quick");
-    // offered once per connection: what waited was not given back to make room
+    // One attempt per connection: the deferred message was not requeued to make room.
     assert_eq!(bench.requests().len(), 3);
     bench.end(1, 0).await;
 }
 
-/// A property that is no UTF-8: the broker takes it, the client library ends the connection over it.
+/// The broker accepts a property that is not UTF-8, but lapin closes the connection over it.
 #[tokio::test]
 async fn a_message_that_cannot_be_decoded_takes_no_neighbour_with_it() {
     let bench = Bench::new(Script::default()).await;

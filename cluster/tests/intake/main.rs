@@ -1,6 +1,6 @@
-//! The intake against a real broker, `GAVEL_TEST_AMQP` (`deploy/rabbitmq url`): what other services send, what they hear, what is
-//! left in which queue.
-#![expect(clippy::unwrap_used, reason = "helpers of tests are tests")]
+//! Tests the intake against the real broker in `GAVEL_TEST_AMQP` (see `deploy/rabbitmq url`):
+//! requests, replies and the contents of the queues.
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 mod bench;
 mod examples;
@@ -34,7 +34,7 @@ async fn an_order_is_taken_answered_and_gone() {
     assert_eq!(reply["id"], json!(requests[0].id));
     assert_eq!(requests[0].tenant.as_str(), bench.user);
 
-    // the gateway that sees the verdict sends the copy
+    // The gateway that sees the verdict sends the reply.
     let to = requests[0].reply.clone().unwrap();
     bench
         .publisher
@@ -168,7 +168,7 @@ async fn what_must_wait_holds_its_place_and_nobody_else() {
     bench.end(0, 0).await;
 }
 
-/// More than a consumer has places for is told to come later, as low ones are while too much waits.
+/// More messages are deferred than the prefetch count, as happens to low priority under load.
 #[tokio::test]
 async fn urgent_orders_pass_those_that_have_to_wait() {
     let later = Refused::Later {
@@ -232,7 +232,7 @@ async fn what_expired_while_it_waited_is_refused() {
     bench.end(0, 0).await;
 }
 
-/// The broker puts a message away that it got back too often, and tells nobody.
+/// The broker silently dead-letters a message that is requeued too often.
 #[tokio::test]
 async fn who_waits_until_the_broker_would_give_up_is_told() {
     let later = Refused::Later {

@@ -1,4 +1,4 @@
-//! A line to the broker that can be cut, and that can change bytes on their way there.
+//! A TCP proxy to the broker that can cut connections and alter the bytes sent to the broker.
 
 use std::sync::Arc;
 
@@ -7,13 +7,14 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 
 pub(crate) struct Proxy {
-    /// The broker's URL with this line's port.
+    /// The broker's URL with the proxy's port.
     pub(crate) url: String,
     cut: Arc<Notify>,
 }
 
 impl Proxy {
-    /// A line to the broker at `url`; each `from` becomes `to`, which has the same length, when it lies in one read.
+    /// Starts a proxy to `url`. It replaces `from` with `to`, which has the same length, if it
+    /// occurs within one read.
     pub(crate) async fn new(url: &str, from: &'static [u8], to: &'static [u8]) -> Self {
         assert_eq!(from.len(), to.len());
         let (rest, address) = url.rsplit_once('@').unwrap();
@@ -41,7 +42,7 @@ impl Proxy {
         }
     }
 
-    /// Cuts the connections there are now; the next may be made.
+    /// Cuts the current connections. New ones are still accepted.
     pub(crate) fn cut(&self) {
         self.cut.notify_waiters();
     }

@@ -1,4 +1,4 @@
-//! Replies that somebody waits for: they arrive although the line breaks, and at direct reply-to addresses.
+//! Tests that replies survive lost connections and reach direct reply-to addresses.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
         let to = to(&bench.replies, &n.to_string());
         assert!(publisher.tell(verdict_reply(&to, &verdict(id(n)))));
     };
-    // Before there is a connection, and around the loss of one.
+    // Send replies before the first connection and around a connection loss.
     tell(0);
     bench.reply().await;
     proxy.cut();
@@ -61,7 +61,7 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
     bench.end(0, 0).await;
 }
 
-/// RabbitMQ returns what is mandatory there, although it delivers it.
+/// RabbitMQ returns a mandatory message to a direct reply-to address even though it delivers it.
 #[tokio::test]
 async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
     let bench = Bench::new(Script::default()).await;
@@ -109,7 +109,8 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
     bench.end(0, 0).await;
 }
 
-/// Nobody can tell a producer whose reply queue is not its own. Operators see that it happens, and under which code.
+/// A producer with a forbidden reply queue cannot be notified. A metric shows operators these
+/// rejections by code.
 #[tokio::test]
 async fn who_hears_nothing_is_counted() {
     let recorder = PrometheusBuilder::new().build_recorder();
@@ -126,7 +127,7 @@ async fn who_hears_nothing_is_counted() {
         ),
         usual().with_reply_to("gavel.reply.somebody.a".into()),
         usual().with_reply_to(own.to_uppercase().into()),
-        // Without a user it is anonymous, and the queue somebody's.
+        // Without `user_id` the producer is anonymous and does not own the queue.
         BasicProperties::default()
             .with_content_type("application/json".into())
             .with_message_id("17".into())

@@ -1,4 +1,5 @@
-//! Requests on the admin socket that take long and may return an archive: both ends.
+//! The server and client for long-running requests on the admin socket, which may return an
+//! archive.
 //!
 //! The response is a series of frames: one byte for the kind, the length as four bytes in little
 //! endian, and the content. The last frame is the result.
@@ -25,7 +26,7 @@ const RESULT: u8 = b'R';
 const WRITE_TIMEOUT: Duration = Duration::from_secs(600);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// What `gavel admin` asks for.
+/// A long-running request from `gavel admin`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum LongRequest {
     Backup { data_only: bool },

@@ -1,8 +1,8 @@
 //! The memory budget that all request bodies of a process share.
 //!
 //! **Invariants:** a body is charged for bytes that have arrived, never for bytes that it
-//! announces. Its [`Reservation`] returns them when it is dropped. Nobody waits for the budget, so
-//! two bodies cannot block each other.
+//! announces. Its [`Reservation`] releases them when it is dropped. No request waits for the
+//! budget, so two bodies cannot deadlock.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,7 +1,8 @@
-//! Turns on the checks that a program has in the product whose API it came through.
+//! Enables the assertions that a program would have in the product whose API it was submitted
+//! through.
 //!
 //! Gavel compiles as contests do, with optimisation, which removes some assertions. The other
-//! products make debug builds, and trainers reward every program that ends well.
+//! products make debug builds, and RL trainers reward every program that exits successfully.
 
 use judging::drafts::SnippetBody;
 use judging::snippets::File;

@@ -1,4 +1,4 @@
-//! The code sandbox of Dify.
+//! The API of Dify's code sandbox.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::{Answer, Api, ApiError, Failure, Foreign, Routes, results};
 use crate::service::SnippetDraft;
 
-/// Dify waits for a minute.
+/// Less than Dify's own timeout of one minute.
 const PATIENCE: Duration = Duration::from_secs(50);
 
 pub(super) fn routes(all: &mut Routes) {
@@ -25,7 +25,7 @@ pub(super) fn failure(error: &ApiError) -> Failure {
     refused(error.status_code().as_u16(), error.message())
 }
 
-/// Dify shows the message only of an answer with 200.
+/// Dify displays an error message only if the HTTP status is 200.
 fn refused(code: u16, message: &str) -> Failure {
     let status = if [400, 413, 422, 500].contains(&code) {
         200

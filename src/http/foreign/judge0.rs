@@ -1,4 +1,4 @@
-//! Judge0 CE 1.13.1: its routes, who calls them, and its form of refusals.
+//! The Judge0 CE 1.13.1 API: routes, authentication and error format.
 
 mod about;
 mod creating;
@@ -49,7 +49,7 @@ pub(super) fn routes(all: &mut Routes) {
     });
 }
 
-/// A request of somebody who may call.
+/// An authenticated request.
 struct Call {
     foreign: web::Data<Foreign>,
     request: HttpRequest,
@@ -86,7 +86,8 @@ impl FromRequest for Call {
 }
 
 impl Call {
-    /// For what needs Judge0's second token: an admin's key, as `X-Auth-User` or as the first.
+    /// Requires an admin's API key in place of Judge0's authorisation token, in `X-Auth-User` or as
+    /// the authentication token.
     async fn authorized(mut self) -> Result<Self, Failure> {
         let forbidden = || Failure::new(403, Value::Null);
         if let Some(token) = token(&self.request, "X-Auth-User") {
@@ -112,7 +113,7 @@ impl Call {
         }
     }
 
-    /// Refuses what a setting has switched off.
+    /// Fails with the message `otherwise` if a setting is off.
     fn needs(&self, setting: &str, otherwise: &str) -> Result<(), Failure> {
         self.foreign
             .settings
@@ -149,7 +150,7 @@ impl Call {
     }
 }
 
-/// A token comes as a header or in the query.
+/// Reads a token from a header or the query.
 pub(super) fn token(request: &HttpRequest, name: &str) -> Option<String> {
     header(request, name).or_else(|| Params::of_query(request).text(name))
 }

@@ -1,4 +1,4 @@
-//! Piston 3.1.1: `/execute` and `/runtimes`, under each prefix that its clients have.
+//! The Piston 3.1.1 API: `/execute` and `/runtimes`, under each prefix that its clients use.
 
 mod request;
 mod runtimes;
@@ -15,7 +15,7 @@ use self::runtimes::Runtime;
 use super::{Answer, Api, ApiError, Failure, Foreign, Routes, results};
 use crate::service::SnippetDraft;
 
-/// Piston lets requests wait without limit; no client is still there after this.
+/// Piston has no queue timeout, but no client waits longer than this.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 pub(super) fn routes(all: &mut Routes) {
@@ -80,7 +80,7 @@ async fn execute(
         .await
         .map_err(|it| Api::Piston.failure(it))?;
     let ran =
-        ran.ok_or_else(|| Failure::new(503, json!({"message": "its turn did not come in time"})))?;
+        ran.ok_or_else(|| Failure::new(503, json!({"message": "timed out waiting in the queue"})))?;
     let run = ran
         .deciding()
         .map(run_stage)
@@ -93,7 +93,7 @@ async fn execute(
     Ok(HttpResponse::Ok().json(answer))
 }
 
-/// The exit code, none for a program that was killed; the status and the message of one that failed.
+/// The exit code (`None` if the program was killed), and the status and message of a failure.
 type End = (Option<i32>, Option<(&'static str, String)>);
 
 fn exited(code: i32) -> End {
@@ -136,7 +136,7 @@ fn run_stage(run: &RunReport) -> Value {
             )),
         ),
         (_, Exit::Code(code)) => exited(code),
-        // There a shell is around the program.
+        // Piston runs the program in a shell, which reports 128 plus the signal.
         (_, Exit::Signal(signal)) => exited(128 + signal),
     };
     stage(

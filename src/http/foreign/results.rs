@@ -1,17 +1,17 @@
-//! What all of these APIs read off a run that has ended.
+//! Extracts results from a finished run, for all compatible APIs.
 
 use judging::judgements::{CompileReport, RunReport};
 use judging::outputs::{STDERR, STDOUT};
 use sandboxes::languages::CompileFailure;
 
-/// Standard output and error, for APIs that know only texts.
+/// Returns stdout and stderr, converted lossily to UTF-8.
 pub(super) fn texts(run: &RunReport) -> [String; 2] {
     [STDOUT, STDERR].map(|name| {
         String::from_utf8_lossy(run.output(name).unwrap_or_default().content).into_owned()
     })
 }
 
-/// The compiler's exit code, `None` if its time was up; and its own words.
+/// Returns the compiler's exit code (`None` after a timeout) and its output.
 pub(super) fn compiler(report: &CompileReport) -> (Option<i32>, &str) {
     let (first, rest) = report
         .message

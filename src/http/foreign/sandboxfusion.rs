@@ -1,4 +1,5 @@
-//! SandboxFusion's `/run_code`. Trainers score any refusal but 504 as a wrong answer, so requests are held, and limits lowered.
+//! SandboxFusion's `/run_code`. RL trainers score any error but 504 as a wrong answer, so requests
+//! wait and limits are lowered instead of being rejected.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,10 +21,11 @@ use super::{Answer, Api, ApiError, Failure, Foreign, Routes, assertions, results
 use crate::service::{Ran, SnippetDraft};
 
 const API: Api = Api::SandboxFusion;
-/// Those that it has. Frameworks of tests and others that are no language here are a `SandboxError`.
+/// SandboxFusion's languages. Those that Gavel lacks, such as test frameworks, return
+/// `SandboxError`.
 const LANGUAGES: &str = "python cpp nodejs go go_test java php csharp bash typescript sql rust cuda lua R perl D_ut ruby scala julia pytest \
     junit kotlin_script jest verilog python_gpu lean swift racket";
-/// verl waits for both limits and ten seconds, and must have its 504 before.
+/// verl times out after both limits plus ten seconds, and must receive the 504 before that.
 const BEYOND_LIMITS: Duration = Duration::from_secs(8);
 
 pub(super) fn routes(all: &mut Routes) {
@@ -64,7 +66,7 @@ async fn run_code(
         .await
         .map_err(|it| API.failure(it))?;
     let ran =
-        ran.ok_or_else(|| Failure::new(504, json!({"detail": "its turn did not come in time"})))?;
+        ran.ok_or_else(|| Failure::new(504, json!({"detail": "timed out waiting in the queue"})))?;
     Ok(HttpResponse::Ok().json(answer(&ran, fetch)))
 }
 

@@ -1,4 +1,4 @@
-//! The workspaces and races that a session follows, and what it types into them.
+//! A session's subscriptions to workspaces and races, and its terminal input.
 
 use actix::{AsyncContext, SpawnHandle, StreamHandler};
 use actix_web_actors::ws::WebsocketContext;
@@ -72,8 +72,8 @@ impl Session {
             .values()
             .flat_map(|it| &it.keyboards)
             .find(|it| is_it(&it.0));
-        let (_, keyboard) = found.ok_or_else(|| ApiError::new(Code::NotFound, "this session follows no such terminal that it may type into: name a workspaceId, or a jobId and a tool"))?;
-        // A key that is held down repeats faster than other messages may come.
+        let (_, keyboard) = found.ok_or_else(|| ApiError::new(Code::NotFound, "no such writable terminal: subscribe first, and specify a workspaceId, or a jobId and a tool"))?;
+        // Key repeat is faster than the rate limit for other messages.
         self.allowance
             .give_back(if matches!(input, Input::Text(_)) {
                 0.99

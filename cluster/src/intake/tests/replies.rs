@@ -1,4 +1,4 @@
-//! Replies, held against their schemas.
+//! Checks replies against their schemas.
 
 use std::time::Duration;
 
@@ -56,7 +56,7 @@ pub(super) fn report() -> VerdictReport {
     }
 }
 
-/// Holds what is written against a schema: everything required is there, nothing is there that the schema does not name.
+/// Asserts that a value has all required fields of a schema and no undeclared ones.
 fn conforms(value: &Value, schema: &Value) {
     let Some(fields) = value.as_object() else {
         for item in value.as_array().into_iter().flatten() {

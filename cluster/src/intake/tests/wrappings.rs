@@ -1,4 +1,4 @@
-//! Requests inside calls of Celery and CloudEvents, and what Celery hears back.
+//! Tests requests in Celery and CloudEvents envelopes, and replies to Celery.
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use super::{bounds, good, hello, message, text};
 use crate::messages::ReplyForm;
 use judging::submissions::Priority;
 
-/// A call as `app.send_task` of Celery 5 writes it.
+/// Builds a task message as `app.send_task` of Celery 5 does.
 fn call(body: &Value) -> Incoming {
     let id = "7f0c9b52-7c6e-4b0e-8f6b-5a1d0c2e3f40";
     let headers = [
@@ -170,7 +170,7 @@ fn a_cloud_event_is_an_order() {
         changed("data", json!({})).unwrap_err().1.as_deref(),
         Some("#/data/problem")
     );
-    // a source is a hint: one that names nobody is no tenant
+    // The source is only a hint. It is ignored if it is not a valid tenant name.
     assert_eq!(
         changed("source", json!("/judge/front end"))
             .unwrap()

@@ -1,11 +1,11 @@
-//! What a server says of itself.
+//! Judge0's server information endpoints.
 
 use actix_web::web;
 use serde_json::{Map, Value, json};
 
 use super::Call;
 
-/// That of the API: the SDK chooses ids of languages by it.
+/// The emulated Judge0 version. The SDK chooses language ids by it.
 const VERSION: &str = "1.13.1";
 const OURS: &str = concat!("Gavel ", env!("CARGO_PKG_VERSION"));
 

@@ -1,4 +1,4 @@
-//! Making submissions: one, perhaps waited for, or a batch.
+//! Creates submissions, singly (optionally waiting for the result) or in a batch.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use super::validation::draft;
 use super::{Answer, Call, Failure, error, refused};
 use crate::service::SnippetDraft;
 
-/// After so long `wait=true` is answered with how far it has come.
+/// After this timeout, `wait=true` returns the current status.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// How long the rest of a batch is held when admission takes a part of it: clients expect all or nothing.
+/// How long the rest of a partly admitted batch is retried. Clients expect all or nothing.
 const FOR_THE_REST: Duration = Duration::from_secs(4);
 
 pub(super) async fn one(mut call: Call) -> Answer {
@@ -88,7 +88,7 @@ pub(super) async fn batch(mut call: Call) -> Answer {
     Err(of_all.unwrap_or_else(|| Failure::new(422, Value::Array(answers))))
 }
 
-/// Each tenant has a queue of that size.
+/// Enforces `max_queue_size` per tenant.
 fn check_room(call: &Call, more: usize) -> Result<(), Failure> {
     let fits = call.foreign.service().outstanding(&call.caller) + more
         <= call.foreign.settings.number("max_queue_size") as usize;

@@ -1,4 +1,5 @@
-//! A run as Judge0 shows a submission. Its SDK refuses any further field, so `test_cases` is only there for who has sent them.
+//! Renders a run as a Judge0 submission. The SDK rejects unknown fields, so `test_cases` appears
+//! only if the request had it.
 
 use std::time::Duration;
 
@@ -18,17 +19,17 @@ use crate::service::views::times;
 
 const USUAL: &str = "stdout time memory stderr token compile_output message status test_cases";
 const OF_RESULT: &str = "status_id created_at finished_at exit_code exit_signal wall_time";
-/// For these, what was handed in has to be read.
+/// Fields that require loading the original request.
 const OF_REQUEST: &str = "source_code language_id language stdin expected_output number_of_runs cpu_time_limit cpu_extra_time wall_time_limit \
     memory_limit stack_limit max_processes_and_or_threads enable_per_process_and_thread_time_limit enable_per_process_and_thread_memory_limit \
     max_file_size compiler_options command_line_arguments redirect_stderr_to_stdout callback_url additional_files enable_network";
 const OF_TEST_CASE: &str =
     "stdout stderr time wall_time memory exit_code exit_signal message status";
 
-/// How many unknown fields a refusal names.
+/// The maximum number of unknown fields named in an error.
 const MOST_NAMED: usize = 64;
 
-/// What a request wants to be shown.
+/// The fields and the encoding that a request asks for.
 pub(super) struct Wanted {
     names: Vec<&'static str>,
     pub(super) is_base64: bool,
@@ -65,7 +66,7 @@ impl Wanted {
         })
     }
 
-    /// `None` when something is no UTF-8 and base64 is off.
+    /// Returns `None` if a field is not UTF-8 and base64 is off.
     pub(super) async fn of(&self, call: &Call, ran: &Ran) -> Result<Option<Value>, Failure> {
         let (service, mut shown) = (call.foreign.service(), Shown::new(ran, self.is_base64));
         if OF_REQUEST.split(' ').any(|it| self.names.contains(&it)) {

@@ -1,4 +1,4 @@
-//! Judge0's ids of languages. All ids of one language lead to the toolchain that is installed here.
+//! Judge0's language ids. All ids of one language map to the installed toolchain.
 
 use actix_web::{HttpResponse, web};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::service::{Offered, Service};
 pub(super) const PLAIN_TEXT: u64 = 43;
 pub(super) const MULTI_FILE: u64 = 89;
 
-/// Its ids, our id, and the name with `@` for the version.
+/// Judge0's ids, Gavel's id, and the name with `@` for the version.
 const KNOWN: &[(&[u64], &str, &str)] = &[
     (&[MULTI_FILE], "project", "Multi-file program"),
     (&[44], "scripts", "Executable"),
@@ -79,12 +79,12 @@ impl Language {
         Some(Self { id, name, ours })
     }
 
-    /// The usual one for a language of ours.
+    /// Returns the default Judge0 language for a Gavel language.
     pub(super) fn of_ours(service: &Service, ours: &str) -> Option<Self> {
         Self::find(service, KNOWN.iter().find(|(_, own, _)| *own == ours)?.0[0])
     }
 
-    /// All, by name.
+    /// Returns all languages, sorted by name.
     pub(super) fn all(service: &Service) -> Vec<Self> {
         let mut all: Vec<_> = KNOWN
             .iter()

@@ -1,4 +1,5 @@
-//! Parameters as Rails reads them: of the body and the query together, and any value may be a text. Also base64 as Ruby has it.
+//! Parses parameters as Rails does: body and query are merged, and any value may be a string. Also
+//! implements Ruby's base64 behaviour.
 
 use actix_multipart::{Multipart, MultipartError};
 use actix_web::{HttpRequest, web};
@@ -12,7 +13,7 @@ use super::Foreign;
 use crate::http::bodies::{self, Body, Reservation};
 use crate::http::error::{ApiError, Code};
 
-/// Fields of a form or a query. Judge0 knows about thirty.
+/// The maximum number of fields in a form or query. Judge0 has about thirty.
 const MOST_FIELDS: usize = 1000;
 /// The memory of a field besides its name and value.
 const FIELD_BYTES: usize = 160;
@@ -38,7 +39,7 @@ impl Params {
         request: &HttpRequest,
         payload: web::Payload,
     ) -> Result<(Self, Option<Reservation>), ApiError> {
-        // Nothing watches over the body of a GET.
+        // The body of a GET has no timeout, so it is not read.
         if request.method().is_safe() {
             return Ok((Self::of_query(request), None));
         }
@@ -69,7 +70,7 @@ impl Params {
         )
     }
 
-    /// Any value but null, a list and an object.
+    /// Returns a scalar value as text. Returns `None` for null, lists and objects.
     pub(super) fn text(&self, name: &str) -> Option<String> {
         match self.0.get(name)? {
             Value::String(text) => Some(text.clone()),
@@ -78,7 +79,7 @@ impl Params {
         }
     }
 
-    /// The same, unless it is blank.
+    /// Like `text`, but returns `None` for a blank value.
     pub(super) fn present(&self, name: &str) -> Option<String> {
         self.text(name).filter(|it| !it.trim().is_empty())
     }
@@ -97,7 +98,8 @@ impl Params {
         })
     }
 
-    /// Takes out a list of objects. Of a longer one than `most` it takes one more.
+    /// Removes and returns a list of objects, truncated to `most + 1` so that callers can detect an
+    /// excess.
     pub(super) fn list(&mut self, name: &str, most: usize) -> Option<Vec<Self>> {
         let Value::Array(all) = self.0.remove(name)? else {
             return None;
@@ -165,7 +167,7 @@ impl Form {
         self.count += 1;
         self.decoded_bytes += name.len() + value.len();
         if self.count > MOST_FIELDS {
-            let message = format!("a form has at most {MOST_FIELDS} fields");
+            let message = format!("the form has more than {MOST_FIELDS} fields");
             return Err(ApiError::new(Code::BodyTooLarge, message));
         }
         if self.decoded_bytes > self.most {
@@ -184,7 +186,7 @@ impl Form {
     }
 }
 
-/// Never fails: what is no letter of base64 is passed over.
+/// Decodes base64 leniently, skipping invalid characters.
 fn decode(text: &str) -> Vec<u8> {
     const LENIENT: GeneralPurpose = GeneralPurpose::new(
         &base64::alphabet::STANDARD,
@@ -200,7 +202,7 @@ fn decode(text: &str) -> Vec<u8> {
     LENIENT.decode(letters).unwrap_or_default()
 }
 
-/// In lines of 60 letters, each with its end.
+/// Encodes base64 in lines of 60 characters, each ending in a newline.
 pub(super) fn encode(bytes: &[u8]) -> String {
     bytes
         .chunks(45)

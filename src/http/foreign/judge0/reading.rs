@@ -1,4 +1,4 @@
-//! Reading submissions: one, a batch, a page of all; and deleting one.
+//! Reads, lists and deletes submissions.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use super::statuses::Status;
 use super::{Answer, Call, Failure, error, header, not_found, refused};
 use crate::service::{Ran, Refusal};
 
-/// Submissions on one page; each may have megabytes.
+/// The maximum page size. Each submission can be megabytes in size.
 const PAGE: usize = 100;
-/// All of them together: a batch with outputs of the usual limit fits.
+/// The maximum response size. A batch with outputs at the default limit fits.
 const ANSWER_BYTES: usize = 64 << 20;
 
 pub(super) async fn one(call: Call, token: web::Path<String>) -> Answer {
@@ -126,7 +126,7 @@ async fn many(call: &Call, ids: Vec<Option<SubmissionId>>) -> Result<Vec<Value>,
         if bytes > ANSWER_BYTES {
             return Err(error(
                 400,
-                "the answer is too large, ask for fewer submissions or fields",
+                "the response is too large, ask for fewer submissions or fields",
             ));
         }
         all.push(one);

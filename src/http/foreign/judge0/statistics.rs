@@ -1,4 +1,5 @@
-//! `/statistics`: the runs that a caller sees, counted. That reads them all, so an answer is kept for ten minutes, as Judge0 keeps it.
+//! `/statistics`: counts the runs visible to the caller. This reads all of them, so the result is
+//! cached for ten minutes, as in Judge0.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -17,7 +18,8 @@ use crate::service::views::times;
 const KEPT_MS: i64 = 600_000;
 const DAY_MS: i64 = 86_400_000;
 
-/// The last answer for each caller, and when it was made. One is counted at a time.
+/// The cached response for each caller, with its creation time. The lock allows one computation at
+/// a time.
 #[derive(Default)]
 pub(in crate::http) struct Statistics(Mutex<HashMap<String, (Timestamp, Value)>>);
 

@@ -1,4 +1,4 @@
-//! Judge0's fourteen statuses, and the messages beside them.
+//! Judge0's fourteen statuses and their messages.
 
 use actix_web::web;
 use judging::evidence::{Exit, Stop};
@@ -28,12 +28,12 @@ const DESCRIPTIONS: [&str; 14] = [
     "Exec Format Error",
 ];
 
-/// 1 to 14.
+/// A status id, from 1 to 14.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Status(pub(super) usize);
 
 impl Status {
-    /// That of a submission as `run` shows it.
+    /// Returns the status of a submission according to `run`.
     pub(super) fn of(ran: &Ran, run: Option<&RunReport>) -> Self {
         let Some(report) = &ran.report else {
             return Self(if ran.status == shapes::Status::Queued {
@@ -56,7 +56,7 @@ impl Status {
         }
     }
 
-    /// As far as a verdict alone tells.
+    /// Returns the closest status when only the verdict is known.
     pub(super) fn of_verdict(verdict: Verdict) -> Self {
         Self(match verdict {
             Verdict::Ac => 3,

@@ -1,5 +1,5 @@
-//! From the parameters of a submission to a run, or to Judge0's messages for each field. The settings that hold are kept as the snippet's
-//! notes, in the form in which they are shown.
+//! Validates a submission's parameters and builds a run, or returns Judge0's messages for each
+//! field. The effective settings are stored in the snippet's notes, in their response format.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -56,7 +56,7 @@ pub(super) fn draft(
     assertions::enable(Api::Judge0, &mut body);
     body.snippet.notes = reading.notes;
     body.snippet.lower_to(foreign.service().ceilings());
-    // Clients check that a token is of version 4.
+    // Clients check that the token is a version 4 UUID.
     let id = SubmissionId(uuid::Builder::from_random_bytes(random_bytes()).into_uuid());
     Ok(SnippetDraft {
         id,
@@ -87,7 +87,7 @@ impl Reading<'_> {
             .map(|it| it.trim().parse().unwrap_or(0.0) as i64);
         let found = id.and_then(|id| Language::find(self.foreign.service(), id.try_into().ok()?));
         let shown = id.map(|it| it.to_string()).unwrap_or_default();
-        // Those of versions before 1.5.
+        // Ids 1 to 42 belong to Judge0 versions before 1.5.
         let is_archived = found
             .as_ref()
             .map_or(matches!(id, Some(1..=42)), |it| it.ours.is_none());
@@ -192,7 +192,7 @@ impl Reading<'_> {
 
     fn limits(&mut self) -> Limits {
         let settings = &self.foreign.settings;
-        // For isolate 0 is no limit.
+        // In isolate, 0 means no limit.
         let or = |value: f64, most: f64| if value > 0.0 { value } else { most };
         let wall = self.number("wall_time_limit", Some(1));
         let file_bytes = or(
@@ -213,7 +213,8 @@ impl Reading<'_> {
         }
     }
 
-    /// A number from `least` on, or above 0, up to its setting.
+    /// Reads a number that is at least `least` (or positive, if `None`) and at most its configured
+    /// maximum.
     fn number(&mut self, field: &'static str, least: Option<u32>) -> f64 {
         let (settings, most) = (&self.foreign.settings, format!("max_{field}"));
         let value = self
@@ -252,7 +253,7 @@ impl Reading<'_> {
         value
     }
 
-    /// Split as a shell would split them; none sees them.
+    /// Splits a value into words by shell rules, without running a shell.
     fn words(&mut self, field: &'static str) -> Vec<String> {
         let Some(text) = self.params.text(field) else {
             return Vec::new();

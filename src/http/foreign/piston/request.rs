@@ -1,4 +1,4 @@
-//! The body of `/execute`, with Piston's sentences for what is wrong.
+//! Parses the body of `/execute`, with Piston's error messages.
 
 use std::time::Duration;
 
@@ -84,8 +84,9 @@ fn file((index, json): (usize, &Value)) -> Result<File, Failure> {
     ))
 }
 
-/// The first text is the program whatever it is called, and compilers need extensions. Where a program starts in a file, the others are
-/// found from there.
+/// Adds the file extensions that compilers need. The first text file is the program, whatever its
+/// name. If the language starts from a file, the other files keep their names so that imports find
+/// them.
 fn name_sources(files: &mut [File], language: &Language) -> Result<(), Failure> {
     let usual = &language.source.default;
     let extension = usual.rsplit('.').next().unwrap_or_default();

@@ -1,11 +1,12 @@
-//! Our languages under Piston's names and versions.
+//! Maps Gavel's languages to Piston's names and versions.
 
 use semver::{Version, VersionReq};
 use serde::Serialize;
 
 use crate::service::{Offered, Service};
 
-/// Our id; the version of Piston's public server, which clients have in their code; its name and its aliases.
+/// Gavel's id, the version on Piston's public server (which clients hard-code), and Piston's name
+/// and aliases.
 const KNOWN: [(&str, &str, &str); 18] = [
     ("python3", "3.10.0", "python py python3 py3"),
     (
@@ -66,7 +67,8 @@ impl Runtime {
         }
     }
 
-    /// The one of a name, if its version or that of the public server is in a range as npm writes it.
+    /// Finds a runtime by name, if its version or that of the public server matches the npm-style
+    /// `range`.
     pub(super) fn find(service: &Service, name: &str, range: &str) -> Option<Self> {
         let known = KNOWN
             .iter()
@@ -86,7 +88,7 @@ impl Runtime {
 
 fn is_in(version: &Version, range: &str) -> bool {
     let holds = |bound: &str| {
-        // For cargo a bare version means later ones, too.
+        // In Cargo's syntax a bare version also matches later ones.
         let sign = if bound.starts_with(|it: char| it.is_ascii_digit()) {
             "="
         } else {
