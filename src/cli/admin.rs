@@ -1,4 +1,5 @@
-//! `gavel admin`: what operators do that is no part of serving. Secrets come from files, never from arguments, which everybody may read.
+//! `gavel admin`: administration commands. Secrets are read from files, never from arguments, which
+//! other users can see.
 
 mod archive_file;
 mod backup;
@@ -22,7 +23,7 @@ use crate::service::access::admin_requests::AdminRequest;
 use crate::service::access::keys::NewKey;
 use crate::service::access::tenants::TenantView;
 
-/// What to do.
+/// Arguments of `gavel admin`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -31,7 +32,7 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Makes the first operator: from then on everybody has to prove who it is
+    /// Creates the first operator account and turns on authentication
     Init {
         /// The operator's name
         #[arg(default_value = "admin")]
@@ -41,13 +42,13 @@ enum Command {
         #[command(flatten)]
         place: Place,
     },
-    /// Tenants: platforms or contests, which see nothing of each other
+    /// Manages tenants: platforms or contests that are isolated from each other
     Tenant(At<Tenant>),
-    /// Accounts of people
+    /// Manages user accounts
     User(At<User>),
-    /// API keys
+    /// Manages API keys
     Key(At<Key>),
-    /// Sets a new password; the account's sessions end
+    /// Sets a new password and ends the account's sessions
     Password {
         /// NAME or TENANT/NAME
         login: String,
@@ -56,7 +57,7 @@ enum Command {
         #[command(flatten)]
         place: Place,
     },
-    /// Messages of other services that could not become submissions
+    /// Lists or replays AMQP messages that were rejected as invalid submissions
     Invalid {
         #[command(subcommand)]
         command: invalid::Invalid,
@@ -82,36 +83,36 @@ struct At<C: clap::Subcommand> {
 #[derive(clap::Args)]
 #[group(skip)]
 struct Password {
-    /// A file with the password, or - for standard input [default: one is made and printed]
+    /// A file with the password, or - for standard input [default: generate and print one]
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
 }
 
 #[derive(clap::Subcommand)]
 enum Tenant {
-    /// Lists them
+    /// Lists tenants
     List,
-    /// Makes one
+    /// Creates a tenant
     #[command(alias = "create")]
     Add(TenantView),
-    /// Says anew which users of the broker are its own
+    /// Replaces the list of RabbitMQ users that belong to a tenant
     Set(TenantView),
-    /// Removes one that has no account and no key; its name stays taken
+    /// Removes a tenant that has no accounts or keys; its name cannot be reused
     Remove { name: String },
-    /// Gives it what was stored before the first account
+    /// Assigns the data stored before the first account was created to a tenant
     Adopt { name: String },
 }
 
 #[derive(clap::Subcommand)]
 enum User {
-    /// Lists them
+    /// Lists accounts
     List,
-    /// Makes one
+    /// Creates an account
     #[command(alias = "create")]
     Add {
         /// NAME or TENANT/NAME
         name: String,
-        /// Its tenant [default: operator]
+        /// The account's tenant [default: operator]
         #[arg(long)]
         tenant: Option<String>,
         #[command(flatten)]
@@ -119,22 +120,23 @@ enum User {
         #[command(flatten)]
         password: Password,
     },
-    /// Makes all accounts of a list, and prints them with their passwords as CSV
+    /// Creates accounts from a file and prints them with their passwords as CSV
     Import {
-        /// CSV with a heading, or YAML: name, and optionally tenant, role, team, judge_of, password
+        /// CSV with a header row, or YAML: name, and optionally tenant, role, team, judge_of,
+        /// password
         file: PathBuf,
-        /// The tenant of those that name none [default: operator]
+        /// The tenant for accounts that do not specify one [default: operator]
         #[arg(long)]
         tenant: Option<String>,
     },
-    /// Changes what one may
+    /// Changes an account's permissions
     Set {
         /// NAME or TENANT/NAME
         login: String,
         #[command(flatten)]
         rights: NewRights,
     },
-    /// Removes one with its keys
+    /// Removes an account and its API keys
     Remove {
         /// NAME or TENANT/NAME
         login: String,
@@ -143,26 +145,27 @@ enum User {
 
 #[derive(clap::Subcommand)]
 enum Key {
-    /// Lists them
+    /// Lists API keys
     List,
-    /// Makes one and prints its token, once
+    /// Creates an API key and prints its token, which cannot be shown again
     #[command(alias = "create")]
     Add {
         #[command(flatten)]
         new: Box<NewKey>,
-        /// A file with a token that a site uses already, or - for standard input
+        /// A file with an existing token to use, or - for standard input
         #[arg(long, value_name = "FILE")]
         token_file: Option<PathBuf>,
     },
-    /// Revokes one by its id
+    /// Revokes an API key by its id
     #[command(alias = "remove")]
     Revoke { id: String },
 }
 
-/// Does it.
+/// Runs the admin subcommand.
 ///
 /// # Errors
-/// When the configuration is wrong, the server or the broker cannot be reached, or it is refused.
+/// When the configuration is invalid, the server or the broker is unreachable, or the request is
+/// rejected.
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let (place, request) = match args.command {
         Command::Invalid { command } => return invalid::run(&command),

@@ -1,4 +1,4 @@
-//! `gavel app`: a prompt or a folder becomes an app, and its address is printed.
+//! `gavel app`: creates an app from a prompt or a folder and prints its URL.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -16,20 +16,20 @@ use crate::service::views::workspaces::WorkspaceView;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// What it should be; or a folder, of which hidden files and links are left out
+    /// A description of the app, or a folder to upload (hidden files and links are skipped)
     #[arg(value_name = "PROMPT|FOLDER")]
     wish: String,
-    /// What makes and serves it
+    /// The workspace profile that builds and serves the app
     #[arg(long, default_value = "static-site")]
     profile: String,
-    /// How long it lives [default: as its profile says]
+    /// Lifetime of the app [default: set by the profile]
     #[arg(long, value_parser = parse_span)]
     ttl: Option<Span>,
     #[command(flatten)]
     server: ServerArgs,
 }
 
-/// The exit code is 1 where it ended before it was ready.
+/// Creates the app. The exit code is 1 if its workspace ends before the app is ready.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (api, folder) = (args.server.api()?, Path::new(&args.wish));
     let mut body = json!({"profile": args.profile, "ttl": args.ttl});
@@ -66,7 +66,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     }
     let Some(url) = view.url else {
         anstream::eprintln!(
-            "gavel: {}; what it wrote: gavel workspace attach {}",
+            "gavel: {}; to see its output: gavel workspace attach {}",
             view.message.unwrap_or_default(),
             view.id
         );
@@ -81,7 +81,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Hidden files hold histories and keys, and everything here may be served.
+/// Reads a folder recursively. Hidden files are skipped because they can contain version history
+/// and keys, and every uploaded file may be served.
 fn read(folder: &Path, below: &str, room: &mut u64) -> anyhow::Result<Vec<NewFile>> {
     let mut files = Vec::new();
     for entry in folder.read_dir()? {
@@ -91,7 +92,7 @@ fn read(folder: &Path, below: &str, room: &mut u64) -> anyhow::Result<Vec<NewFil
             entry.metadata()?,
         );
         if name[below.len()..].starts_with('.') || !about.is_dir() && !about.is_file() {
-            anstream::eprintln!("left out: {name}");
+            anstream::eprintln!("skipped: {name}");
         } else if about.is_dir() {
             files.extend(read(&entry.path(), &format!("{name}/"), room)?);
         } else {

@@ -1,21 +1,22 @@
-//! `gavel bench`: the flags. What is measured is in the crate `benches`.
+//! Flags of `gavel bench`. The benchmarks are in the `benches` crate.
 
 use std::process::ExitCode;
 
 use super::machines;
 
-/// Which bench.
+/// Arguments of `gavel bench`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Its name; `list` names them all, `all` runs them all
+    /// The benchmark to run; `list` lists them all and `all` runs them all
     name: String,
-    /// One JSON object per case
+    /// Prints one JSON object per case
     #[arg(long)]
     json: bool,
-    /// A tenth of the length: shows that a bench works, its numbers are rough
+    /// Runs for a tenth of the usual time; the results are only approximate
     #[arg(long)]
     quick: bool,
-    /// Only this part: of `cluster` latency, throughput, urgency, judgehosts or replay; of `first` a language
+    /// Runs one part: latency, throughput, urgency, judgehosts or replay for `cluster`; a language
+    /// for `first`
     #[arg(long)]
     part: Option<String>,
     /// The broker for `cluster`: amqp://user:password@host:5672/
@@ -28,10 +29,10 @@ pub(crate) struct Args {
     amqp: Option<String>,
 }
 
-/// Runs it.
+/// Runs the benchmark.
 ///
 /// # Errors
-/// When there is no such bench, or it fails.
+/// When the benchmark is unknown or fails.
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     benches::run(&benches::Options {
         name: args.name,

@@ -1,4 +1,5 @@
-//! The live scoreboard in a terminal: drawn over itself when it moves; one line per change where nobody can look back up.
+//! The live scoreboard. On a terminal it is redrawn in place; otherwise each change prints one
+//! line.
 
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
@@ -12,7 +13,7 @@ use serde_json::Value;
 use super::table::{fitted, plain};
 use crate::service::views::standings::ScoreboardMessage;
 
-/// A scoreboard as this client knows it.
+/// The client's copy of a scoreboard.
 pub(crate) struct Board {
     title: String,
     notice: Option<String>,
@@ -23,7 +24,7 @@ pub(crate) struct Board {
 }
 
 impl Board {
-    /// Empty until the first snapshot.
+    /// Creates a board that is empty until the first snapshot arrives.
     pub(crate) fn new() -> Self {
         Self {
             title: String::new(),
@@ -35,13 +36,13 @@ impl Board {
         }
     }
 
-    /// Takes a snapshot or a delta.
+    /// Applies a snapshot or a delta.
     ///
     /// # Errors
     /// When the payload is neither.
     pub(crate) fn apply(&mut self, payload: &Value) -> anyhow::Result<()> {
         let message: ScoreboardMessage = serde_json::from_value(payload.clone())
-            .context("the server's scoreboard is not understood")?;
+            .context("failed to parse the server's scoreboard")?;
         self.changed.clear();
         let rows = match message {
             ScoreboardMessage::Snapshot { standings } => {
@@ -75,10 +76,11 @@ impl Board {
         rows
     }
 
-    /// Shows it on standard output.
+    /// Prints the board to standard output.
     pub(crate) fn draw(&self) {
         if self.live {
-            // home, clear: the terminal keeps one board, not a scroll of them
+            // Move the cursor home and clear the screen, so that the new board replaces the old
+            // one.
             anstream::println!("\u{1b}[H\u{1b}[2J{}\n{}", self.heading(), self.table());
             return;
         }
@@ -139,7 +141,8 @@ impl Board {
     }
 }
 
-/// `+2/45`: solved at minute 45 with two tries; `-3`: three in vain; `?`: pending.
+/// Formats a cell. `+2/45` is solved at minute 45 after two attempts, `-3` is three failed
+/// attempts, and `?` is pending.
 fn cell_text(cell: &Tries) -> String {
     match (cell.solved, cell.num_pending, cell.num_judged) {
         (true, _, tries) => format!("+{tries}/{}", cell.time.unwrap_or_default()),

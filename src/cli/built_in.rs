@@ -1,8 +1,10 @@
-//! The problems inside the program and a contest of them, for who has none yet: a server has them while neither its configuration nor the
-//! usual directories say anything else, and commands take their ids in place of a path.
+//! Example problems and a demo contest embedded in the binary. A server uses them if no problem
+//! directory is configured and the default one does not exist. Commands accept their ids in place
+//! of a path.
 //!
-//! **Invariant**: packages are judged from files, so they are written out before they are read. The directory where a server keeps them
-//! is named by the hash of all that is in it: no version of the program reads what another one wrote.
+//! **Invariant**: judging reads packages from files, so they are extracted first. A server extracts
+//! them into a directory named after their content hash, so it never reads different files that
+//! another version wrote.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -16,7 +18,7 @@ use rust_embed::{EmbeddedFile, RustEmbed};
 
 use crate::config::model::Paths;
 
-/// Three of the bundled packages by the paths of their files: pass-fail, interactive, multi-pass.
+/// The files of three bundled packages, by path: one pass-fail, one interactive and one multi-pass.
 struct Packages;
 
 #[derive(RustEmbed)]
@@ -46,17 +48,16 @@ impl Packages {
     }
 }
 
-/// The contest.
 const CONTEST: &str = include_str!("built_in/demo.yaml");
 
-/// The directory they are written to, below that of a server's data or of a command's scratch.
+/// The extraction directory, inside a server's data directory or a command's temporary directory.
 const DIRECTORY: &str = "built-in";
 
-/// Puts the built-in problems in the place of the usual directory, and their contest in the place of the usual contests, where these are
-/// missing and nobody named others. Says so.
+/// Uses the built-in problems and contest in place of default directories that do not exist, and
+/// logs that it does.
 ///
 /// # Errors
-/// When they cannot be written below the data directory.
+/// When they cannot be written to the data directory.
 pub(crate) fn stand_in(paths: &mut Paths) -> anyhow::Result<()> {
     let usual = Paths::default();
     let no_contests = is_open(&paths.contests, &usual.contests);
@@ -79,27 +80,29 @@ pub(crate) fn stand_in(paths: &mut Paths) -> anyhow::Result<()> {
         paths.contests = vec![root.join("contests")];
     }
     tracing::info!(
-        "serving the built-in problems {}; paths.problems in the configuration, or --problems, names a directory of your own",
+        "serving the built-in problems {}; set paths.problems or --problems to use your own",
         listed()
     );
     Ok(())
 }
 
-/// Forgets the usual directory of problems where it is missing: a judgehost gets them from gateways.
+/// Drops the default problem directory if it does not exist. A judgehost fetches problems from
+/// gateways.
 pub(crate) fn do_without(paths: &mut Paths) {
     if is_open(&paths.problems, &Paths::default().problems) {
         paths.problems.clear();
     }
 }
 
-/// Whether nobody says where something lies: the key has its default, and there is no such directory.
+/// Whether a setting has its default value and the default directory does not exist.
 fn is_open(given: &[PathBuf], usual: &[PathBuf]) -> bool {
     let missing = |path: &PathBuf| matches!(path.try_exists(), Ok(false));
     given == usual && usual.iter().all(missing)
 }
 
-/// What a PROBLEM of the command line stands for: itself when there is such a path, else the built-in problem of this id, which is written
-/// below `scratch`. Any other name is left as it is; [`why_no_package`] says what is wrong with it.
+/// Resolves a PROBLEM argument. An existing path takes precedence. The id of a built-in problem is
+/// extracted into `scratch`. Any other name is returned unchanged, and [`why_no_package`] explains
+/// the error.
 ///
 /// # Errors
 /// When the problem cannot be written.
@@ -113,7 +116,7 @@ pub(crate) fn resolve(problem: &Path, scratch: &Path) -> anyhow::Result<PathBuf>
     Ok(root)
 }
 
-/// Why a PROBLEM of the command line is no package, as the end of a sentence.
+/// Explains why a PROBLEM argument is not a package, as a sentence fragment.
 pub(crate) fn why_no_package(problem: &Path) -> String {
     if !problem.exists() {
         format!(
@@ -121,7 +124,7 @@ pub(crate) fn why_no_package(problem: &Path) -> String {
             listed()
         )
     } else if id(problem).is_some() {
-        "it has no problem.yaml, and it stands before the built-in problem of this name".to_owned()
+        "it has no problem.yaml, and it hides the built-in problem of this name".to_owned()
     } else if problem.is_file() {
         "it is a file; name the directory of a package, and unpack an archive first".to_owned()
     } else {
@@ -129,7 +132,7 @@ pub(crate) fn why_no_package(problem: &Path) -> String {
     }
 }
 
-/// The id of a built-in problem, when this is one.
+/// Returns the id if `problem` names a built-in problem.
 fn id(problem: &Path) -> Option<String> {
     ids().into_iter().find(|id| Path::new(id) == problem)
 }
@@ -145,7 +148,7 @@ fn listed() -> String {
     Vec::from_iter(ids()).join(", ")
 }
 
-/// A name for exactly these files.
+/// Hashes the names and contents of all built-in files.
 fn name_of_all() -> String {
     let mut all = CONTEST.as_bytes().to_vec();
     for path in BTreeSet::from_iter(Packages::iter()) {
@@ -178,7 +181,8 @@ fn write_package(id: &str, root: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes a file unless it is there as it should be. Whole or not at all, for another server may be starting here, too.
+/// Writes a file unless it already has this content. The write is atomic because another server may
+/// be starting in the same directory.
 fn write(path: &Path, content: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|there| there == content) {
         return Ok(());
@@ -241,7 +245,7 @@ mod tests {
         check("hello", &dir.path().join("built-in/hello"));
         check("./hello", Path::new("./hello"));
         check("nowhere", Path::new("nowhere"));
-        // Tests run where the manifest is.
+        // Tests run in the directory of `Cargo.toml`.
         check("src", Path::new("src"));
         assert!(why_no_package(Path::new("nowhere")).ends_with("coins, hello, pebbles"));
     }
@@ -256,7 +260,7 @@ mod tests {
             stand_in(&mut paths).unwrap();
             assert_eq!(paths, given);
         };
-        // This checkout has them.
+        // The default directories exist in the repository.
         check(|_| ());
         check(|paths| paths.problems = Vec::new());
         check(|paths| paths.problems = vec!["nowhere".into()]);

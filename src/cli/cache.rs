@@ -3,15 +3,15 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-/// Where compiled programs and measured limits are kept from one call to the next. Only one process uses it at a time; others
-/// go without.
+/// Keeps compiled programs and measured time limits between invocations. Only one process can use
+/// the directory at a time; the others run without a persistent cache.
 pub(super) struct Cache {
     path: PathBuf,
     _lock: Option<File>,
 }
 
 impl Cache {
-    /// Takes the directory given, else the usual one; `scratch` when another process has it.
+    /// Locks the given or default directory. Falls back to `scratch` if it cannot be locked.
     pub(super) fn open(given: Option<&Path>, scratch: &Path) -> Self {
         let usual = || {
             let base = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
@@ -32,7 +32,6 @@ impl Cache {
         }
     }
 
-    /// The directory.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }

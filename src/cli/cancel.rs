@@ -1,4 +1,4 @@
-//! `gavel cancel`: ends a submission that waits or runs.
+//! `gavel cancel`: cancels a queued or running submission.
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use super::submit::ServerArgs;
 
 use crate::service::{Refusal, submission_id};
 
-/// What to cancel.
+/// Arguments of `gavel cancel`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// A submission's id
@@ -18,10 +18,10 @@ pub(crate) struct Args {
     server: ServerArgs,
 }
 
-/// Cancels; the exit code is 0 when it is cancelled, and 1 when its verdict came first.
+/// Cancels the submission. The exit code is 0 on success and 1 if it already has a verdict.
 ///
 /// # Errors
-/// When the server cannot be reached, or refuses for another reason.
+/// When the server is unreachable or rejects the request for another reason.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.in_a_line()))?;
     let api = args.server.api()?;

@@ -1,5 +1,5 @@
-//! Which subcommands there are, and what their exit codes mean: 0 done, 2 our own failure, anything else is the
-//! subcommand's to say.
+//! The subcommands and their exit codes. 0 is success and 2 is a failure of Gavel itself.
+//! Subcommands define further codes.
 
 use std::process::ExitCode;
 
@@ -13,12 +13,13 @@ use super::{
 };
 use crate::system::Role;
 
-/// Exit code of a failure of ours, bad usage included.
+/// Exit code for usage errors and failures of Gavel itself.
 pub(crate) const OWN_FAILURE: u8 = 2;
-/// Exit code when the data directory is damaged or incomplete (`EX_DATAERR`): a restart cannot help.
+/// Exit code when the data directory is damaged or incomplete (`EX_DATAERR`): a restart cannot
+/// help.
 const DAMAGED_DATA: u8 = 65;
 
-/// A judge: runs programs behind walls against testcases and answers with a verdict.
+/// An online judge: runs programs in sandboxes against testcases and returns a verdict.
 #[derive(Parser)]
 #[command(name = "gavel", version, propagate_version = true)]
 struct Gavel {
@@ -28,44 +29,44 @@ struct Gavel {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Runs everything in one process: HTTP, actors, sandboxes, queue and store.
+    /// Runs a complete server in one process: HTTP API, queue, sandboxes and store
     Serve(serve::Args),
-    /// Takes submissions in for a cluster and shows their verdicts; judgehosts judge
+    /// Runs a cluster gateway, which accepts submissions and serves their verdicts
     Gateway(serve::Args),
-    /// Judges for a cluster
+    /// Runs a cluster judgehost, which judges submissions
     Judgehost(serve::Args),
     /// Manages accounts and keys, and backs up, restores, checks and recovers data
     Admin(admin::Args),
     /// Judges source files on this machine and prints a table
     Judge(judge::Args),
-    /// Holds every jury submission of problem packages against the verdict it promises
+    /// Checks that the jury submissions of problem packages get their expected verdicts
     Verify(verify::Args),
-    /// Lists what deviates from the letter of the problem package format
+    /// Lists deviations from the problem package format
     Lint(lint::Args),
-    /// Posts source files to a server
+    /// Submits source files to a server
     Submit(submit::Args),
-    /// Has a server run a program on standard input, and prints what it wrote
+    /// Runs a program on a server with your standard input and prints its output
     Run(run::Args),
-    /// Follows a submission to its verdict, or a contest's scoreboard
+    /// Follows a submission until its verdict, or shows a contest's live scoreboard
     Watch(watch::Args),
-    /// Cancels a submission that waits or runs
+    /// Cancels a queued or running submission
     Cancel(cancel::Args),
-    /// Lets teams play the demo contest of a running server
+    /// Simulates teams in the demo contest of a running server
     Demo(demo::Args),
-    /// Sandboxes with a terminal, on a server
+    /// Manages workspaces: sandboxes on a server with an interactive terminal
     #[command(subcommand)]
     Workspace(workspace::Args),
-    /// Lets builders race on a repository
+    /// Builds a repository with several profiles at the same time and compares them
     Race(race::Args),
-    /// Makes an app of a prompt or a folder, and prints its address
+    /// Creates an app from a prompt or a folder and prints its URL
     App(app::Args),
-    /// Examines this machine: what is there, what is missing, and the command that mends it
+    /// Checks this machine for missing requirements and suggests fixes
     Doctor(doctor::Args),
     /// The default output validator: compares standard input with an answer; exits with 42 or 43
     ValidateOutput(validate_output::Args),
-    /// Measures a part of the program against the bare cost of what it must do
+    /// Benchmarks a part of Gavel against a baseline
     Bench(bench::Args),
-    /// Writes man pages and completions of shells below a `share` directory
+    /// Writes man pages and shell completions into a `share` directory
     #[command(hide = true)]
     Manual(manual::Args),
 }

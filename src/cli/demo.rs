@@ -1,4 +1,4 @@
-//! `gavel demo`: teams play a contest of a running server, with the jury's submissions and over the public API.
+//! `gavel demo`: simulates teams in a contest by sending jury submissions through the public API.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -13,18 +13,18 @@ use crate::client::api::{Api, NewSubmission, Posted};
 use crate::config::units::{Span, parse_span};
 use crate::service::views::standings::StandingsView;
 
-/// A team gives a problem up after so many tries.
+/// Maximum number of attempts per team and problem.
 const TRIES: u32 = 4;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The contest
+    /// The contest's id
     #[arg(long, default_value = "demo")]
     contest: String,
-    /// The team that is left to you
+    /// The team that is not simulated, so that you can play as it
     #[arg(long, default_value = "otters")]
     team: String,
-    /// Directory with the contest's packages, besides the built-in ones
+    /// Directory with the contest's problem packages, in addition to the built-in ones
     #[arg(long, value_name = "DIR", default_value = "testdata/problems")]
     problems: PathBuf,
     /// Time between two submissions
@@ -34,10 +34,10 @@ pub(crate) struct Args {
     server: ServerArgs,
 }
 
-/// A file, its language, and whether it is right.
+/// A source file, its language, and whether it is a correct solution.
 type Program = (PathBuf, String, bool);
 
-/// Plays until the teams have nothing left to try.
+/// Submits until every team has solved or given up on every problem.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (api, scratch) = (args.server.api()?, tempfile::tempdir()?);
     let board = || {
@@ -63,7 +63,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         args.problems.display()
     );
     anstream::println!(
-        "Open {}/contests/{} and play as {}; Ctrl-C ends the others.",
+        "Open {}/contests/{} and play as {}; Ctrl-C stops the simulated teams.",
         args.server.url.trim_end_matches('/'),
         args.contest,
         args.team
@@ -111,7 +111,8 @@ fn any<T>(all: impl IntoIterator<Item = T>) -> Option<T> {
     all.into_iter().min_by_key(|_| Uuid::new_v4())
 }
 
-/// The jury's submissions of one file, in the languages that compile quickly and are not off at the server.
+/// Finds the single-file jury submissions in languages that compile quickly and are available on
+/// the server.
 fn programs_of(root: &Path, api: &Api) -> anyhow::Result<Vec<Program>> {
     let offered: serde_json::Value = api.get("/api/v1/languages")?.unwrap_or_default();
     let works = |id: &str| {

@@ -1,4 +1,4 @@
-//! `gavel judge`: judges files on this machine through the same actors as a server, with a store that is gone afterwards.
+//! `gavel judge`: judges files locally, using the same actors as a server and a temporary store.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -27,41 +27,41 @@ use crate::process::logging;
 use crate::service::{Caller, Draft, off_here};
 use crate::system::{Launch, Role, System};
 
-/// What to judge.
+/// Arguments of `gavel judge`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Directory of a problem package, or the id of a built-in problem: hello
+    /// Directory of a problem package, or the id of a built-in problem such as hello
     problem: PathBuf,
     /// Source files
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The language, by id or alias [default: by the files' extensions]
+    /// Language id or alias [default: detected from the file extensions]
     #[arg(long, short)]
     language: Option<String>,
-    /// Main file or main class, where the language needs one named
+    /// Main file or main class, if the language needs one
     #[arg(long)]
     entry_point: Option<String>,
-    /// Records what is said in an interactive problem, testcase by testcase, and prints it
+    /// Prints the interaction transcript of each testcase of an interactive problem
     #[arg(long)]
     transcript: bool,
     /// Prints one JSON object and nothing else
     #[arg(long)]
     json: bool,
-    /// The wall around the program [default: native]
+    /// The sandbox backend [default: native]
     #[arg(long, value_enum)]
     wall: Option<WallKind>,
-    /// CPU limit of a run, instead of the problem's: 1s, 2500ms
+    /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
-    /// Directory that keeps compiled programs and measured time limits [default: a cache directory of yours]
+    /// Cache directory for compiled programs and measured time limits [default: ~/.cache/gavel]
     #[arg(long, value_name = "DIR")]
     cache: Option<PathBuf>,
-    /// Directory outside of the package that its symbolic links may lead to; may be repeated
+    /// Directory outside the package that its symbolic links may point to; may be repeated
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
 }
 
-/// What `--json` prints.
+/// The output of `--json`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Judged {
@@ -69,7 +69,8 @@ struct Judged {
     score: Option<f64>,
     language: String,
     language_version: Option<String>,
-    /// The pool and the wall that ran it, why no other, and how much longer programs take there.
+    /// The pool that ran the submission. The next fields are its sandbox backend, the reason for a
+    /// fallback, and the factor applied to time limits.
     pool: Option<String>,
     wall: Option<String>,
     fallback: Option<String>,
@@ -83,10 +84,10 @@ struct Judged {
     runs: Vec<RunView>,
 }
 
-/// Judges; the exit code is 0 for AC, 1 for another verdict, 2 when no verdict was reached.
+/// Judges the files. The exit code is 0 for AC, 1 for another verdict and 2 if judging failed.
 ///
 /// # Errors
-/// When a file cannot be read, the package breaks a rule, or the wall does not stand.
+/// When a file cannot be read, the package is invalid, or the sandbox backend fails to start.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let log = Log {
         format: LogFormat::Human,
@@ -98,7 +99,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .iter()
         .map(|path| read(path))
         .collect::<anyhow::Result<Vec<_>>>()?;
-    let scratch = tempfile::tempdir().context("failed to make a temporary directory")?;
+    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
     let problem = built_in::resolve(&args.problem, scratch.path())?;
     if !is_package(&problem) {
         bail!(
@@ -122,7 +123,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(exit_code(&done))
 }
 
-/// Prints what was said in each testcase.
+/// Prints the interaction transcript of each testcase.
 fn transcripts(done: &SubmissionView) {
     for run in &done.runs {
         let said = run
@@ -203,7 +204,7 @@ async fn through(
         .first()
         .map(|package| package.id.clone());
     let problem =
-        problem.with_context(|| format!("{} holds no problem", args.problem.display()))?;
+        problem.with_context(|| format!("{} contains no problem", args.problem.display()))?;
     let draft = draft(system, args, files, problem)?;
     let id = draft.id;
     let options = JudgingOptions {
@@ -225,18 +226,18 @@ async fn through(
     };
     tokio::select! {
         judged = service.verdict(&caller, id, step) => drop(judged?),
-        () = system.gave_up() => bail!("judging failed; the log says why"),
+        () = system.gave_up() => bail!("judging failed; see the log for details"),
     }
     progress.finish();
     let done = service.read(&caller, id).await?;
-    let done = done.whole().context("the verdict is not shown whole")?;
+    let done = done.whole().context("the full result is not available")?;
     if let Some(refusal) = off_here(&system.judges().pools, &done.language) {
         anstream::eprintln!("gavel: {}", refusal.in_a_line());
     }
     Ok(done)
 }
 
-/// The files as those see them who tell languages apart.
+/// Converts the files for language detection.
 fn sources(files: &[SourceFile]) -> Vec<sandboxes::languages::SourceFile> {
     let source = |file: &SourceFile| {
         let content = judging::text::for_compilers(file.content.clone());
@@ -266,7 +267,7 @@ fn draft(
             let detected = catalogue.detect_submission(&sources(&files));
             let unknown = || {
                 format!(
-                    "{}: no language is known by this name or content; say --language",
+                    "{}: cannot detect the language from the file name or content; pass --language",
                     args.files[0].display()
                 )
             };

@@ -1,4 +1,4 @@
-//! `gavel lint`: every deviation of problem packages from the letter of their format.
+//! `gavel lint`: lists deviations from the problem package format.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -11,16 +11,16 @@ use serde::Serialize;
 use super::built_in;
 use crate::system::linking_to;
 
-/// What to read.
+/// Arguments of `gavel lint`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Directories of problem packages, archives of them (.zip, .kpp), or ids of built-in problems
+    /// Problem packages: directories, archives (.zip, .kpp) or ids of built-in problems
     #[arg(required = true, value_name = "PROBLEM")]
     problems: Vec<PathBuf>,
     /// Prints a JSON object per deviation and nothing else
     #[arg(long)]
     json: bool,
-    /// Directory outside of the package that its symbolic links may lead to; may be repeated
+    /// Directory outside the package that its symbolic links may point to; may be repeated
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
 }
@@ -33,13 +33,14 @@ struct Line<'a> {
     deviation: &'a Deviation,
 }
 
-/// Reads the packages; the exit code is 0 when all are to the letter, 1 when there are deviations, 2 when one cannot be read.
+/// Lints the packages. The exit code is 0 if all conform, 1 if there are deviations and 2 if one
+/// cannot be read.
 ///
 /// # Errors
 /// When a package cannot be read at all.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let mut clean = true;
-    let scratch = tempfile::tempdir().context("failed to make a temporary directory")?;
+    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
     let leniency = linking_to(&args.linked)?;
     for problem in &args.problems {
         let deviations = deviations(&built_in::resolve(problem, scratch.path())?, &leniency)?;
@@ -68,7 +69,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(u8::from(!clean)))
 }
 
-/// No deviation, but no good surprise either: a statement that does not become HTML whole, a testlib which this machine does not have.
+/// Prints notes about issues that are not format deviations: a statement that does not convert
+/// fully to HTML, or a testlib that is not installed.
 fn say_what_is_missing_here(problem: &Path, leniency: &Leniency) {
     let Ok(package) = load_with(problem, leniency) else {
         return;
@@ -85,7 +87,7 @@ fn say_what_is_missing_here(problem: &Path, leniency: &Leniency) {
     }
 }
 
-/// What is wrong with a directory or an archive. An archive that cannot be unpacked safely deviates, too.
+/// Lints a directory or an archive. An archive that cannot be unpacked safely is a deviation too.
 fn deviations(problem: &Path, leniency: &Leniency) -> anyhow::Result<Vec<Deviation>> {
     if !is_archive(problem) || problem.is_dir() {
         say_what_is_missing_here(problem, leniency);
@@ -93,7 +95,7 @@ fn deviations(problem: &Path, leniency: &Leniency) -> anyhow::Result<Vec<Deviati
             .with_context(|| format!("failed to read {}", problem.display()));
     }
     std::fs::metadata(problem).with_context(|| format!("failed to read {}", problem.display()))?;
-    let scratch = tempfile::tempdir().context("failed to make a temporary directory")?;
+    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
     match unpack_file(problem, scratch.path(), Bounds::default()) {
         Ok(root) => {
             say_what_is_missing_here(&root, leniency);

@@ -1,4 +1,4 @@
-//! The virtual machines that stand here, for commands that read no configuration.
+//! Finds the installed microVM images for commands that do not read a configuration file.
 
 use std::path::PathBuf;
 
@@ -6,7 +6,8 @@ use anyhow::{Context, Result};
 use sandboxes::microvm::MicroVmConfig;
 use sandboxes::root::{Host, RootPlan};
 
-/// On what `deploy/microvm/build` made: where `GAVEL_MICROVM` says, else where it puts it; and what is in its image.
+/// Returns the configuration and the content listing of the image that `deploy/microvm/build`
+/// built. The image is in `GAVEL_MICROVM`, or else in the script's default directory.
 pub(super) fn installed() -> Result<(MicroVmConfig, Host)> {
     let directory = std::env::var_os("GAVEL_MICROVM")
         .map_or_else(|| PathBuf::from(".cache/microvm"), PathBuf::from);
@@ -14,7 +15,7 @@ pub(super) fn installed() -> Result<(MicroVmConfig, Host)> {
     let listing = config.listing();
     let listing = std::fs::read_to_string(&listing).with_context(|| {
         format!(
-            "failed to read {}; deploy/microvm/build makes it",
+            "failed to read {}; run deploy/microvm/build to create it",
             listing.display()
         )
     })?;

@@ -1,5 +1,5 @@
-//! `gavel manual`: man pages and completions of shells, made of the command line's own definition; the OpenAPI document. For packages, and for who installed
-//! the program by itself; hidden, because what it writes is the interface and not how.
+//! `gavel manual`: generates man pages, shell completions and the OpenAPI document, for packagers
+//! and manual installations. The command is hidden because only its output is a public interface.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -8,21 +8,21 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap_complete::Shell;
 
-/// Where completions of a shell are looked for, below a `share` directory.
+/// The completion file of each shell, relative to a `share` directory.
 const COMPLETIONS: [(Shell, &str); 3] = [
     (Shell::Bash, "bash-completion/completions/gavel"),
     (Shell::Fish, "fish/vendor_completions.d/gavel.fish"),
     (Shell::Zsh, "zsh/vendor-completions/_gavel"),
 ];
 
-/// Where to.
+/// Arguments of `gavel manual`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// A `share` directory: /usr/share, /usr/local/share, ~/.local/share
     directory: PathBuf,
 }
 
-/// Writes them.
+/// Writes the files.
 ///
 /// # Errors
 /// When a file cannot be written.
@@ -49,5 +49,5 @@ pub(crate) fn run(args: &Args, mut command: clap::Command) -> anyhow::Result<Exi
 }
 
 fn make(directory: &Path) -> anyhow::Result<()> {
-    fs::create_dir_all(directory).with_context(|| format!("failed to make {}", directory.display()))
+    fs::create_dir_all(directory).with_context(|| format!("failed to create {}", directory.display()))
 }

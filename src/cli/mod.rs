@@ -1,4 +1,4 @@
-//! The command line: a file per subcommand.
+//! The command-line interface, with one module per subcommand.
 
 pub(crate) mod admin;
 mod app;

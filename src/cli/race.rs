@@ -1,4 +1,5 @@
-//! `gavel race`: builders race on a repository while their terminals are shown, then the result as a table.
+//! `gavel race`: builds a repository with several profiles concurrently, shows their terminals, and
+//! prints the results as a table.
 
 mod panes;
 
@@ -14,19 +15,19 @@ use crate::service::views::workspaces::JobView;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// An address with https, or a directory that the server's workspaces.repositories names
+    /// An https URL, or a directory allowed by the server's workspaces.repositories
     repository: String,
-    /// Profiles, with commas between them [default: the server's two]
+    /// Comma-separated profiles to compare [default: the server's two default profiles]
     #[arg(long, value_delimiter = ',', value_name = "PROFILES")]
     contenders: Option<Vec<String>>,
-    /// How long they have [default: as their profiles say]
+    /// Time limit for the builds [default: set by the profiles]
     #[arg(long, value_parser = parse_span)]
     timeout: Option<Span>,
     #[command(flatten)]
     server: ServerArgs,
 }
 
-/// The exit code is 0 when there is a winner.
+/// Runs the race. The exit code is 0 if there is a winner.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (api, body) = (
         args.server.api()?,
@@ -55,7 +56,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         let end = format!(
             "{}: {}",
             super::workspace::state(it),
-            it.message.as_deref().unwrap_or("it goes on")
+            it.message.as_deref().unwrap_or("still running")
         );
         line([
             &it.profile,
@@ -77,7 +78,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(u8::from(job.winner.is_none()).into())
 }
 
-/// A path of this machine as the server wants it; anything else as it is.
+/// Makes an existing local path absolute, as the server requires. Returns anything else unchanged.
 pub(super) fn address(repository: &str) -> String {
     std::fs::canonicalize(repository).map_or(repository.to_owned(), |it| it.display().to_string())
 }

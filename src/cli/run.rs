@@ -1,4 +1,4 @@
-//! `gavel run`: has a server run a program on standard input, and passes on what it wrote.
+//! `gavel run`: runs a program on a server with the local standard input and prints its output.
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::PathBuf;
@@ -14,25 +14,25 @@ use crate::config::units::{Size, Span, parse_size, parse_span};
 use crate::service::views::shapes::Status;
 use crate::service::views::snippets::SnippetView;
 
-/// Less than the client waits for an answer.
+/// The long-poll duration in seconds. It must be shorter than the client's request timeout.
 const WAIT: &str = "wait=20";
 
-/// What to run, and where.
+/// Arguments of `gavel run`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The sources, and files that the program reads
+    /// Source files, and any data files that the program reads
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The language, by id or alias [default: by the first file's extension]
+    /// Language id or alias [default: detected from the first file's extension]
     #[arg(long, short)]
     language: Option<String>,
-    /// Main file or main class, where the language needs one named
+    /// Main file or main class, if the language needs one
     #[arg(long)]
     entry_point: Option<String>,
-    /// CPU time: 500ms, 10s [default: 5s]
+    /// CPU time limit: 500ms, 10s [default: 5s]
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
-    /// Memory: 256MiB [default: what the pool gives]
+    /// Memory limit: 256MiB [default: set by the pool]
     #[arg(long, value_parser = parse_size)]
     memory_limit: Option<Size>,
     #[command(flatten)]
@@ -42,7 +42,8 @@ pub(crate) struct Args {
     arguments: Vec<String>,
 }
 
-/// Runs; the exit code is the program's, 128 and its signal, or 1 where it has neither.
+/// Runs the program. Returns its exit code, 128 plus the signal that killed it, or 1 if it has
+/// neither.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let api = args.server.api()?;
     let files = args
@@ -56,7 +57,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .map_or_else(|| by_extension(&api, &args.files[..1]), Ok)?;
     let mut stdin = Vec::new();
     if !io::stdin().is_terminal() {
-        // More than any server takes.
+        // This is more than any server accepts.
         io::stdin()
             .take(16 << 20)
             .read_to_end(&mut stdin)
@@ -94,7 +95,7 @@ fn show(view: SnippetView) -> anyhow::Result<ExitCode> {
     pass_on(io::stdout(), outputs.stdout, outputs.stdout_base64)?;
     pass_on(io::stderr(), outputs.stderr, outputs.stderr_base64)?;
     if [outputs.stdout_truncated, outputs.stderr_truncated].contains(&Some(true)) {
-        anstream::eprintln!("gavel: the output was cut");
+        anstream::eprintln!("gavel: the output was truncated");
     }
     let message = view.message.unwrap_or_default();
     match view.outcome.as_deref().unwrap_or_default() {
@@ -110,7 +111,8 @@ fn show(view: SnippetView) -> anyhow::Result<ExitCode> {
         .into())
 }
 
-/// Byte for byte, but not to a terminal, which would obey what a foreign program prints.
+/// Writes the output unchanged, except to a terminal. There, control characters are replaced so
+/// that an untrusted program cannot send escape sequences.
 fn pass_on(
     mut to: impl Write + IsTerminal,
     text: Option<String>,

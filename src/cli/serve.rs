@@ -1,4 +1,4 @@
-//! `gavel serve`, `gateway` and `judgehost`: a process with the halves of its role, until a signal says otherwise.
+//! `gavel serve`, `gateway` and `judgehost`: runs the components of a role until a signal arrives.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -22,10 +22,11 @@ use crate::process::service_manager;
 use crate::process::signals::Signals;
 use crate::system::{Launch, Role, System, name};
 
-/// Exit code when supervision gave up (`EX_SOFTWARE`): the service manager restarts us, unsettled work comes back.
+/// Exit code when the supervisor gives up (`EX_SOFTWARE`). The service manager restarts the
+/// process, and unfinished jobs are requeued.
 const GAVE_UP: u8 = 70;
 
-/// Flags; each stands above the file and the environment.
+/// Server flags. They override the configuration file and the environment.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The configuration file [default: gavel.toml when it exists]
@@ -34,25 +35,27 @@ pub(crate) struct Args {
     /// Address and port to listen on; port 0 picks a free one [default: 127.0.0.1:8080]
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<String>,
-    /// Directory of the database and of compiled programs [default: data]
+    /// Directory for the database and compiled programs [default: data]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// A node of the broker of a cluster, may be repeated: amqp://user:password@host:5672/
+    /// URL of a RabbitMQ node, may be repeated: amqp://user:password@host:5672/
     #[arg(long, value_name = "URL", value_delimiter = ',')]
     amqp: Vec<String>,
-    /// The name of this process among others [default: the machine's]
+    /// The name of this process in the cluster [default: the host name]
     #[arg(long, alias = "node", value_name = "NAME")]
     name: Option<String>,
-    /// Directory with problem packages, may be repeated [default: testdata/problems, or the built-in ones where that is missing]
+    /// Directory with problem packages, may be repeated [default: testdata/problems if it exists,
+    /// else the built-in problems]
     #[arg(long, value_name = "DIR")]
     problems: Vec<PathBuf>,
-    /// Directory with contest files, may be repeated [default: testdata/contests, or that of the built-in problems]
+    /// Directory with contest files, may be repeated [default: testdata/contests, or the built-in
+    /// demo contest]
     #[arg(long, value_name = "DIR")]
     contests: Vec<PathBuf>,
-    /// Any key of the configuration, may be repeated: --set http.workers=4
+    /// Sets a configuration key, may be repeated: --set http.workers=4
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_and_value)]
     set: Vec<(String, String)>,
-    /// Prints the configuration that would be used, as TOML, and ends
+    /// Prints the effective configuration as TOML and exits
     #[arg(long)]
     print_config: bool,
 }
@@ -101,7 +104,7 @@ impl Args {
     }
 }
 
-/// The configuration of a command; `None` when it only had to be printed.
+/// Loads the configuration. With `--print-config`, prints it and returns `None`.
 pub(crate) fn configuration(args: &Args) -> anyhow::Result<Option<Config>> {
     let config = layers::load(&args.sources())?;
     if args.print_config {
@@ -113,10 +116,10 @@ pub(crate) fn configuration(args: &Args) -> anyhow::Result<Option<Config>> {
     Ok(Some(config))
 }
 
-/// Runs until SIGTERM or SIGINT; a second one ends it at once.
+/// Runs until SIGTERM or SIGINT. A second signal ends the process immediately.
 ///
 /// # Errors
-/// When the configuration is wrong or something needed does not start.
+/// When the configuration is invalid or a required component fails to start.
 pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     let Some(config) = configuration(args)? else {
         return Ok(ExitCode::SUCCESS);
@@ -124,7 +127,7 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     let address = role.keeps().then_some(config.http.listen);
     let address = address.or(config.cluster.health);
     sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
-        .context("failed to give up the privileges that walls do not need")?;
+        .context("failed to drop the privileges that the sandbox backends do not need")?;
     logging::init(&config.log)?;
     // No thread may start before the privileges are dropped.
     #[cfg(feature = "jemalloc")]
@@ -134,8 +137,8 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
 }
 
 async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::Result<ExitCode> {
-    let mut signals = Signals::new().context("failed to listen to signals")?;
-    let counters = metrics::install().context("failed to start counting")?;
+    let mut signals = Signals::new().context("failed to install signal handlers")?;
+    let counters = metrics::install().context("failed to set up metrics")?;
 
     if role.keeps() {
         built_in::stand_in(&mut config.paths)?;
@@ -191,14 +194,14 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     signals.end_at_the_next();
     system.begin_draining();
     if system.gateway().is_some() {
-        // Whoever spreads requests over gateways asks /readyz from time to time.
+        // Give load balancers time to notice the shutdown, because they poll `/readyz`.
         tokio::time::sleep(config.shutdown.notice.0).await;
     }
     listeners.stop(system.stop(config.shutdown.drain.0)).await;
     Ok(code)
 }
 
-/// Tells a person in one line what a log has a line for each language for.
+/// Prints a one-line summary of the installed languages. The log has a line for each.
 fn say_languages(system: &System, url: &str) {
     let Some(judging) = system.judging() else {
         return;
@@ -210,6 +213,6 @@ fn say_languages(system: &System, url: &str) {
     let all = system.catalogue.languages().count();
     let installed = system.catalogue.languages().filter(is_installed).count();
     anstream::eprintln!(
-        "{installed} of {all} languages are installed; {url}/api/v1/languages says which work"
+        "{installed} of {all} languages are installed; {url}/api/v1/languages shows which work"
     );
 }

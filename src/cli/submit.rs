@@ -1,4 +1,4 @@
-//! `gavel submit`: posts files to a server, and follows them to the verdict with `--watch`.
+//! `gavel submit`: submits files to a server and, with `--watch`, waits for the verdict.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -13,41 +13,41 @@ use super::watch;
 use crate::client::api::{Api, NewFile, NewSubmission, Posted};
 use crate::client::key;
 
-/// How often a "come back later" is obeyed.
+/// Maximum number of attempts when the server responds with `Retry-After`.
 const ATTEMPTS: u32 = 5;
 
-/// What to submit, and where.
+/// Arguments of `gavel submit`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Source files
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The problem they solve
+    /// The problem's id
     #[arg(long, short)]
     problem: String,
-    /// The language, by id or alias [default: by the files' extensions]
+    /// Language id or alias [default: detected from the file extensions]
     #[arg(long, short)]
     language: Option<String>,
-    /// Main file or main class, where the language needs one named
+    /// Main file or main class, if the language needs one
     #[arg(long)]
     entry_point: Option<String>,
-    /// The contest it belongs to
+    /// The contest to submit to
     #[arg(long, requires = "team")]
     contest: Option<String>,
-    /// The team that submits
+    /// The team to submit for
     #[arg(long, requires = "contest")]
     team: Option<String>,
     #[command(flatten)]
     server: ServerArgs,
-    /// Follows the submission to its verdict; the exit code is 0 for AC and 1 for any other
+    /// Waits for the verdict; the exit code is 0 for AC and 1 for any other verdict
     #[arg(long, short)]
     watch: bool,
 }
 
-/// Which server, and as whom.
+/// The server's URL and the client's credentials.
 #[derive(clap::Args)]
 pub(crate) struct ServerArgs {
-    /// The server
+    /// The server's URL
     #[arg(
         long,
         visible_alias = "server",
@@ -55,16 +55,16 @@ pub(crate) struct ServerArgs {
         default_value = "http://127.0.0.1:8080"
     )]
     pub(crate) url: String,
-    /// Who submits
+    /// The user name to submit as
     #[arg(long, env = "GAVEL_USER")]
     pub(crate) user: Option<String>,
-    /// A file with an API key that only its owner may read [default: the variable GAVEL_KEY]
+    /// A file with an API key, readable only by its owner [default: the GAVEL_KEY variable]
     #[arg(long, env = "GAVEL_KEY_FILE", value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
 
 impl ServerArgs {
-    /// The way to the server.
+    /// Creates an API client for the server.
     pub(crate) fn api(&self) -> anyhow::Result<Api> {
         let key = key::find(self.key_file.as_deref())?;
         Api::new(&self.url, self.user.clone(), key)
@@ -76,7 +76,7 @@ impl ServerArgs {
 struct Language {
     id: String,
     extensions: Vec<String>,
-    /// Servers that do not say so mean each of them.
+    /// Whether the language is detected by file extension. True if the server omits the field.
     #[serde(default = "yes")]
     detected: bool,
 }
@@ -98,10 +98,10 @@ struct Languages {
     languages: Vec<Language>,
 }
 
-/// Posts the files.
+/// Submits the files.
 ///
 /// # Errors
-/// When a file cannot be read, or the server cannot be reached or refuses.
+/// When a file cannot be read, or the server is unreachable or rejects the submission.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let api = args.server.api()?;
     let files = args
@@ -144,7 +144,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<NewFile> {
     })
 }
 
-/// Whether the answers themselves are handed in for a problem.
+/// Whether the problem is a submit-answer problem, which takes output files instead of a program.
 fn takes_answers(api: &Api, problem: &str) -> anyhow::Result<bool> {
     let found = api.get::<Problem>(&format!("/api/v1/problems/{problem}"))?;
     Ok(found.is_some_and(|problem| problem.submit_answer))
@@ -175,17 +175,18 @@ pub(super) fn by_extension(api: &Api, files: &[PathBuf]) -> anyhow::Result<Strin
     match found[..] {
         [language] => Ok(language.to_owned()),
         [] => bail!(
-            "no language of the server has the extension of {}; say --language",
+            "no language of the server has the extension of {}; pass --language",
             files[0].display()
         ),
         _ => bail!(
-            "several languages fit: {}; say --language",
+            "several languages fit: {}; pass --language",
             found.join(", ")
         ),
     }
 }
 
-/// Posts, and comes back when the server asks for it; one key over all attempts, so that it is one submission.
+/// Submits, and retries if the server asks for it. All attempts share one idempotency key, so they
+/// create at most one submission.
 fn post(api: &Api, submission: &NewSubmission) -> anyhow::Result<String> {
     let key = uuid::Uuid::now_v7().to_string();
     for _ in 1..ATTEMPTS {

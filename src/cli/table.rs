@@ -1,4 +1,4 @@
-//! Runs as a table, and one line per run while they are made.
+//! Displays judging progress and the table of testcase results.
 
 use std::borrow::Cow;
 use std::io::IsTerminal;
@@ -10,8 +10,8 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::service::views::shapes::{CompileView, RunView};
 
-/// A text of a stranger (a compiler's message, a team's name) without what a terminal would obey: escape sequences and the like are shown
-/// as the signs that stand for them.
+/// Makes untrusted text, such as a compiler message or a team name, safe for a terminal by
+/// replacing control characters with visible symbols.
 pub(crate) fn plain(text: &str) -> Cow<'_, str> {
     let is_obeyed = |letter: char| letter.is_control() && !['\n', '\t'].contains(&letter);
     if !text.contains(is_obeyed) {
@@ -23,11 +23,12 @@ pub(crate) fn plain(text: &str) -> Cow<'_, str> {
         code @ 0..0x20 => char::from_u32(0x2400 + code).unwrap_or('\u{fffd}'),
         _ => '\u{fffd}',
     };
-    // Windows ends lines with two signs, and one of them is no news.
+    // Treat CRLF as a plain line ending.
     text.replace("\r\n", "\n").chars().map(shown).collect()
 }
 
-/// Frames a table and wraps it to the terminal's width. Serial consoles and terminals that nobody gave a size report a width of 0.
+/// Adds borders to a table and wraps it to the terminal's width. Serial consoles and terminals
+/// without a size report a width of 0.
 pub(crate) fn fitted(mut table: Table) -> Table {
     table.load_style(UTF8_FULL_CONDENSED);
     if table.width() != Some(0) {
@@ -36,7 +37,7 @@ pub(crate) fn fitted(mut table: Table) -> Table {
     table
 }
 
-/// The table of a judgement: testcase, verdict, CPU, wall, memory, message.
+/// Builds the result table: testcase, verdict, CPU time, wall time, memory and message.
 pub(crate) fn runs(runs: &[RunView]) -> Table {
     let mut table = fitted(Table::new());
     table.set_header(["testcase", "verdict", "CPU", "wall", "memory", ""]);
@@ -64,7 +65,7 @@ fn verdict(verdict: &str) -> Cell {
     Cell::new(verdict).fg(colour).add_attribute(Attribute::Bold)
 }
 
-/// `3.2 ms`, `1.204 s`.
+/// Formats a duration, such as `3.2 ms` or `1.204 s`.
 pub(crate) fn time(millis: f64) -> String {
     if millis < 1_000.0 {
         format!("{millis:.1} ms")
@@ -73,19 +74,19 @@ pub(crate) fn time(millis: f64) -> String {
     }
 }
 
-/// `3.4 MiB`.
+/// Formats a size, such as `3.4 MiB`.
 pub(crate) fn memory(bytes: u64) -> String {
     format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
 }
 
-/// Shows how far a judgement is: a bar on a terminal, one line per step elsewhere.
+/// Shows judging progress as a bar on a terminal, and otherwise as one line per step.
 pub(crate) struct Progress {
     bar: Option<ProgressBar>,
     quiet: bool,
 }
 
 impl Progress {
-    /// On standard error, so that standard output stays clean; `quiet` shows nothing.
+    /// Progress goes to standard error, so that standard output stays clean. `quiet` hides it.
     pub(crate) fn new(quiet: bool) -> Self {
         let bar = (!quiet && std::io::stderr().is_terminal()).then(|| {
             let style = ProgressStyle::with_template("{spinner} {pos}/{len} {bar:30} {msg}")
@@ -97,7 +98,7 @@ impl Progress {
         Self { bar, quiet }
     }
 
-    /// Something happened before the first run.
+    /// Shows a status message.
     pub(crate) fn step(&self, text: &str) {
         match &self.bar {
             Some(bar) => bar.set_message(text.to_owned()),
@@ -106,7 +107,7 @@ impl Progress {
         }
     }
 
-    /// Judging began with so many testcases.
+    /// Reports that judging has started, with the number of testcases.
     pub(crate) fn started(&self, testcases: u64) {
         match &self.bar {
             Some(bar) => bar.set_length(testcases),
@@ -114,17 +115,17 @@ impl Progress {
         }
     }
 
-    /// Compiling ended.
+    /// Reports the result of compilation.
     pub(crate) fn compiled(&self, compile: &CompileView) {
         let how = match (compile.success, compile.cached) {
             (false, _) => "does not compile".to_owned(),
-            (true, true) => "compiled before".to_owned(),
+            (true, true) => "compiled (cached)".to_owned(),
             (true, false) => format!("compiled in {}", time(compile.wall_ms)),
         };
         self.step(&how);
     }
 
-    /// A testcase was judged.
+    /// Reports the result of a testcase.
     pub(crate) fn run(&self, run: &RunView) {
         match &self.bar {
             Some(bar) => {
@@ -141,7 +142,7 @@ impl Progress {
         }
     }
 
-    /// Takes the bar away.
+    /// Removes the progress bar.
     pub(crate) fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();

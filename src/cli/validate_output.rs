@@ -1,5 +1,5 @@
-//! `gavel validate-output`: the default output validator as a program, with the contract of output validators:
-//! exit code 42 accepts, 43 rejects, anything else is a failure of the judge.
+//! `gavel validate-output`: the default output validator as a standalone program. Like any output
+//! validator, it exits with 42 to accept and 43 to reject. Any other code is a judge error.
 
 use std::fs::File;
 use std::io::Read;
@@ -12,7 +12,8 @@ use judging::validation::{Comparison, Flags, compare};
 const ACCEPT: u8 = 42;
 const REJECT: u8 = 43;
 
-/// Output above this, and above four times the answer, is wrong without being read to its end: memory stays bounded.
+/// Output larger than both this and four times the answer is rejected without reading the rest, to
+/// bound memory use.
 const OUTPUT_CAP: u64 = 256 << 20;
 
 /// The arguments of an output validator.
@@ -22,9 +23,10 @@ pub(crate) struct Args {
     input: PathBuf,
     /// The testcase's answer
     answer: PathBuf,
-    /// Existing directory that takes judgemessage.txt
+    /// Existing directory in which to write judgemessage.txt
     feedback_dir: PathBuf,
-    /// case_sensitive, space_change_sensitive, float_relative_tolerance E, float_absolute_tolerance E, float_tolerance E
+    /// case_sensitive, space_change_sensitive, float_relative_tolerance E, float_absolute_tolerance
+    /// E, float_tolerance E
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     flags: Vec<String>,
 }

@@ -1,8 +1,8 @@
-//! `gavel verify`: every jury submission of every package given, judged through the same actors as a server's, with a store that
-//! is gone afterwards.
+//! `gavel verify`: judges every jury submission of the given packages, using the same actors as a
+//! server and a temporary store.
 //!
-//! **Invariant**: a broken package is one message and never stops another one; whatever ends the command, also Ctrl-C, its
-//! temporary directory goes with it.
+//! **Invariants**: a broken package produces one message and never stops other packages. The
+//! temporary directory is removed however the command ends, including Ctrl-C.
 
 mod hostile;
 mod open;
@@ -34,24 +34,26 @@ use crate::verify::outcome::{Broken, Counts, Summary, Verified};
 use crate::verify::package::{AHEAD, Bench, OnBench};
 use crate::verify::wishes::Wishes;
 
-/// Packages open at once: while the last submissions of one are judged, the next one is read and fills the slots.
+/// Number of packages verified concurrently. While the last submissions of one are judged, the next
+/// is loaded and fills the free slots.
 const PACKAGES_AT_ONCE: usize = 3;
-/// Exit code after SIGINT or SIGTERM, as shells have it.
+/// Exit code after SIGINT or SIGTERM, following the shell convention.
 const INTERRUPTED: u8 = 130;
 
-/// What to verify.
+/// Arguments of `gavel verify`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Problem packages: directories, archives ending in .zip or .kpp, or ids of built-in problems; with --hostile the directory of hostile programs
+    /// Problem packages: directories, archives (.zip, .kpp) or ids of built-in problems; with
+    /// --hostile, the directory of attack programs
     #[arg(required_unless_present = "hostile", value_name = "PROBLEM")]
     problems: Vec<PathBuf>,
-    /// Prints one JSON object per submission, then one with the sums
+    /// Prints one JSON object per submission, then one with the totals
     #[arg(long)]
     json: bool,
-    /// Submissions judged at once [default: one per CPU]
+    /// Number of submissions to judge in parallel [default: one per CPU]
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     jobs: Option<u32>,
-    /// Multiplies the time limits that packages name: 2 on a machine half as fast as the jury's
+    /// Multiplies the packages' time limits: use 2 on a machine half as fast as the jury's
     #[arg(long, value_name = "F")]
     time_factor: Option<f64>,
     /// Only submissions in this language, by id or alias; may be repeated
@@ -66,25 +68,27 @@ pub(crate) struct Args {
     /// Does not run the input validators
     #[arg(long)]
     skip_input_validators: bool,
-    /// The wall around the programs [default: native; with --hostile every wall that stands here]; then it may be repeated
+    /// The sandbox backend; may be repeated with --hostile [default: native, or every available
+    /// backend with --hostile]
     #[arg(long, value_name = "NAME")]
     wall: Vec<String>,
-    /// Directory that keeps compiled programs [default: a cache directory of yours]
+    /// Cache directory for compiled programs [default: ~/.cache/gavel]
     #[arg(long, value_name = "DIR")]
     cache: Option<PathBuf>,
-    /// Directory outside of the package that its symbolic links may lead to; may be repeated
+    /// Directory outside the package that its symbolic links may point to; may be repeated
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
-    /// Holds hostile programs against walls instead [default directory: testdata/hostile]; --submission chooses by name
+    /// Tests the sandbox backends with attack programs instead; --submission selects them by name
+    /// [default directory: testdata/hostile]
     #[arg(long)]
     hostile: bool,
-    /// Holds the first program of each class that its wall can be held to, instead of all
+    /// Runs only the first applicable attack of each category
     #[arg(long, requires = "hostile")]
     brief: bool,
-    /// N hostile submissions in random order among N honest ones, on two slots
+    /// Runs N attacks and N normal submissions in random order on two slots
     #[arg(long, value_name = "N", requires = "hostile", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     mixed: Option<u32>,
-    /// Of the order and choice of --mixed
+    /// Random seed for --mixed
     #[arg(long, value_name = "S", requires = "mixed", default_value_t = 1)]
     seed: u64,
 }
@@ -93,10 +97,11 @@ fn glob(text: &str) -> Result<Glob, String> {
     Glob::new(text).ok_or_else(|| "not a glob pattern: * and {a,b} may be used".to_owned())
 }
 
-/// Verifies; the exit code is 0 when every promise was kept, 1 when one was not or an input is invalid, 2 when a package is broken or we failed.
+/// Verifies the packages. The exit code is 0 if every submission got its expected verdict, 1 if one
+/// did not or an input is invalid, and 2 if a package is broken or Gavel failed.
 ///
 /// # Errors
-/// When the wall does not stand or supervision gives up.
+/// When the sandbox backend fails to start or the supervisor gives up.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let log = Log {
         format: LogFormat::Human,
@@ -117,7 +122,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let scratch = tempfile::Builder::new()
         .prefix("gavel-verify-")
         .tempdir()
-        .context("failed to make a temporary directory")?;
+        .context("failed to create a temporary directory")?;
     let config = config(args, scratch.path())?;
     let cache = Cache::open(args.cache.as_deref(), scratch.path());
     let ended = actix::System::new().block_on(verify(args, &config, cache.path(), &scratch));
@@ -132,7 +137,7 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
     let wall = match args.wall.as_slice() {
         [] => None,
         [name] => Some(wall(name)?),
-        _ => bail!("packages are verified behind one wall"),
+        _ => bail!("only one sandbox backend can be given without --hostile"),
     };
     let mut config = layers::load(&Sources {
         environment: std::env::vars().collect(),
@@ -161,7 +166,7 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
 
 fn wall(name: &str) -> anyhow::Result<WallKind> {
     <WallKind as clap::ValueEnum>::from_str(name, false)
-        .map_err(|_| anyhow::anyhow!("no wall is called {name:?}"))
+        .map_err(|_| anyhow::anyhow!("unknown sandbox backend {name:?}"))
 }
 
 async fn verify(
@@ -170,7 +175,7 @@ async fn verify(
     cache: &Path,
     scratch: &TempDir,
 ) -> anyhow::Result<ExitCode> {
-    let mut signals = Signals::new().context("failed to listen to signals")?;
+    let mut signals = Signals::new().context("failed to install signal handlers")?;
     let leniency = linking_to(&config.paths.linked)?;
     let opener = Opener::new(scratch.path().join("packages"), leniency);
     let launch = Launch {
@@ -187,12 +192,12 @@ async fn verify(
             anstream::eprintln!("gavel: {signal}, stopping");
             Ok(ExitCode::from(INTERRUPTED))
         }
-        () = system.gave_up() => Err(anyhow::anyhow!("judging failed; the log says why")),
+        () = system.gave_up() => Err(anyhow::anyhow!("judging failed; see the log for details")),
         done = all(&system, args, &opener) => done,
     };
     let drain = match &ended {
         Ok(code) if *code != ExitCode::from(INTERRUPTED) => config.shutdown.drain.0,
-        // What is running is of no use to anybody.
+        // The results of running jobs are no longer needed.
         _ => std::time::Duration::ZERO,
     };
     system.stop(drain).await;
@@ -251,7 +256,8 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
         .await;
     bench.system.problems.remove(&package.id);
     if let Some(dir) = unpacked {
-        // Removed with the scratch directory at the latest; large ones are worth removing now.
+        // The scratch directory is removed at the end anyway, but this frees the space of large
+        // packages early.
         let _ = tokio::task::spawn_blocking(move || std::fs::remove_dir_all(dir)).await;
     }
     done
@@ -285,7 +291,7 @@ fn sum_up(
     for done in &verified {
         counts.add_all(&done.counts);
     }
-    // Who looks at the exit code alone must not take this for a sound package.
+    // If nothing was judged, the exit code must not suggest that the package is valid.
     let nothing = broken.is_empty() && counts.submissions == counts.skipped;
     let all_ok = verified.iter().all(Verified::is_ok);
     let summary = Summary {

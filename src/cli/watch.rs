@@ -1,4 +1,4 @@
-//! `gavel watch`: a submission to its verdict, or a contest's live scoreboard.
+//! `gavel watch`: follows a submission until its verdict, or shows a contest's live scoreboard.
 
 use std::process::ExitCode;
 
@@ -13,16 +13,16 @@ use crate::client::api::Api;
 use crate::client::feed::{FeedEvent, Next, Topic, follow_blocking};
 use crate::service::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
 
-/// What to watch.
+/// Arguments of `gavel watch`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// A submission's id
     #[arg(required_unless_present = "contest", conflicts_with = "contest")]
     submission: Option<String>,
-    /// A contest's id: its scoreboard, until interrupted
+    /// Shows the scoreboard of this contest until interrupted
     #[arg(long)]
     contest: Option<String>,
-    /// Prints the events as they come, one JSON object per line
+    /// Prints events as they arrive, one JSON object per line
     #[arg(long)]
     json: bool,
     /// With --json: only events after this sequence number
@@ -32,10 +32,11 @@ pub(crate) struct Args {
     server: ServerArgs,
 }
 
-/// Watches; for a submission the exit code is 0 for AC and 1 for any other verdict.
+/// Watches a submission or a contest. For a submission, the exit code is 0 for AC and 1 for any
+/// other verdict.
 ///
 /// # Errors
-/// When the server cannot be reached or knows no such thing.
+/// When the server is unreachable, or the submission or contest does not exist.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let api = args.server.api()?;
     match (&args.submission, &args.contest) {
@@ -47,7 +48,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Prints events as they come; those of a submission end with its verdict.
+/// Prints events as they arrive. A submission's events end with its verdict.
 fn events(api: &Api, topic: &Topic, since: u64) -> anyhow::Result<ExitCode> {
     let mut verdict = None;
     follow_blocking(api, topic, since, &mut |event| {
@@ -61,10 +62,10 @@ fn events(api: &Api, topic: &Topic, since: u64) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(u8::from(verdict.as_deref() != Some("AC"))))
 }
 
-/// Follows a submission to its verdict and prints its table.
+/// Follows a submission until its verdict and prints the result table.
 ///
 /// # Errors
-/// When the server cannot be reached or knows no such submission.
+/// When the server is unreachable or the submission does not exist.
 pub(crate) fn submission(api: &Api, id: &str) -> anyhow::Result<ExitCode> {
     let progress = Progress::new(false);
     let topic = Topic::Waiting(id.to_owned());
@@ -86,7 +87,7 @@ pub(crate) fn submission(api: &Api, id: &str) -> anyhow::Result<ExitCode> {
     progress.finish();
     let done: SubmissionView = api
         .get(&format!("/api/v1/submissions/{id}"))?
-        .context("the submission is gone")?;
+        .context("the submission no longer exists")?;
     Ok(report(&done))
 }
 
@@ -111,7 +112,7 @@ pub(crate) fn report(done: &SubmissionView) -> ExitCode {
     if !done.runs.is_empty() {
         anstream::println!("{}", table::runs(&done.runs));
     }
-    // What no program was needed for was judged nowhere.
+    // The pool is empty if judging did not need to run a program.
     if let Some(provenance) = done
         .provenance
         .as_ref()
@@ -130,17 +131,17 @@ pub(crate) fn report(done: &SubmissionView) -> ExitCode {
     ExitCode::from(u8::from(verdict != "AC"))
 }
 
-/// Where it was judged, and why there.
+/// Describes the sandbox backend and pool, with any fallback reason and time factor.
 fn place(provenance: &ProvenanceView) -> String {
     let ProvenanceView { pool, wall, .. } = provenance;
-    let mut line = format!("judged in the {pool} pool behind the {wall} wall");
+    let mut line = format!("Sandbox: {wall} (pool \"{pool}\")");
     if let Some(reason) = &provenance.fallback {
         line.push_str(": ");
         line.push_str(reason);
     }
     if (provenance.time_factor - 1.0).abs() > 0.005 {
         line.push_str(&format!(
-            "; time limits times {:.2}",
+            "; time limits multiplied by {:.2}",
             provenance.time_factor
         ));
     }
@@ -161,5 +162,5 @@ fn scoreboard(api: &Api, contest: &str) -> anyhow::Result<ExitCode> {
 }
 
 fn read<T: DeserializeOwned>(payload: Value) -> anyhow::Result<T> {
-    serde_json::from_value(payload).context("the server's event is not understood")
+    serde_json::from_value(payload).context("failed to parse an event from the server")
 }

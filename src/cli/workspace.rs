@@ -1,4 +1,4 @@
-//! `gavel workspace`: makes, lists, joins and ends workspaces of a server.
+//! `gavel workspace`: creates, lists, attaches to and ends workspaces on a server.
 
 use std::ops::ControlFlow;
 use std::process::{Command, ExitCode, Stdio};
@@ -17,11 +17,11 @@ pub(super) const ALL: &str = "/api/v1/workspaces";
 
 #[derive(clap::Subcommand)]
 pub(crate) enum Args {
-    /// Starts one, and prints its id
+    /// Creates a workspace and prints its id
     New(New),
-    /// Lists those that live
+    /// Lists active workspaces
     List {
-        /// Also those that have ended lately
+        /// Includes workspaces that ended recently
         #[arg(long)]
         all: bool,
         /// Prints JSON
@@ -30,34 +30,34 @@ pub(crate) enum Args {
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Joins its terminal; Ctrl-] leaves
+    /// Attaches to a workspace's terminal; Ctrl-] detaches
     Attach(One),
-    /// Prints the address of its app, and opens it where there is a desktop
+    /// Prints the URL of a workspace's app and, on a desktop, opens it in the browser
     Open(One),
-    /// Lets it live longer
+    /// Extends a workspace's lifetime
     Extend {
         #[command(flatten)]
         one: One,
-        /// By how much [default: its profile's ttl]
+        /// The time to add [default: the profile's ttl]
         #[arg(value_parser = parse_span)]
         ttl: Option<Span>,
     },
-    /// Ends it
+    /// Ends a workspace
     Rm(One),
 }
 
 #[derive(clap::Args)]
 pub(crate) struct New {
-    /// What it is made of
+    /// The workspace profile
     #[arg(default_value = "shell")]
     profile: String,
     /// A repository to start in
     #[arg(long)]
     repository: Option<String>,
-    /// How long it lives [default: as its profile says]
+    /// Lifetime of the workspace [default: set by the profile]
     #[arg(long, value_parser = parse_span)]
     ttl: Option<Span>,
-    /// Joins its terminal at once
+    /// Attaches to the terminal immediately
     #[arg(long, short)]
     attach: bool,
     #[command(flatten)]
@@ -66,7 +66,7 @@ pub(crate) struct New {
 
 #[derive(clap::Args)]
 pub(crate) struct One {
-    /// The workspace's id, or its beginning
+    /// The workspace's id, or a unique prefix of it
     id: String,
     #[command(flatten)]
     server: ServerArgs,
@@ -147,7 +147,7 @@ fn list(api: &Api) -> anyhow::Result<Vec<WorkspaceView>> {
     )?)
 }
 
-/// Its state, or why it has ended.
+/// Returns the workspace's state, or the reason why it ended.
 pub(super) fn state(view: &WorkspaceView) -> String {
     view.reason
         .map_or(format!("{:?}", view.state), |it| format!("{it:?}"))
@@ -180,9 +180,9 @@ fn open(view: &WorkspaceView) -> anyhow::Result<()> {
     let url = view.url.as_ref().filter(|it| it.starts_with("http"));
     let url = url.with_context(|| {
         if view.app {
-            format!("its app is not ready, but {}", state(view))
+            format!("the app is not ready (state: {})", state(view))
         } else {
-            "it has no app".to_owned()
+            "the workspace has no app".to_owned()
         }
     })?;
     anstream::println!("{url}");
@@ -200,14 +200,15 @@ fn open(view: &WorkspaceView) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The exit code is that of its command; 0 for who leaves.
+/// Attaches to the terminal. Returns the exit code of the workspace's command, or 0 if the user
+/// detaches.
 fn attach(api: &Api, view: WorkspaceView) -> anyhow::Result<ExitCode> {
     let mut attached = Attached(view);
     terminal::sit(api, &json!({"workspaceId": attached.0.id}), &mut attached)?;
     let Attached(view) = attached;
     anstream::eprintln!(
         "\ngavel: {}",
-        view.message.unwrap_or(format!("{} goes on", view.id))
+        view.message.unwrap_or(format!("{} is still running", view.id))
     );
     Ok(view
         .exit_code

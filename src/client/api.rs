@@ -1,4 +1,4 @@
-//! Requests to a server: posting a submission, reading what there is.
+//! A blocking client for the HTTP API.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use serde_json::Value;
 use ureq::http::HeaderValue;
 use ureq::tls::{Certificate, TlsConfig};
 
-/// Answers are read up to this; a submission with thousands of runs stays far below.
+/// Maximum size of a response body. A submission with thousands of runs is far smaller.
 const ANSWER_CAP: u64 = 64 << 20;
 
-/// A server.
+/// An HTTP client for one server.
 pub(crate) struct Api {
     agent: ureq::Agent,
     base: String,
@@ -20,12 +20,12 @@ pub(crate) struct Api {
     pub(super) key: Option<HeaderValue>,
 }
 
-/// What a client posts.
+/// The request body that creates a submission.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NewSubmission {
     pub(crate) problem: String,
-    /// Answers have none.
+    /// `None` for submit-answer problems.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) language: Option<String>,
     pub(crate) files: Vec<NewFile>,
@@ -37,7 +37,7 @@ pub(crate) struct NewSubmission {
     pub(crate) team: Option<String>,
 }
 
-/// One file; bytes travel as base64, since sources need not be UTF-8.
+/// A file to upload. The content is base64 because sources need not be UTF-8.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NewFile {
@@ -45,16 +45,16 @@ pub(crate) struct NewFile {
     pub(crate) content_base64: String,
 }
 
-/// What the server makes of a submission.
+/// The server's response to a submission.
 #[derive(Debug)]
 pub(crate) enum Posted {
-    /// It is durable and has an id.
+    /// The submission is stored durably under this id.
     Accepted(String),
-    /// Refused for now; the server says when to come back.
+    /// The submission was rejected temporarily and can be retried after `wait`.
     Later { wait: Duration, message: String },
 }
 
-/// What a server says.
+/// An HTTP response.
 pub(crate) struct Answer {
     pub(crate) status: u16,
     pub(crate) body: Value,
@@ -62,18 +62,18 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    /// The body of a success.
+    /// Parses the body of a successful response.
     ///
     /// # Errors
-    /// The refusal, or that the body has another form.
+    /// When the response is an error or its body has an unexpected format.
     pub(crate) fn read<T: DeserializeOwned>(self) -> anyhow::Result<T> {
         if self.status >= 300 {
             bail!("{}", self.refusal());
         }
-        serde_json::from_value(self.body).context("the server's answer is not understood")
+        serde_json::from_value(self.body).context("failed to parse the server's response")
     }
 
-    /// Sentence and code of a refusal.
+    /// Formats the message and code of an error response.
     pub(crate) fn refusal(&self) -> String {
         match (self.body["message"].as_str(), self.body["code"].as_str()) {
             (Some(message), Some(code)) if self.status == 401 => {
@@ -86,10 +86,10 @@ impl Answer {
 }
 
 impl Api {
-    /// Talks to the server at `url`, `http://host:port`.
+    /// Creates a client for the server at `url`, such as `http://host:port`.
     ///
     /// # Errors
-    /// When `url` is not one.
+    /// When `url` is not an HTTP or HTTPS URL.
     pub(crate) fn new(
         url: &str,
         user: Option<String>,
@@ -119,15 +119,15 @@ impl Api {
         })
     }
 
-    /// Where its WebSocket is.
+    /// Returns the server's WebSocket URL.
     pub(crate) fn socket_url(&self) -> String {
         format!("ws{}/ws", self.base.trim_start_matches("http"))
     }
 
-    /// Posts a submission; `key` makes a repeated request harmless.
+    /// Posts a submission. `key` is the idempotency key, which makes retries safe.
     ///
     /// # Errors
-    /// When the server cannot be reached, or refuses for good.
+    /// When the server is unreachable or rejects the submission permanently.
     pub(crate) fn post(&self, submission: &NewSubmission, key: &str) -> anyhow::Result<Posted> {
         let body =
             serde_json::to_value(submission).context("failed to write the submission as JSON")?;
@@ -137,7 +137,7 @@ impl Api {
             (200..=299, _) => {
                 let id = answer.body["id"]
                     .as_str()
-                    .context("the server's answer has no id")?;
+                    .context("the server's response has no id")?;
                 Ok(Posted::Accepted(id.to_owned()))
             }
             (429 | 503, Some(seconds)) => Ok(Posted::Later {
@@ -148,10 +148,10 @@ impl Api {
         }
     }
 
-    /// Reads a resource; `None` when there is none.
+    /// Fetches a resource. Returns `None` on 404.
     ///
     /// # Errors
-    /// When the server cannot be reached or fails.
+    /// When the server is unreachable or returns another error.
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<Option<T>> {
         match self.ask("GET", path, None, &[])? {
             answer if answer.status == 404 => Ok(None),
@@ -159,10 +159,10 @@ impl Api {
         }
     }
 
-    /// Makes any request.
+    /// Sends a request and returns the response, whatever its status.
     ///
     /// # Errors
-    /// When the server cannot be reached.
+    /// When the server is unreachable.
     pub(crate) fn ask(
         &self,
         method: &str,
@@ -193,7 +193,7 @@ impl Api {
         let body = match status {
             200..=202 => body
                 .read_json()
-                .context("the server's answer is not JSON")?,
+                .context("the server's response is not JSON")?,
             _ => body.read_json().unwrap_or_default(),
         };
         Ok(Answer {
@@ -204,9 +204,10 @@ impl Api {
     }
 }
 
-/// Trusts the authorities of this machine, or those of `SSL_CERT_FILE`, as the WebSocket does.
+/// Trusts the system's certificate authorities, or those in `SSL_CERT_FILE`, like the WebSocket
+/// client.
 pub(crate) fn tls() -> TlsConfig {
-    // It fails where that was done before.
+    // This only fails if a provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let found = rustls_native_certs::load_native_certs().certs;
     let roots = found

@@ -1,4 +1,4 @@
-//! Follows one topic of a server's feed over a WebSocket, and picks up where it was after a lost connection.
+//! Follows one topic of a server's WebSocket feed and resumes after a lost connection.
 
 use std::time::{Duration, Instant};
 
@@ -13,17 +13,17 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
 use super::api::Api;
 
-/// How long a server may be away before the client gives up.
+/// How long the client tries to reconnect before it gives up.
 pub(super) const PATIENCE: Duration = Duration::from_secs(60);
-/// The server pings more often than this.
+/// The idle timeout of a connection. The server pings more often than this.
 pub(super) const SILENCE: Duration = Duration::from_secs(60);
 
-/// What is followed.
+/// A topic to subscribe to.
 #[derive(Clone, Debug)]
 pub(crate) enum Topic {
-    /// One submission, to its verdict.
+    /// A submission's events, up to its verdict.
     Submission(String),
-    /// The same, and where it waits.
+    /// A submission's events and its queue position.
     Waiting(String),
     /// A contest's scoreboard.
     Contest(String),
@@ -32,20 +32,20 @@ pub(crate) enum Topic {
 /// One message of the feed.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct FeedEvent {
-    /// `run_judged`, ...
+    /// The event type, such as `run_judged`.
     pub(crate) r#type: String,
-    /// Its place in the log; 0 for messages that have none.
+    /// The sequence number in the event log, or 0 if the message has none.
     #[serde(default)]
     pub(crate) seq: u64,
     /// When it happened, ISO 8601 in UTC.
     #[serde(default)]
     pub(crate) at: String,
-    /// What it says.
+    /// The event's data.
     #[serde(default)]
     pub(crate) payload: Value,
 }
 
-/// Whether to go on.
+/// Whether to keep following the topic.
 pub(crate) enum Next {
     More,
     Done,
@@ -62,10 +62,11 @@ impl Topic {
     }
 }
 
-/// Hands every event of `topic` after number `since` to `each`, in order, none missing, none twice, until `each` has enough.
+/// Calls `each` for every event of `topic` after sequence number `since`, in order and without gaps
+/// or duplicates, until it returns `Next::Done`.
 ///
 /// # Errors
-/// When the server stays away, refuses the topic, or `each` fails.
+/// When the server stays unreachable or rejects the topic, or `each` fails.
 pub(crate) async fn follow(
     api: &Api,
     topic: &Topic,
@@ -87,7 +88,7 @@ pub(crate) async fn follow(
                     delay = Duration::from_millis(100);
                 }
                 if lost.elapsed() > PATIENCE {
-                    return Err(error.context(format!("lost the server at {}", api.socket_url())));
+                    return Err(error.context(format!("lost the connection to {}", api.socket_url())));
                 }
                 tokio::time::sleep(delay).await;
                 delay = (delay * 2).min(Duration::from_secs(2));
@@ -120,22 +121,24 @@ async fn once(
             Ok(Some(Ok(message))) => message,
             Ok(Some(Err(error))) => return Err(broken(error.into())),
             Ok(None) => return Err(broken(anyhow::anyhow!("the server closed the connection"))),
-            Err(_) => return Err(broken(anyhow::anyhow!("the server is silent"))),
+            Err(_) => return Err(broken(anyhow::anyhow!("the connection timed out"))),
         };
         *heard |= !message.is_close();
         let Message::Text(text) = message else {
             continue;
         };
         let event: FeedEvent = serde_json::from_str(&text)
-            .context("the server sent something that is no event")
+            .context("the server sent an invalid event")
             .map_err(Broken::Final)?;
         match event.r#type.as_str() {
             "error" => return Err(Broken::Final(refused(&event.payload))),
-            // We were too slow and some events were dropped: ask again from the last one we have, on a connection where nothing later waits.
-            "resync" => return Err(broken(anyhow::anyhow!("too slow to follow"))),
+            // The server dropped events because this client was too slow. Resubscribe from the last
+            // event on a new connection, which has no later events buffered.
+            "resync" => return Err(broken(anyhow::anyhow!("the client fell behind the event feed"))),
             _ => {
-                // Another gateway may count differently after a repair: a verdict and a whole scoreboard are news whatever their number.
-                // Progress in a cluster comes with the number of the last fact.
+                // After a repair, another gateway may use different sequence numbers, so verdicts
+                // and scoreboard snapshots are always delivered. In a cluster, progress messages
+                // carry the number of the last stored event.
                 let is_board = event.payload["kind"] == "snapshot";
                 if event.seq != 0 && event.seq < *since && !is_board && event.r#type != "verdict" {
                     continue;
@@ -154,7 +157,7 @@ async fn once(
     }
 }
 
-/// A key or a certificate that is refused will not be better in a moment.
+/// Opens the WebSocket. A rejected API key or certificate is a final error and is not retried.
 pub(super) async fn connect(
     api: &Api,
 ) -> Result<WebSocketStream<MaybeTlsStream<TcpStream>>, Broken> {
@@ -186,7 +189,7 @@ pub(super) fn refused(payload: &Value) -> anyhow::Error {
     anyhow::anyhow!("{} ({})", text("message"), text("code"))
 }
 
-/// Follows from a thread that has no runtime of its own.
+/// Runs [`follow`] on a thread that has no async runtime.
 ///
 /// # Errors
 /// As [`follow`].

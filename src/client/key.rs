@@ -1,4 +1,5 @@
-//! The key that client commands show: from a file or the environment, never from an argument, which everybody may read.
+//! Reads the client's API key from a file or the environment. It is never an argument, which other
+//! users could see.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -6,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use ureq::http::HeaderValue;
 
-/// The value of `Authorization`, if there is a key.
+/// Returns the value of the `Authorization` header, if there is a key.
 pub(crate) fn find(file: Option<&Path>) -> anyhow::Result<Option<HeaderValue>> {
     let key = match file {
         Some(file) => read(file).with_context(|| format!("{} cannot be used", file.display()))?,
@@ -16,7 +17,7 @@ pub(crate) fn find(file: Option<&Path>) -> anyhow::Result<Option<HeaderValue>> {
         return Ok(None);
     }
     let value = HeaderValue::try_from(format!("Bearer {}", key.trim()));
-    let mut value = value.context("a key is one line of ASCII")?;
+    let mut value = value.context("the API key must be one line of ASCII")?;
     value.set_sensitive(true);
     Ok(Some(value))
 }
@@ -25,7 +26,7 @@ fn read(file: &Path) -> anyhow::Result<String> {
     let others = file.metadata()?.permissions().mode() & 0o077;
     ensure!(
         others == 0,
-        "others may read or change it; chmod 600 mends that"
+        "others may read or change it; run chmod 600 on it"
     );
     let key = judging::text::read(file)?;
     ensure!(!key.trim().is_empty(), "it is empty");

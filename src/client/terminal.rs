@@ -1,4 +1,5 @@
-//! The user's own terminal at a workspace or a race: raw mode, keys and sizes one way, events the other, over lost connections too.
+//! Connects the local terminal to a workspace or a race. Sends input and window sizes in raw mode,
+//! receives events, and reconnects after a lost connection.
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::ops::ControlFlow;
@@ -15,17 +16,17 @@ use tokio_tungstenite::tungstenite::Message;
 use super::api::Api;
 use super::feed::{Broken, FeedEvent, PATIENCE, SILENCE, connect, refused};
 
-/// Ctrl-].
+/// The detach key, Ctrl-].
 const LEAVE: char = '\x1d';
-/// Ends the modes that a program may have left on, and keeps the cursor where it is.
+/// Resets terminal modes that a program may have left on, without moving the cursor.
 const TIDY: &str = "\x1b7\x1b[?1047l\x1b[r\x1b8\x1b[0m\x1b(B\x0f\x1b>\x1b[4l\x1b[?7;25h\x1b[?1;1000;1002;1003;1006;2004l";
 
-/// What shows events, and knows where keys go.
+/// Displays events and routes keyboard input.
 pub(crate) trait Viewer {
     fn hear(&mut self, event: FeedEvent) -> anyhow::Result<ControlFlow<()>>;
-    /// The workspaces that get these keys.
+    /// Returns the workspaces that should receive this input.
     fn keys(&mut self, keys: &str) -> anyhow::Result<Vec<String>>;
-    /// The workspaces, and the size that each has on a screen of this one.
+    /// Returns the workspaces and the terminal size that each gets on a screen of `size`.
     fn fit(&mut self, size: (u16, u16)) -> (Vec<String>, (u16, u16));
 }
 
@@ -44,13 +45,13 @@ impl Raw {
 
 impl Drop for Raw {
     fn drop(&mut self) {
-        // Both fail where the terminal is gone.
+        // Both calls fail if the terminal has been closed.
         let _ = show(TIDY);
         let _ = termios::tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
     }
 }
 
-/// Columns and rows, where input and output are a terminal.
+/// Returns the columns and rows, if standard input and output are both terminals.
 pub(crate) fn size() -> Option<(u16, u16)> {
     let size = termios::tcgetwinsize(io::stdout())
         .ok()
@@ -68,7 +69,7 @@ pub(crate) fn show(text: &str) -> io::Result<()> {
         .and_then(|()| io::stdout().flush())
 }
 
-/// Until the viewer has enough, or the user leaves.
+/// Runs a terminal session until the viewer ends it or the user detaches.
 pub(crate) fn sit(api: &Api, topic: &Value, viewer: &mut dyn Viewer) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -78,7 +79,7 @@ pub(crate) fn sit(api: &Api, topic: &Value, viewer: &mut dyn Viewer) -> anyhow::
         loop {
             let socket = tokio::time::timeout(PATIENCE, reach(api))
                 .await
-                .with_context(|| format!("lost the server at {}", api.socket_url()))??;
+                .with_context(|| format!("lost the connection to {}", api.socket_url()))??;
             if converse(socket, topic, viewer, &mut keys).await?.is_break() {
                 return Ok(());
             }
@@ -104,7 +105,7 @@ async fn reach(api: &Api) -> anyhow::Result<Socket> {
     }
 }
 
-/// Continues where the connection is lost.
+/// Handles one connection. Returns `Continue` if the connection is lost.
 async fn converse(
     mut socket: Socket,
     topic: &Value,
@@ -139,7 +140,7 @@ async fn converse(
         }
         tokio::select! {
             _ = resized.recv() => {
-                // A window that is dragged says so many times.
+                // Debounce: dragging a window sends many resize signals.
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 sending = sizes(viewer);
             }
@@ -161,7 +162,8 @@ async fn converse(
     }
 }
 
-/// Standard input in whole characters. A piece fits into a message however it is escaped.
+/// Reads standard input in chunks of whole characters. A chunk fits into one message even when
+/// fully escaped.
 fn keys() -> mpsc::Receiver<String> {
     let (sender, keys) = mpsc::channel(1);
     std::thread::spawn(move || {

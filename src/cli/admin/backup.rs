@@ -51,7 +51,7 @@ impl Backup {
             let mut out = std::io::stdout().lock();
             ensure!(
                 !out.is_terminal(),
-                "an archive is not written to a terminal"
+                "cannot write an archive to a terminal: redirect the output or name a file"
             );
             ensure!(
                 !self.place.json,

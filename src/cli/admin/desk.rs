@@ -1,4 +1,5 @@
-//! Where requests go: to the server that owns a data directory, or into its store while none runs.
+//! Sends admin requests to the server that owns a data directory, or applies them directly to its
+//! store if no server is running.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -17,7 +18,7 @@ use crate::service::access::admin_requests::AdminRequest;
 use crate::service::access::{Access, Informed, Issuers};
 use crate::system::supervision;
 
-/// Which server is meant.
+/// Options that select the server.
 #[derive(clap::Args)]
 pub(super) struct Place {
     /// The server's configuration file [default: gavel.toml when it exists]
@@ -32,7 +33,7 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// The configuration of that server.
+    /// Loads the server's configuration.
     pub(super) fn config(&self) -> anyhow::Result<Config> {
         let mut config = layers::load(&Sources {
             file: self.config.clone(),
@@ -44,7 +45,7 @@ impl Place {
     }
 }
 
-/// Takes requests.
+/// Executes admin requests through the admin socket or directly on the store.
 pub(super) struct Desk {
     config: Config,
     runtime: actix::SystemRunner,
@@ -60,12 +61,12 @@ impl Desk {
         })
     }
 
-    /// Has a request carried out.
+    /// Executes a request and returns the response.
     pub(super) fn ask(&mut self, request: AdminRequest) -> anyhow::Result<Value> {
         let data = &self.config.paths.data;
         let asked = self.runtime.block_on(admin_socket::ask(data, &request));
         let asked =
-            asked.with_context(|| format!("failed to ask the server of {}", data.display()))?;
+            asked.with_context(|| format!("failed to contact the server for {}", data.display()))?;
         if let Some(answer) = asked {
             return answer.map_err(anyhow::Error::msg);
         }
@@ -95,9 +96,9 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     let stored = data.join("store").metadata();
     ensure!(
         may_be_new || stored.is_ok(),
-        "{shown} has no store: name the server's with --data, or begin with gavel admin init"
+        "{shown} has no store: pass the server's directory with --data, or run gavel admin init"
     );
-    // Files that another user makes there would keep the server from starting.
+    // Files created by another user would prevent the server from starting.
     let own = rustix::process::geteuid().as_raw();
     let is_new = stored.is_err();
     let owner = stored
@@ -117,7 +118,7 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     if is_new {
         let whole = std::path::absolute(data)?;
         anstream::eprintln!(
-            "note: {} is a new store; a server with another --data stays as it is",
+            "note: {} is a new store; a server with another --data is not affected",
             whole.display()
         );
     }

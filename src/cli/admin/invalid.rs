@@ -1,4 +1,4 @@
-//! `gavel admin invalid`: messages of other services that could not become submissions.
+//! `gavel admin invalid`: AMQP messages that were rejected as invalid submissions.
 
 use std::process::ExitCode;
 
@@ -13,34 +13,35 @@ use crate::cli::serve;
 
 #[derive(clap::Subcommand)]
 pub(super) enum Invalid {
-    /// Lists them, oldest first, with the reason; they stay
+    /// Lists rejected messages with the reason, oldest first, without removing them
     List {
         #[command(flatten)]
         config: serve::Args,
-        /// How many at most
+        /// Maximum number of messages to list
         #[arg(long, default_value_t = 50)]
         limit: usize,
-        /// One JSON object per line
+        /// Prints one JSON object per line
         #[arg(long)]
         json: bool,
     },
-    /// Hands them in again, once the reason is mended. Your user of the broker has to be among amqp.trusted_producers of the gateways
+    /// Resubmits rejected messages; your RabbitMQ user must be in the gateways'
+    /// amqp.trusted_producers
     Replay {
         #[command(flatten)]
         config: serve::Args,
-        /// Only the one with this message id
+        /// Replays only the message with this id
         #[arg(long, value_name = "ID")]
         message_id: Option<String>,
-        /// How many at most
+        /// Maximum number of messages to replay
         #[arg(long, default_value_t = 1000)]
         limit: usize,
     },
 }
 
-/// Does it.
+/// Lists or replays the messages.
 ///
 /// # Errors
-/// When the configuration is wrong or the broker cannot be used.
+/// When the configuration is invalid or a broker operation fails.
 pub(super) fn run(command: &Invalid) -> anyhow::Result<ExitCode> {
     let config = match command {
         Invalid::List { config, .. } | Invalid::Replay { config, .. } => config,
@@ -48,7 +49,7 @@ pub(super) fn run(command: &Invalid) -> anyhow::Result<ExitCode> {
     let Some(config) = serve::configuration(config)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    anyhow::ensure!(config.amqp.is_on(), "name the broker: --amqp URL");
+    anyhow::ensure!(config.amqp.is_on(), "no broker is configured: pass --amqp URL");
     let broker = Broker::new(amqp::broker_config(&config, "admin", "admin")?);
     let topology = Topology::new(config.amqp.prefix.clone());
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -65,7 +66,7 @@ pub(super) fn run(command: &Invalid) -> anyhow::Result<ExitCode> {
         } => {
             let only = message_id.as_deref();
             let replayed = runtime.block_on(parked::replay(&broker, &topology, only, *limit))?;
-            anstream::println!("{replayed} handed in again");
+            anstream::println!("{replayed} resubmitted");
         }
     }
     Ok(ExitCode::SUCCESS)

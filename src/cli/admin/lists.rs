@@ -1,7 +1,7 @@
-//! Lists of accounts, as spreadsheets save them or as `accounts.yaml` of the ICPC tools.
+//! Imports accounts from a spreadsheet's CSV file or from the ICPC tools' `accounts.yaml`.
 //!
-//! **Invariants**: nothing is made unless the whole list is sound; each password is printed as soon as its account exists; no message
-//! quotes the file, which may have passwords.
+//! **Invariants**: no account is created unless the whole list is valid. Each password is printed
+//! as soon as its account exists. Error messages never quote the file, which may contain passwords.
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
@@ -18,21 +18,22 @@ use crate::service::access::Secret;
 use crate::service::access::accounts::NewUser;
 use crate::service::access::admin_requests::AdminRequest;
 
-/// The cells of one account, by their headings.
+/// The cells of one account, keyed by column name.
 type Row = BTreeMap<String, String>;
 
 const PRINTED: [&str; 5] = ["login", "password", "tenant", "role", "team"];
-/// The headings that are read, without case, spaces and the like.
+/// The supported column names, in lower case and without spaces, `_` or `-`.
 const READ: [&str; 10] = [
     "username", "login", "name", "tenant", "role", "type", "teamid", "team", "judgeof", "password",
 ];
 
-/// Of each of these the first that a list has counts: beside a user name, the name is one to be shown.
+/// In each of these groups, the first column that the file has is used. For example, `name` is only
+/// a display name if the file also has `username`.
 const NAME: &[&str] = &["username", "login", "name"];
 const ROLE: &[&str] = &["role", "type"];
 const TEAM: &[&str] = &["teamid", "team"];
 
-/// Makes the accounts of a file.
+/// Creates the accounts listed in a file.
 pub(super) fn import(place: &Place, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
     let rows = read(file).with_context(|| format!("failed to read {}", file.display()))?;
     let mut desk = Desk::new(place)?;
@@ -59,7 +60,7 @@ fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Resul
     for (number, row) in (1..).zip(rows) {
         let sound = user(row, tenant).and_then(|user| {
             let key = desk.ask(AdminRequest::CheckUser(user.clone()))?;
-            ensure!(keys.insert(key), "{} stands twice", user.name);
+            ensure!(keys.insert(key), "{} is listed twice", user.name);
             Ok(user)
         });
         match sound {
@@ -67,10 +68,10 @@ fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Resul
             Err(mistake) => mistakes += &format!("\n  account {number}: {mistake}"),
         }
     }
-    ensure!(mistakes.is_empty(), "no account was made:{mistakes}");
+    ensure!(mistakes.is_empty(), "no account was created:{mistakes}");
     let headings: HashSet<_> = rows.iter().flat_map(Row::keys).collect();
     for other in headings.iter().filter(|it| !READ.contains(&it.as_str())) {
-        anstream::eprintln!("warning: the column {other:?} is not read");
+        anstream::eprintln!("warning: the column {other:?} is ignored");
     }
     for user in users
         .iter()
@@ -102,7 +103,7 @@ fn read(file: &Path) -> anyhow::Result<Vec<Row>> {
     let has = |rows: &[Row], heading| rows.iter().any(|row| row.contains_key(heading));
     ensure!(
         has_name_column,
-        "it has no column name or username; a table begins with its heading"
+        "it has no column name or username; the first row must be the header"
     );
     ensure!(
         NAME.iter().any(|it| has(&rows, *it)),
@@ -125,7 +126,7 @@ fn row<'a>(cells: impl Iterator<Item = (&'a str, String)>) -> Row {
 }
 
 fn of_csv(content: &str) -> anyhow::Result<Vec<Row>> {
-    // Excel may say its separator in a line of its own.
+    // Excel may declare its separator on the first line.
     let named = content
         .strip_prefix("sep=")
         .and_then(|rest| rest.split_once('\n'));
@@ -141,7 +142,7 @@ fn of_csv(content: &str) -> anyhow::Result<Vec<Row>> {
     let named = || headings.iter().filter(|it| !it.is_empty());
     ensure!(
         row(named().map(|it| (it, it.to_owned()))).len() == named().count(),
-        "a heading stands twice"
+        "a column name appears twice"
     );
     let rows = (1..).zip(reader.records()).map(|(number, cells)| {
         let cells = cells?;
@@ -151,7 +152,7 @@ fn of_csv(content: &str) -> anyhow::Result<Vec<Row>> {
         );
         ensure!(
             cells.iter().skip(headings.len()).all(str::is_empty),
-            "account {number} has more cells than the heading"
+            "account {number} has more cells than the header"
         );
         Ok(row(headings.iter().zip(cells.iter().map(str::to_owned))))
     });
@@ -181,7 +182,7 @@ fn user(row: &Row, tenant: Option<&str>) -> anyhow::Result<NewUser> {
         tenant: cell(&["tenant"]).or(tenant.map(str::to_owned)),
         role: role
             .transpose()
-            .map_err(|_| anyhow!("a role is user, team, judge, admin or operator"))?,
+            .map_err(|_| anyhow!("the role must be user, team, judge, admin or operator"))?,
         team: cell(TEAM),
         judge_of: cell(&["judgeof"]).map(contests),
         password: cell(&["password"]).map(Secret),

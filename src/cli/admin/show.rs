@@ -1,4 +1,5 @@
-//! What `gavel admin` prints. A new token stands alone on standard output, so that a script can take it.
+//! Output of `gavel admin`. A new token is the only text on standard output, so that scripts can
+//! capture it.
 
 use anstream::{eprintln, println};
 use comfy_table::Table;
@@ -8,7 +9,7 @@ use super::desk::Place;
 use crate::cli::table::plain;
 use crate::service::access::admin_requests::AdminRequest;
 
-/// Prints the answer to a request.
+/// Prints the response to a request.
 pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &Place) {
     if place.json {
         return println!("{answer}");
@@ -37,7 +38,7 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &Place) {
             }
         }
         AdminRequest::Adopt(name) => {
-            println!("what was stored before the first account belongs to {name}")
+            println!("data stored before the first account now belongs to {name}")
         }
         AdminRequest::RemoveTenant(name) | AdminRequest::RemoveUser(name) => {
             println!("{name} is removed")
@@ -47,7 +48,7 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &Place) {
     }
 }
 
-/// A field as it stands in a cell.
+/// Formats a field for a table cell.
 pub(super) fn text(value: &Value) -> String {
     match value {
         Value::Array(all) => Vec::from_iter(all.iter().map(text)).join(" "),
@@ -69,7 +70,7 @@ fn next_steps(place: &Place) {
         .collect();
     println!(
         "
-From now on callers prove who they are. Next:
+Authentication is now required. Next steps:
   export GAVEL_KEY=$(gavel admin key add --role operator{at})  # for gavel submit and watch
   gavel admin tenant add NAME{at}  # for each platform
   gavel admin key add --tenant NAME{at}  # its key

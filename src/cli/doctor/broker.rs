@@ -1,4 +1,4 @@
-//! The broker of a cluster, as a member of the cluster would find it.
+//! Checks the RabbitMQ broker with the settings that a cluster member would use.
 
 use cluster::broker::{Broker, BrokerError};
 use cluster::topology::Topology;
@@ -9,21 +9,21 @@ use crate::amqp;
 use crate::config::model::Config;
 use crate::system;
 
-/// Connects, looks at what is declared, and goes.
+/// Connects to the broker and checks its declared queues.
 pub(super) async fn examine(config: &Config) -> Finding {
     let configured = amqp::broker_config(config, "doctor", &system::name(config));
     let broker = match configured {
         Ok(broker) => Broker::new(broker),
-        Err(error) => return missing(format!("{error:#}"), "mend amqp.urls and its files"),
+        Err(error) => return missing(format!("{error:#}"), "correct amqp.urls and its files"),
     };
     let topology = Topology::new(config.amqp.prefix.clone());
     match topology.check(&broker).await {
         Ok(facts) => {
             let (version, node) = (facts.version, facts.node);
             let queues = match (facts.queues, facts.missing) {
-                (known, 0) => format!("its {known} queues are as they should be"),
-                (0, missing) => format!("the first start makes its {missing} queues"),
-                (known, missing) => format!("{known} queues are there, {missing} are made next"),
+                (known, 0) => format!("its {known} queues are configured correctly"),
+                (0, missing) => format!("the first start creates its {missing} queues"),
+                (known, missing) => format!("{known} queues exist, {missing} will be created"),
             };
             let detail = format!("RabbitMQ {version} at {node}; {queues}");
             Finding::new("broker", Health::Ok, detail)
@@ -39,9 +39,9 @@ fn missing(detail: String, mend: &str) -> Finding {
 fn mend(error: &BrokerError) -> &'static str {
     match error {
         BrokerError::Refused { .. } | BrokerError::Timeout { .. } | BrokerError::Host { .. } => {
-            "start it (deploy/rabbitmq start makes one for tests), or mend amqp.urls"
+            "start it (deploy/rabbitmq start runs one for tests), or correct amqp.urls"
         }
         BrokerError::Topology { .. } => "drain it and use another amqp.prefix",
-        _ => "see what the broker logs about this connection",
+        _ => "check the broker's log for this connection",
     }
 }

@@ -1,4 +1,4 @@
-//! Examines this machine from the kernel up to the languages.
+//! Runs all checks of `gavel doctor`, from the kernel to the languages.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -20,24 +20,24 @@ use crate::process::logging;
 use crate::system;
 use crate::system::pools::{self, Standing};
 
-/// What to examine.
+/// Arguments of `gavel doctor`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The configuration file [default: gavel.toml when it exists]
     #[arg(long, env = "GAVEL_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// One JSON object
+    /// Prints one JSON object
     #[arg(long)]
     json: bool,
-    /// Only looks for the languages' programs instead of compiling and running something in each
+    /// Only checks that languages are installed, without compiling and running a test program
     #[arg(long)]
     quick: bool,
 }
 
-/// Examines; the exit code is 1 when something needed is missing.
+/// Runs the checks. The exit code is 1 if a requirement is missing.
 ///
 /// # Errors
-/// When the configuration is wrong.
+/// When the configuration is invalid.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     logging::init(&Log {
         format: LogFormat::Human,
@@ -50,7 +50,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     })?;
     if !args.quick && std::io::stderr().is_terminal() {
         anstream::eprintln!(
-            "trying out every installed language, which can take minutes; --quick only looks for them"
+            "testing every installed language, which can take minutes; --quick skips the tests"
         );
     }
     let report = actix::System::new().block_on(examine(&config, args.quick))?;
@@ -88,7 +88,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
             finding.name = format!("{}: {}", kind.name(), finding.name);
         }
         findings.push(finding);
-        // Of a back end that does not work, languages can only be looked for if they would be those of this machine.
+        // If the backend does not work, look for the languages on this host instead.
         let host = standing
             .as_ref()
             .map_or_else(Host::this, |standing| standing.host.clone());
@@ -108,14 +108,14 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     }
     if working == 0 {
         findings.push(
-            Finding::new("languages", Health::Missing, "not one language works")
+            Finding::new("languages", Health::Missing, "no language works")
                 .mended_by("sudo apt-get install g++ python3"),
         );
     }
     Ok(Report::new(findings))
 }
 
-/// Whether checkers and interactors that do not bring testlib can be compiled.
+/// Checks that testlib is available for checkers and interactors that do not include it.
 fn testlib(config: &Config) -> Finding {
     let configured = &config.judging.testlib;
     let configured = (!configured.as_os_str().is_empty()).then_some(configured.as_path());
@@ -129,14 +129,14 @@ fn testlib(config: &Config) -> Finding {
     }
 }
 
-/// What the native back end is made of.
+/// Checks the kernel features that the native backend uses.
 fn mechanisms() -> Vec<Finding> {
     let found = native::probe().into_iter();
     found
         .map(|part| {
             let health = if part.ok { Health::Ok } else { Health::Missing };
             let finding = Finding::new(format!("wall: {}", part.mechanism), health, part.detail);
-            // Some say what mends them in what was found.
+            // Some results already include the fix in their detail text.
             if part.ok || part.mend.is_empty() {
                 finding
             } else {
@@ -146,7 +146,7 @@ fn mechanisms() -> Vec<Finding> {
         .collect()
 }
 
-/// What a server started by this user would still be allowed to do.
+/// Reports the privileges that a server started by this user would keep.
 fn privileges() -> Finding {
     let detail = match native::Mode::detect() {
         native::Mode::Root => {
@@ -170,7 +170,7 @@ fn privileges() -> Finding {
     Finding::new("privileges", Health::Ok, detail)
 }
 
-/// Starts the back end of a pool and makes one sandbox, because some faults show only then.
+/// Starts a pool's backend and creates one sandbox, because some faults only appear then.
 async fn wall(
     kind: PoolKind,
     settings: &Settings,
@@ -192,16 +192,16 @@ async fn wall(
     match stands {
         Ok(standing) => (
             Some(standing),
-            Finding::new(name, Health::Ok, "a sandbox was built and taken down"),
+            Finding::new(name, Health::Ok, "created and destroyed a test sandbox"),
         ),
         Err(reason) => (
             None,
-            Finding::new(name, Health::Missing, reason).mended_by("mend what is missing above"),
+            Finding::new(name, Health::Missing, reason).mended_by("install or enable the items marked missing above"),
         ),
     }
 }
 
-/// Whether a language works, tried in a sandbox if there is a back end; else whether its programs are installed.
+/// Runs a language's self-test in a sandbox. Without a backend, only checks that it is installed.
 async fn examine_language(
     language: &Arc<Language>,
     host: &Host,
@@ -220,7 +220,7 @@ async fn examine_language(
         };
     }
     let Some(wall) = wall else {
-        return Finding::new(name, Health::Ok, "its programs are there; not tried out");
+        return Finding::new(name, Health::Ok, "installed; not tested");
     };
     match self_test(language, host, wall, Slot::in_turn(0)).await {
         LanguageState::On { version, .. } => Finding::new(name, Health::Ok, version),

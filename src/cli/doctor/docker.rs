@@ -1,10 +1,10 @@
-//! What Docker offers on this machine, for whoever wants pools of containers.
+//! Checks Docker, which pools with the `docker` backend need.
 
 use sandboxes::docker::{DockerConfig, Survey, survey};
 
 use super::report::{Finding, Health};
 
-/// The runtimes worth a line each: what they are, and how to get them.
+/// The runtimes to check: name, description and installation hint.
 const RUNTIMES: [(&str, &str, &str); 2] = [
     (
         "runc",
@@ -18,7 +18,8 @@ const RUNTIMES: [(&str, &str, &str); 2] = [
     ),
 ];
 
-/// Looks for a daemon, its runtimes, and the image that `config` names. Nothing here is needed unless a pool says `wall = "docker"`.
+/// Checks the daemon, its runtimes and the image in `config`. They are only required if a pool uses
+/// the `docker` backend.
 pub(super) fn findings(config: &DockerConfig) -> Vec<Finding> {
     match survey(config) {
         Ok(found) => describe(&found),
@@ -40,7 +41,7 @@ fn describe(found: &Survey) -> Vec<Finding> {
         let (health, detail) = if known {
             (Health::Ok, what.to_owned())
         } else {
-            (Health::Off, format!("the daemon does not know it ({what})"))
+            (Health::Off, format!("not registered with the daemon ({what})"))
         };
         let finding = Finding::new(format!("docker runtime {name}"), health, detail);
         findings.push(if known {

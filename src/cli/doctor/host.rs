@@ -1,4 +1,4 @@
-//! What the kernel and the system say about this machine.
+//! Checks the kernel, CPUs, memory, disk and resource limits.
 
 use std::fs;
 use std::path::Path;
@@ -7,12 +7,12 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Finding, Health};
 
-/// Open files a server with thousands of sessions needs.
+/// The open file limit that a server with thousands of sessions needs.
 const OPEN_FILES: u64 = 10_000;
-/// Below this the database and the compile cache soon have no room.
+/// With less free space, the database and the compile cache soon fill the disk.
 const FREE_BYTES: u64 = 1 << 30;
 
-/// The kernel by name; whether it can do what the back end needs is asked of its mechanisms.
+/// Reports the kernel version. The features that the backend needs are probed separately.
 pub(super) fn kernel() -> Finding {
     let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let release = release.trim();
@@ -20,13 +20,13 @@ pub(super) fn kernel() -> Finding {
     Finding::new("kernel", Health::Ok, detail)
 }
 
-/// CPUs; each is a slot.
+/// Reports the number of CPUs. Each CPU provides one slot.
 pub(super) fn cpus() -> Finding {
     let count = std::thread::available_parallelism().map_or(1, usize::from);
     Finding::new("cpus", Health::Ok, format!("{count} to run programs on"))
 }
 
-/// Open files, processes.
+/// Checks the limits on open files and processes.
 pub(super) fn limits() -> Vec<Finding> {
     let shown = |limit: Option<u64>| {
         limit.map_or_else(|| "unlimited".to_owned(), |limit| limit.to_string())
@@ -56,10 +56,11 @@ pub(super) fn limits() -> Vec<Finding> {
     vec![files, processes]
 }
 
-/// Whether a program that crashes starts a program of the host.
+/// Checks whether a crashing program would start a core dump handler on the host.
 pub(super) fn core_dumps() -> Finding {
     let pattern = fs::read_to_string("/proc/sys/kernel/core_pattern").unwrap_or_default();
-    // Sandboxes ask for the same. Trying it also answers for capabilities that count only in a user namespace.
+    // Sandboxes set the same limit. Trying it also covers capabilities that are only valid inside a
+    // user namespace.
     let one_byte = Rlimit {
         current: Some(1),
         maximum: Some(1),
@@ -67,7 +68,8 @@ pub(super) fn core_dumps() -> Finding {
     core_dumps_with(&pattern, setrlimit(Resource::Core, one_byte).is_ok())
 }
 
-/// Only a limit of one byte keeps the kernel from starting the handler in a pattern; it ignores a limit of zero (core(5)).
+/// Only a limit of one byte stops the kernel from starting a piped handler. It ignores a limit of
+/// zero (core(5)).
 fn core_dumps_with(pattern: &str, has_one_byte: bool) -> Finding {
     let name = "core dumps";
     let command = pattern.strip_prefix('|');
@@ -79,11 +81,11 @@ fn core_dumps_with(pattern: &str, has_one_byte: bool) -> Finding {
                 "start Gavel where `ulimit -Hc` is not 0; in a systemd unit: LimitCORE=1",
             )
         }
-        _ => Finding::new(name, Health::Ok, "programs that crash leave none"),
+        _ => Finding::new(name, Health::Ok, "disabled for sandboxed programs"),
     }
 }
 
-/// Room for the data.
+/// Checks the free space for the data directory.
 pub(super) fn disk(data: &Path) -> Finding {
     let existing = data
         .ancestors()
@@ -117,7 +119,7 @@ pub(super) fn disk(data: &Path) -> Finding {
     }
 }
 
-/// Memory of the machine.
+/// Reports total and available memory.
 pub(super) fn memory() -> Finding {
     let text = fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let kib = |key: &str| {
@@ -134,7 +136,7 @@ pub(super) fn memory() -> Finding {
                 format!("{:.1} GiB, {:.1} GiB available", gib(total), gib(free)),
             )
         }
-        _ => Finding::new("memory", Health::Missing, "/proc/meminfo does not say"),
+        _ => Finding::new("memory", Health::Missing, "failed to read /proc/meminfo"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! What this machine has for virtual machines.
+//! Checks the requirements of the microVM backend.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::report::{Finding, Health};
 /// Where `deploy/microvm/build` puts its images.
 const USUAL: &str = ".cache/microvm";
 
-/// Emulator, images, KVM and memory. Nothing of it is needed by a judgehost without such a pool.
+/// Checks the emulator, images, KVM and memory. They are only required if a pool uses microVMs.
 pub(super) fn examine(config: Option<&MicroVmConfig>) -> Vec<Finding> {
     let usual = || MicroVmConfig::new(Path::new(USUAL), RootPlan::default());
     let lacking = if config.is_some() {

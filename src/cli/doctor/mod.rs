@@ -1,4 +1,4 @@
-//! `gavel doctor`: what this machine has, what it lacks, and the command that mends it.
+//! `gavel doctor`: checks this machine for missing requirements and suggests fixes.
 
 mod broker;
 pub(crate) mod command;

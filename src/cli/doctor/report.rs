@@ -1,38 +1,37 @@
-//! What the doctor found, as lines or as JSON.
+//! The results of `gavel doctor`, printed as text or JSON.
 
 use anstream::println;
 use serde::Serialize;
 
-/// How an examination ended.
+/// The status of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Health {
-    /// As it should be.
+    /// The check passed.
     Ok,
-    /// Worse than it could be, and everything works.
+    /// Everything works, but the setup could be better.
     Warning,
-    /// Something that is not needed for everything is not there.
+    /// An optional feature is unavailable.
     Off,
-    /// Something needed is not there.
+    /// A requirement is missing.
     Missing,
 }
 
-/// One finding.
+/// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Finding {
-    /// `kernel`, `wall native`, `language cpp`, ...
+    /// The name of the check, such as `kernel` or `language cpp`.
     pub(super) name: String,
-    /// How it is.
     pub(super) health: Health,
-    /// What was found.
+    /// A description of the result.
     pub(super) detail: String,
-    /// What mends it.
+    /// The suggested fix.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) mend: Option<String>,
 }
 
 impl Finding {
-    /// With what was found.
+    /// Creates a finding without a suggested fix.
     pub(super) fn new(name: impl Into<String>, health: Health, detail: impl Into<String>) -> Self {
         Self {
             name: name.into(),
@@ -42,7 +41,7 @@ impl Finding {
         }
     }
 
-    /// Says what mends it.
+    /// Adds a suggested fix.
     pub(super) fn mended_by(mut self, command: impl Into<String>) -> Self {
         self.mend = Some(command.into());
         self
@@ -52,13 +51,13 @@ impl Finding {
 /// All findings.
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
-    /// Whether everything needed is there.
+    /// Whether all requirements are met.
     pub(super) healthy: bool,
     pub(super) findings: Vec<Finding>,
 }
 
 impl Report {
-    /// Judges the findings.
+    /// Creates a report, which is healthy unless a requirement is missing.
     pub(super) fn new(findings: Vec<Finding>) -> Self {
         let healthy = findings
             .iter()
@@ -66,7 +65,7 @@ impl Report {
         Self { healthy, findings }
     }
 
-    /// For reading.
+    /// Prints the report as text.
     pub(super) fn print(&self) {
         for finding in &self.findings {
             let mark = match finding.health {
@@ -77,13 +76,13 @@ impl Report {
             };
             println!("{mark}  {:<24} {}", finding.name, finding.detail);
             if let Some(mend) = &finding.mend {
-                println!("{:35}mend it with: {mend}", "");
+                println!("{:35}fix: {mend}", "");
             }
         }
         let summary = if self.healthy {
-            "everything needed is there"
+            "all requirements are met"
         } else {
-            "something needed is missing"
+            "some requirements are missing"
         };
         println!("{summary}");
     }

@@ -1,4 +1,5 @@
-//! The terminals of a race side by side, as text without colours. In a pipe, each line after the name of its contender.
+//! Shows the terminals of a race side by side, without colours. In a pipe, each line is prefixed
+//! with its contender's name instead.
 
 use std::ops::ControlFlow;
 
@@ -13,9 +14,9 @@ pub(super) struct Panes<'a> {
     api: &'a Api,
     job: String,
     panes: Vec<Pane>,
-    /// Who gets the keys; after the last one, all.
+    /// Index of the pane that receives input. `panes.len()` means all panes.
     focus: usize,
-    /// Of each; `None` in a pipe.
+    /// Columns and rows of each pane, or `None` in a pipe.
     size: Option<(u16, u16)>,
 }
 
@@ -27,7 +28,7 @@ struct Pane {
 
 impl<'a> Panes<'a> {
     pub(super) fn new(api: &'a Api, job: JobView) -> anyhow::Result<Self> {
-        // What was on the screen goes into its scrollback.
+        // Scroll the current screen content into the scrollback.
         terminal::show(&"\n".repeat(terminal::size().map_or(0, |it| it.1.into())))?;
         let pane = |view| {
             Ok(Pane {
@@ -91,7 +92,7 @@ impl<'a> Panes<'a> {
             .get(self.focus)
             .map_or("all", |it| &it.view.profile);
         terminal::show(&format!(
-            "{all}\x1b[{}HKeys go to {focus} (Ctrl-O) · Ctrl-C cancels · Ctrl-] leaves\x1b[K\x1b[?7h",
+            "{all}\x1b[{}HKeys go to {focus} (Ctrl-O) · Ctrl-C cancels · Ctrl-] detaches\x1b[K\x1b[?7h",
             rows + 2
         ))
     }

@@ -1,4 +1,4 @@
-//! From what was given on the command line to a package in hand.
+//! Loads the problem packages named on the command line.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
@@ -14,9 +14,9 @@ use crate::verify::outcome::Broken;
 
 /// A package ready to be verified.
 pub(super) struct Opened {
-    /// Its id is its own among all packages of this call.
+    /// The package. Its id is unique within this invocation.
     pub(super) package: Arc<ProblemPackage>,
-    /// The id people see.
+    /// The id shown to the user.
     pub(super) shown: String,
     /// Where its archive was unpacked.
     pub(super) unpacked: Option<PathBuf>,
@@ -25,7 +25,7 @@ pub(super) struct Opened {
 /// Opens packages.
 pub(super) struct Opener {
     scratch: PathBuf,
-    /// How directories are read; archives bring all they have.
+    /// Options for loading directories. Archives must be self-contained.
     leniency: Leniency,
     opened: Cell<usize>,
     taken: RefCell<HashSet<ProblemId>>,
@@ -42,7 +42,7 @@ impl Opener {
         }
     }
 
-    /// Opens the package at `path`. Reading and hashing it happens on a thread that may block.
+    /// Opens the package at `path`, reading and hashing it on a blocking thread.
     pub(super) async fn open(&self, path: &Path) -> Result<Opened, Broken> {
         let number = self.opened.get();
         self.opened.set(number + 1);
@@ -52,7 +52,7 @@ impl Opener {
         let (mut package, unpacked) = match read {
             Ok(Ok(read)) => read,
             Ok(Err(why)) => return Err(why),
-            // The loader has no panics that we know of; one more package is no reason to stop.
+            // A panic in the loader must not stop the other packages.
             Err(panic) => return Err(broken(path, "package_unreadable", panic.to_string())),
         };
         if let Some(unsupported) = package.unsupported().first() {
@@ -68,7 +68,7 @@ impl Opener {
         })
     }
 
-    /// Two packages of one call may have the same name; in the library they must not.
+    /// Makes an id unique. Two packages may have the same name, but the library needs distinct ids.
     fn own_id(&self, shown: &str) -> ProblemId {
         let mut taken = self.taken.borrow_mut();
         let mut id = ProblemId(shown.to_owned());
@@ -114,7 +114,7 @@ fn read_archive(path: &Path, into: &Path) -> Result<Read, Broken> {
     match read {
         Ok(package) => Ok((package, Some(into.to_owned()))),
         Err(why) => {
-            // What is left of it goes with the scratch directory at the latest.
+            // Any leftovers are removed with the scratch directory.
             let _ = std::fs::remove_dir_all(into);
             Err(why)
         }

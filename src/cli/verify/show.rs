@@ -1,4 +1,5 @@
-//! What verifying prints: a line per submission while it runs, a table at the end; or JSON, one object per line.
+//! Output of `gavel verify`: one line per submission and a summary table, or one JSON object per
+//! line.
 
 use std::io::{IsTerminal, Write};
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crate::verify::limits::Measured;
 use crate::verify::outcome::{Broken, Line, Summary, Verified};
 use crate::verify::wishes::Wishes;
 
-/// Where lines go.
+/// Prints results as text or JSON.
 pub(super) struct Show {
     json: bool,
     bar: Option<ProgressBar>,
@@ -32,7 +33,7 @@ impl Show {
         Self { json, bar }
     }
 
-    /// A package was read: so many submissions more.
+    /// Adds the submissions of a loaded package to the progress bar.
     pub(super) fn opened(&self, package: &ProblemPackage, wishes: &Wishes) {
         if let Some(bar) = &self.bar {
             let wished = package
@@ -44,7 +45,7 @@ impl Show {
         }
     }
 
-    /// One submission.
+    /// Prints the result of one submission.
     pub(super) fn line(&self, line: &Line) {
         if let Some(bar) = &self.bar {
             bar.inc(1);
@@ -56,7 +57,7 @@ impl Show {
         self.print(&text);
     }
 
-    /// What the input validators of a package found. In JSON that is a part of the summary.
+    /// Prints the findings of a package's input validators. In JSON they are part of the summary.
     pub(super) fn inputs(&self, done: &Verified) {
         if self.json {
             return;
@@ -76,7 +77,7 @@ impl Show {
         }
     }
 
-    /// A package that cannot be judged with.
+    /// Reports a package that cannot be used.
     pub(super) fn broken(&self, broken: &Broken) {
         let say = || {
             anstream::eprintln!(
@@ -92,7 +93,7 @@ impl Show {
         }
     }
 
-    /// The end.
+    /// Prints the final summary.
     pub(super) fn summary(&self, summary: &Summary<'_>) -> anyhow::Result<()> {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -114,7 +115,8 @@ impl Show {
         Ok(())
     }
 
-    /// Prints a line at once: whoever reads us through a pipe wants it now. A reader that went away is no failure of ours.
+    /// Prints and flushes a line, so that a reader of a pipe gets it immediately. Write errors,
+    /// such as a closed pipe, are ignored.
     fn print(&self, text: &str) {
         let write = || {
             let mut out = anstream::stdout().lock();
@@ -127,7 +129,7 @@ impl Show {
     }
 }
 
-/// A text of several lines that a terminal only shows.
+/// Escapes control characters in multi-line text.
 fn lines_of(text: &str) -> String {
     Vec::from_iter(text.lines().map(plain)).join("\n")
 }
@@ -179,7 +181,7 @@ fn table(all: &[Verified]) -> Table {
             number => right(number.to_string()).fg(colour),
         };
         let limit = margins.time_limit_ms.map_or_else(String::new, |limit| {
-            let how = if margins.inferred { " (found)" } else { "" };
+            let how = if margins.inferred { " (inferred)" } else { "" };
             format!("{}{how}", time(limit))
         });
         table.add_row([
@@ -196,7 +198,8 @@ fn table(all: &[Verified]) -> Table {
     table
 }
 
-/// `130.0 ms (13 %)`; what was stopped is at least so slow.
+/// Formats a time and its share of the limit, such as `130.0 ms (13 %)`. For a run that was
+/// stopped, the time is a lower bound.
 fn margin(measured: Option<&Measured>) -> String {
     measured.map_or_else(String::new, |measured| {
         let least = if measured.stopped { "≥ " } else { "" };
@@ -208,15 +211,15 @@ fn margin(measured: Option<&Measured>) -> String {
 fn last_words(summary: &Summary<'_>) -> String {
     let counts = &summary.counts;
     let mut text = format!(
-        "{} submissions of {} problems: {} as promised, {} violated",
+        "{} submissions of {} problems: {} as expected, {} violated",
         counts.submissions, summary.problems, counts.as_promised, counts.violated
     );
     if counts.unpromised > 0 {
-        text.push_str(&format!(", {} promise nothing", counts.unpromised));
+        text.push_str(&format!(", {} without an expected verdict", counts.unpromised));
     }
     if counts.skipped > 0 {
         text.push_str(&format!(
-            ", {} SKIPPED (their lines say why)",
+            ", {} SKIPPED (see the reasons above)",
             counts.skipped
         ));
     }

@@ -1,4 +1,5 @@
-//! `gavel verify --hostile`: runs every hostile program with every back end that works here, and shows which back ends held.
+//! `gavel verify --hostile`: runs every attack program on every available sandbox backend and shows
+//! which attacks were contained.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -10,33 +11,33 @@ use sandboxes::languages::Catalogue;
 use super::show::{Cells, Show};
 use super::walls::{Standing, WALLS, stand};
 
-/// Where the programs are, seen from a working copy.
+/// The default directory of attack programs, relative to the repository root.
 const PROGRAMS: &str = "testdata/hostile";
-/// How often the times of a mixed run are measured before it is believed that they do not hold.
+/// Number of times a mixed run is measured before its timings count as a failure.
 const TIMINGS: u32 = 3;
 
-/// What to hold against what.
+/// Selects the attacks and the backends to test.
 pub(in crate::cli::verify) struct Wishes<'a> {
-    /// The directory of programs.
+    /// The directory of attack programs.
     pub(in crate::cli::verify) directory: Option<&'a Path>,
-    /// Back ends by name; empty for all that work here.
+    /// Backend names. Empty selects all available backends.
     pub(in crate::cli::verify) walls: &'a [String],
     /// Only programs whose names match one of these.
     pub(in crate::cli::verify) programs: &'a [judging::expectations::Glob],
-    /// One program of each class.
+    /// Run only one program of each category.
     pub(in crate::cli::verify) brief: bool,
-    /// Hostile submissions of a mixed run, instead of one program after the other.
+    /// The number of attacks in a mixed run. `None` runs the programs one after another.
     pub(in crate::cli::verify) mixed: Option<usize>,
-    /// Its seed.
+    /// The random seed of a mixed run.
     pub(in crate::cli::verify) seed: u64,
-    /// JSON instead of tables.
+    /// Print JSON instead of tables.
     pub(in crate::cli::verify) json: bool,
 }
 
-/// Holds; the exit code is 0 when every back end held everything, 1 when one did not.
+/// Runs the attacks. The exit code is 0 if every backend contained all of them, and 1 otherwise.
 ///
 /// # Errors
-/// When there are no programs, a back end asked for by name does not work, or Gavel itself fails.
+/// When no program matches, a requested backend is unavailable, or Gavel itself fails.
 pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCode> {
     let catalogue = Catalogue::load()?;
     let directory = wishes
@@ -53,7 +54,7 @@ pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCod
     for name in wishes.walls {
         if !WALLS.iter().any(|(known, _)| known == name) {
             let known: Vec<&str> = WALLS.iter().map(|(name, _)| *name).collect();
-            bail!("no wall is called {name:?}: {}", known.join(", "));
+            bail!("unknown sandbox backend {name:?}: choose from {}", known.join(", "));
         }
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -67,7 +68,7 @@ async fn hold(
     catalogue: &Catalogue,
     crimes: &[Crime],
 ) -> anyhow::Result<ExitCode> {
-    let shelf = tempfile::tempdir().context("failed to make a temporary directory")?;
+    let shelf = tempfile::tempdir().context("failed to create a temporary directory")?;
     let show = Show { json: wishes.json };
     let mut cells = Cells::default();
     let mut held = true;
@@ -78,7 +79,7 @@ async fn hold(
         }
         let standing = match stand(name, *build, catalogue, crimes).await {
             Ok(standing) => standing,
-            Err(reason) if asked => bail!("wall {name} does not stand here: {reason:#}"),
+            Err(reason) if asked => bail!("sandbox backend {name} is unavailable: {reason:#}"),
             Err(reason) => {
                 show.absent(name, &reason)?;
                 cells.absent(name, &reason);
@@ -100,7 +101,8 @@ async fn hold(
     Ok(ExitCode::from(u8::from(!held)))
 }
 
-/// All of them, or the first of each row that this back end is held to and has the language for; where there is none, the first.
+/// Selects the attacks to run. With `brief`, takes from each category the first one that applies to
+/// this backend and whose language is available, or else the category's first.
 fn choose<'a>(suite: &Suite, crimes: &'a [Crime], brief: bool) -> Vec<&'a Crime> {
     if !brief {
         return crimes.iter().collect();
@@ -152,12 +154,13 @@ async fn mix(
     for attempt in 1..=TIMINGS {
         let report = mixed.run().await?;
         show.mixed(&report)?;
-        // A wrong verdict is one; times are the machine's too, and it may have had other work.
+        // A wrong verdict fails immediately. Timings are retried because other load on the machine
+        // can affect them.
         if report.is_held() || !report.wrong.is_empty() {
             return Ok(report.is_held());
         }
         if attempt < TIMINGS {
-            anstream::eprintln!("gavel: times did not hold; measuring them once more");
+            anstream::eprintln!("gavel: timings exceeded the allowed range; measuring again");
         }
     }
     Ok(false)

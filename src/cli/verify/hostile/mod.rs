@@ -1,4 +1,4 @@
-//! Hostile programs against back ends: `gavel verify --hostile`.
+//! `gavel verify --hostile`: tests the sandbox backends with attack programs.
 
 pub(super) mod command;
 mod show;

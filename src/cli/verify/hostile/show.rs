@@ -1,4 +1,5 @@
-//! A line per program and back end, and at the end the matrix: rows are classes of crimes, columns are back ends.
+//! Prints one line per attack and backend, then a matrix with a row per attack category and a
+//! column per backend.
 
 use std::collections::BTreeMap;
 
@@ -6,27 +7,27 @@ use comfy_table::{Table, presets};
 use sandboxes::hostile::{MixedReport, ROWS, Ruling};
 use serde::Serialize;
 
-/// How rulings are shown.
+/// Prints attack results as text or JSON.
 pub(super) struct Show {
     pub(super) json: bool,
 }
 
-/// What the matrix is made of.
+/// The data of the result matrix.
 #[derive(Default, Serialize)]
 pub(super) struct Cells {
     walls: Vec<String>,
     absent: BTreeMap<String, String>,
-    /// By row, by back end.
+    /// Counts by category, then by backend.
     rows: BTreeMap<&'static str, BTreeMap<String, Counts>>,
-    /// By back end.
+    /// Totals by backend.
     sums: BTreeMap<String, Counts>,
-    /// Why a back end is not held to programs, in whole or in part: back end and reason with their programs.
+    /// Attacks that a backend is exempt from. `known` lists partial exemptions.
     excepted: Reasons,
     known: Reasons,
     off: Reasons,
 }
 
-/// Back end, reason, programs.
+/// Program names, grouped by backend and reason.
 #[derive(Default)]
 struct Reasons(BTreeMap<(String, String), Vec<String>>);
 
@@ -39,16 +40,16 @@ impl Serialize for Reasons {
     }
 }
 
-/// How many programs of a row a back end held.
+/// The results of one backend in one attack category.
 #[derive(Clone, Copy, Default, Serialize)]
 struct Counts {
-    /// Every promise was kept, save what the program's head knows of this back end.
+    /// All checks passed, apart from known limitations listed in the program's header.
     held: usize,
-    /// A promise was broken.
+    /// A check failed.
     open: usize,
-    /// The program's head says why this back end is not held to it.
+    /// The program's header exempts this backend.
     excepted: usize,
-    /// Its language is off.
+    /// The program's language is unavailable.
     off: usize,
 }
 
@@ -87,7 +88,8 @@ impl Cells {
         self.sums.values().map(|counts| counts.open).sum()
     }
 
-    /// Rows are classes of crimes, columns are back ends; the last row has the sums.
+    /// Builds the matrix: attack categories as rows, backends as columns, and totals in the last
+    /// row.
     fn table(&self) -> Table {
         let mut table = Table::new();
         table.load_style(presets::ASCII_MARKDOWN);
@@ -97,7 +99,7 @@ impl Cells {
                 .chain(cells)
                 .collect::<Vec<_>>()
         };
-        table.set_header(line("crimes", &|wall| wall.clone()));
+        table.set_header(line("attacks", &|wall| wall.clone()));
         for row in ROWS {
             if let Some(counts) = self.rows.get(row.name) {
                 let cell = |wall: &String| counts.get(wall).copied().unwrap_or_default().text();
@@ -190,7 +192,7 @@ impl Show {
             let line = serde_json::json!({ "wall": wall, "absent": format!("{reason:#}") });
             anstream::println!("{}", serde_json::to_string(&line)?);
         } else {
-            anstream::println!("{wall:<12} does not stand here: {reason:#}");
+            anstream::println!("{wall:<12} is unavailable: {reason:#}");
         }
         Ok(())
     }
@@ -202,11 +204,11 @@ impl Show {
             return Ok(());
         }
         anstream::println!("\n{}", cells.table());
-        list("excepted, by the programs' heads:", &cells.excepted);
-        list("held, but known by the programs' heads:", &cells.known);
+        list("excepted by the programs' headers:", &cells.excepted);
+        list("held, with known limitations from the programs' headers:", &cells.known);
         list("off:", &cells.off);
         for (wall, reason) in &cells.absent {
-            anstream::println!("{wall} does not stand here: {reason}");
+            anstream::println!("{wall} is unavailable: {reason}");
         }
         anstream::println!(
             "\n{}",

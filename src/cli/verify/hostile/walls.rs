@@ -1,4 +1,4 @@
-//! The back ends that hostile programs are held against, a line each, and how each is built here.
+//! Lists and sets up the sandbox backends that attack programs run on.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use sandboxes::root::{Account, Host, RootPlan};
 use sandboxes::sandbox::{Slot, Wall};
 use sandboxes::trusted::{TrustedConfig, TrustedWall};
 
-/// Two, because a mixed run needs two; programs one after the other use the first.
+/// A mixed run needs two slots. Sequential runs use the first.
 const SLOTS: [u32; 2] = [0, 1];
 
-/// A back end that was built, before its languages are tried out.
+/// A backend whose languages have not been tested yet.
 pub(super) struct Built {
     wall: Arc<dyn Wall>,
     host: Host,
@@ -24,19 +24,20 @@ pub(super) struct Built {
     is_prompt: bool,
     is_exact: bool,
     slowness: u32,
-    /// The back end that compiles for it the programs that are hostile only when they run, if that one works and has the same compilers.
+    /// Another backend that compiles the programs that only attack at run time. It is used if it
+    /// works and has the same compilers.
     compiler: Option<Build>,
 }
 
-/// A back end that works: a site on each slot.
+/// A working backend, with one site per slot.
 pub(super) struct Standing {
     pub(super) sites: [Site; 2],
 }
 
-/// How to build a back end here; the error says what is missing.
+/// Sets up a backend. The error says which requirement is missing.
 pub(super) type Build = fn(&Catalogue) -> Result<Built>;
 
-/// Every back end there is.
+/// All backends, by name.
 pub(super) const WALLS: &[(&str, Build)] = &[
     ("native", native),
     ("docker/runc", |_| docker("runc")),
@@ -45,14 +46,16 @@ pub(super) const WALLS: &[(&str, Build)] = &[
     ("trusted", trusted),
 ];
 
-/// More than any crime may use, so that it is the crime that meets its limit.
+/// Larger than any attack's memory limit, so that the attack reaches its own limit first.
 const SANDBOX_BYTES: u64 = 1 << 30;
 
-/// System calls under gVisor's ptrace platform, and everything in an emulated machine, take several times as long.
+/// System calls under gVisor's ptrace platform, and everything in an emulated machine, take several
+/// times as long.
 const GVISOR_SLOWNESS: u32 = 4;
 const EMULATED_SLOWNESS: u32 = 8;
 
-/// Users of their own, so that a daemon on this machine is not disturbed, and what they leave is not taken for ours.
+/// Returns user ids unique to this process. This avoids disturbing a server on the same machine or
+/// counting its leftover processes as ours.
 fn first_uid() -> u32 {
     2_000_000 + std::process::id() * 8
 }
@@ -97,7 +100,7 @@ fn trusted(_: &Catalogue) -> Result<Built> {
         wall: Arc::new(TrustedWall::new(config)?),
         host: Host::this(),
         view: |slot| HostView {
-            // Without root, programs are of the same user as everything else.
+            // Without root, programs run as the current user.
             uid: rustix::process::geteuid()
                 .is_root()
                 .then(|| first_uid() + slot.index),
@@ -124,7 +127,7 @@ fn docker(runtime: &str) -> Result<Built> {
     Ok(Built {
         wall: Arc::new(wall),
         host,
-        // Under runc programs are processes of the host; gVisor's are not.
+        // Under runc, programs are host processes. Under gVisor they are not.
         view: if is_runc {
             |slot| HostView {
                 uid: Some(first_uid() + slot.index),
@@ -158,7 +161,7 @@ fn microvm() -> Result<Built> {
         wall: Arc::new(wall),
         host,
         view: |slot| HostView {
-            // Without root, machines are of the same user as everything else.
+            // Without root, virtual machines run as the current user.
             machines: rustix::process::geteuid()
                 .is_root()
                 .then(|| first_uid() + slot.index),
@@ -171,7 +174,7 @@ fn microvm() -> Result<Built> {
     })
 }
 
-/// Builds a back end and tries out the languages that the programs need.
+/// Sets up a backend and tests the languages that the programs need.
 pub(super) async fn stand(
     name: &str,
     build: Build,
@@ -179,16 +182,16 @@ pub(super) async fn stand(
     crimes: &[Crime],
 ) -> Result<Standing> {
     let built = build(catalogue)?;
-    // Some things only show when a sandbox is made.
+    // Some faults only appear when a sandbox is created.
     let first = built
         .wall
         .prepare(slots()[0])
         .await
-        .context("failed to make a sandbox")?;
+        .context("failed to create a sandbox")?;
     first
         .destroy()
         .await
-        .context("failed to take a sandbox down")?;
+        .context("failed to destroy a sandbox")?;
     let languages = crimes.iter().map(|crime| crime.language.as_str());
     let languages: BTreeSet<&str> = languages.chain(["c", "python3"]).collect();
     let toolchains = built.toolchains(catalogue, languages.iter().copied()).await;
@@ -205,7 +208,7 @@ pub(super) async fn stand(
     })
 }
 
-/// A back end that compiles for a slower one. None is as well: then it compiles for itself.
+/// Sets up a backend that compiles for a slower one. On `None`, the slower one compiles for itself.
 async fn compiler(build: Build, catalogue: &Catalogue, languages: Vec<&str>) -> Option<Arc<Site>> {
     let built = build(catalogue).ok()?;
     let toolchains = built.toolchains(catalogue, languages).await;
