@@ -1,8 +1,10 @@
-//! The store: sled, folded from the log of facts. One thread writes, everybody reads.
+//! The store: a sled database built by applying the event log. One thread writes, and any thread
+//! can read.
 //!
-//! **Invariants**: an append resolves only after its batch survived an fdatasync; event, state and offset are one
-//! transaction; nothing is read that is not durable; a panic of the store thread costs the appends in flight (they are answered
-//! [`crate::event_log::LogError::Failed`]), never what was acknowledged.
+//! **Invariants**: an append resolves only after its batch was synced with fdatasync. The event,
+//! the resulting state and the log offset are written in one transaction. Readers only see durable
+//! data. A panic of the store thread fails the appends in flight with
+//! [`crate::event_log::LogError::Failed`], but never loses an acknowledged one.
 
 mod arrivals;
 mod artifacts;
@@ -96,23 +98,27 @@ use excuses::Excuses;
 use intake::Intake;
 use recent::Recent;
 
-/// Where the store lives and what it may use.
+/// The store's location and resource limits.
 #[derive(Clone, Debug)]
 pub struct StoreConfig {
     /// The data directory: the database in `store/`, artifacts in `artifacts/`.
     pub dir: PathBuf,
-    /// Cache of the database. Its real use of memory is about twice this.
+    /// Size of sled's cache. Its actual memory use is about twice this.
     pub cache_bytes: u64,
-    /// Bytes of commits that sled takes over at once. Of many commits it writes each page once, and what has gone meanwhile never.
+    /// Bytes of commits to collect in the redo files before moving them into sled. With larger
+    /// batches, sled writes each page only once and never writes rows that were already deleted.
     pub redo_bytes: u64,
-    /// Bytes of the disk that are kept for the verdicts of what was accepted; of a small disk a twentieth.
+    /// Disk space reserved for the verdicts of accepted submissions, at most a twentieth of the
+    /// disk.
     pub reserve_bytes: u64,
-    /// Whether a cluster can fill the store again. A damaged one is then replaced by an empty one.
+    /// Whether the store can be rebuilt from a cluster. If so, a damaged store is replaced with an
+    /// empty one.
     pub is_replica: bool,
 }
 
 impl StoreConfig {
-    /// The defaults: 4 MiB of cache, so that an idle server stays small; the kernel caches the file anyway.
+    /// Returns the defaults. The cache is only 4 MiB to keep an idle server small, since the kernel
+    /// caches the file anyway.
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self {
             dir: dir.into(),
@@ -124,16 +130,16 @@ impl StoreConfig {
     }
 }
 
-/// The handle to read the store; cheap to clone.
+/// A handle to the store. It is cheap to clone.
 #[derive(Clone)]
 pub struct Store {
     pub(crate) shared: Arc<Shared>,
 }
 
-/// What the store thread and its readers share.
+/// State shared between the store thread and readers.
 pub(crate) struct Shared {
     config: StoreConfig,
-    /// `None` while it restarts and after it was closed.
+    /// `None` during a restart and after the store was closed.
     database: RwLock<Option<Database>>,
     artifacts: Artifacts,
     intake: Intake,
@@ -146,27 +152,28 @@ pub(crate) struct Shared {
     wakes: Mutex<Vec<Arc<Notify>>>,
     clock: Arc<dyn Clock>,
     supervision: Supervision,
-    /// How often the store thread began.
+    /// How many times the store thread has started.
     begun: AtomicU64,
     /// Whether the disk has room for more submissions.
     has_room: AtomicBool,
-    /// Whether the store was closed for want of it.
+    /// Whether the store was closed because the disk was full.
     ran_full: AtomicBool,
     /// Whether damage was found since it was opened.
     is_damaged: AtomicBool,
     excuses: Excuses,
-    /// Judgements that other machines are at.
+    /// Judgements running on other machines.
     begun_elsewhere: unlogged::BegunElsewhere,
-    /// Content that was kept a moment ago, before anything names it.
+    /// Recently stored artifacts that no row refers to yet.
     kept: unlogged::Kept,
     lock: Mutex<Option<File>>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
-/// So long a start waits for room on the disk: who starts a server again and again then does not take it for one that always fails.
+/// How long startup waits for free disk space. Waiting keeps a service manager from treating the
+/// restarts as a crash loop.
 const ROOM_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Opens the database and brings its lists up to date.
+/// Opens the database and brings its submission indexes up to date.
 fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
     let dir = config.dir.join("store");
     let began = Instant::now();
@@ -252,34 +259,37 @@ impl Store {
         Ok(Self { shared })
     }
 
-    /// The log that this store is the fold of.
+    /// Returns the event log that this store is built from.
     #[must_use]
     pub fn log(&self) -> EmbeddedEventLog {
         EmbeddedEventLog::new(Arc::clone(&self.shared))
     }
 
-    /// Whether the disk has room for more submissions; verdicts have a reserve.
+    /// Whether the disk has room for more submissions. Verdicts can still use the reserved space.
     #[must_use]
     pub fn has_room(&self) -> bool {
         self.shared.has_room.load(Ordering::Relaxed)
     }
 
-    /// Has what `hand_in` appends written in as few commits as their bounds allow. It must not wait for any.
+    /// Groups the appends that the closure makes into as few commits as the size limits allow. The
+    /// closure must not wait for any of them.
     pub fn together<T>(&self, hand_in: impl FnOnce() -> T) -> T {
         self.shared.intake.gather(hand_in)
     }
 
-    /// Notes that this process is asked to end: the attempts that end with it are no submission's fault.
+    /// Records that a shutdown was requested, so that interrupted attempts do not count against
+    /// their submissions.
     pub fn excuse(&self) {
         self.shared.excuses.keep();
     }
 
-    /// How many attempts of a judgement ended only because the program was asked to.
+    /// Returns how many attempts of a judgement were interrupted by a requested shutdown.
     pub(crate) fn excused(&self, judgement: JudgementId) -> u32 {
         self.shared.excuses.of(judgement)
     }
 
-    /// Writes what waits, closes the database and releases the directory. Blocks; later appends are refused, reads fail.
+    /// Writes queued requests, closes the database and unlocks the directory. Blocks. Later appends
+    /// and reads fail.
     pub fn close(&self) {
         self.shared.intake.close();
         if let Some(thread) = self.shared.thread.lock().take()
@@ -292,12 +302,12 @@ impl Store {
         drop(self.shared.lock.lock().take());
     }
 
-    /// The clock that its records are stamped by.
+    /// Returns the clock used to timestamp records.
     pub fn clock(&self) -> &dyn Clock {
         &*self.shared.clock
     }
 
-    /// Adds a notification that is given after each group commit.
+    /// Registers a `Notify` to be signalled after each group commit.
     pub(crate) fn add_wake(&self, wake: Arc<Notify>) {
         self.shared.wakes.lock().push(wake);
     }

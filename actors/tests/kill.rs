@@ -1,7 +1,8 @@
-//! kill -9 at any moment loses nothing that was acknowledged: a child appends and says what was acknowledged, the parent kills it
-//! and holds the store against what was said. The same data directory lives through all the kills.
+//! Checks that `kill -9` never loses acknowledged data. A child process appends events and prints
+//! each acknowledgement. The parent kills it and compares the store with that output. All kills use
+//! the same data directory.
 //!
-//! A seed to start from may be given in `KILL_SEED`; it is printed.
+//! `KILL_SEED` sets the random seed, which is printed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -24,9 +25,9 @@ use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use uuid::Uuid;
 
-/// Kills.
+/// Number of times the child is killed.
 const KILLS: u64 = 24;
-/// Appenders in the child.
+/// Number of appending tasks in the child.
 const TASKS: u64 = 8;
 
 fn classify() -> Classify {
@@ -40,7 +41,7 @@ fn main() {
             Path::new(&arguments[2]),
             arguments[3].parse().expect("a number"),
         ),
-        // What a test runner asks: which tests there are, and which of them are not to be run.
+        // Test runners use `--list` to discover all tests and the ignored ones.
         Some("--list") if arguments.iter().any(|argument| argument == "--ignored") => {}
         Some("--list") => say("kill_nine_loses_nothing_acknowledged: test"),
         _ => kill_nine_loses_nothing_acknowledged(),
@@ -67,7 +68,7 @@ impl Random {
 fn open(dir: &Path) -> Store {
     let tree = Supervision::new(Faults::off(), |escalation| panic!("{escalation:?}"));
     let config = StoreConfig {
-        // Some kills come while sled takes over what was committed.
+        // A small batch size makes some kills happen while commits are moved into sled.
         redo_bytes: 64 << 10,
         ..StoreConfig::new(dir)
     };
@@ -152,7 +153,7 @@ fn report(n: u64) -> VerdictReport {
     }
 }
 
-/// Appends for ever: `A n` when a submission was acknowledged, `J n` when its verdict was.
+/// Appends forever. Prints `A n` when a submission is acknowledged and `J n` when its verdict is.
 fn child(dir: &Path, first: u64) {
     let log = Arc::new(open(dir).log());
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -171,7 +172,7 @@ fn child(dir: &Path, first: u64) {
                     submission: id(n),
                     generation: 1,
                 };
-                // Progress is not waited for, as a judge does it.
+                // Like a judge, do not wait for progress events.
                 drop(
                     log.append(
                         (1..=5)
@@ -201,7 +202,7 @@ struct Acknowledged {
 
 impl Acknowledged {
     fn hear(&mut self, line: &str) {
-        // A line that the kill cut short was acknowledged too, but says not what.
+        // A line truncated by the kill does not identify its submission, so skip it.
         let Some(line) = line.strip_suffix('\n') else {
             return;
         };
@@ -224,7 +225,7 @@ fn kill_nine_loses_nothing_acknowledged() {
     let mut said = Acknowledged::default();
     for kill in 0..KILLS {
         let first = (kill + 1) * 1_000_000;
-        // Some die while they open the store, most in the middle of their work.
+        // Some children are killed while opening the store, and most while appending.
         let lines = if kill % 6 == 5 {
             0
         } else {
@@ -273,7 +274,8 @@ fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, said: &mut Ackno
     rest.split_inclusive('\n').for_each(|line| said.hear(line));
 }
 
-/// Holds the store against what was said: in full what this life said, and once at the end everything.
+/// Compares the store with the acknowledgements from `from` on: those of the last child, or all of
+/// them after the final kill.
 fn check(dir: &Path, said: &Acknowledged, from: u64, context: &str) {
     let corrupt = std::fs::read_dir(dir)
         .expect("it lists")

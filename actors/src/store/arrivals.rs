@@ -1,8 +1,9 @@
-//! Which submissions there are, in the order of the log: rows of the ids that one group commit added to a list. All submissions make a
-//! list, and so do those of a user and those of a contest. Ids tell no order: that of another service's order is made of its name.
+//! Indexes of submissions in log order: one list of all submissions, one per user and one per
+//! contest. Each row holds the ids that one group commit added to a list. Ids cannot provide the
+//! order, because the id of a submission from another service is derived from its external name.
 //!
-//! **Invariants**: the key of a row ends with the number of its newest submission, and the rows of a list do not overlap; once a store
-//! is open, its lists have every submission of the log.
+//! **Invariants**: a row's key ends with the sequence number of its newest submission, and the rows
+//! of a list do not overlap. Once the store is open, the lists contain every submission in the log.
 
 use judging::ids::{SubmissionId, Timestamp};
 use uuid::Uuid;
@@ -14,12 +15,12 @@ use super::groups::ROW_IDS;
 use super::records::{ArrivalsRecord, EventBody, EventRecord, SubmissionRecord};
 use super::{StoreError, keys};
 
-/// Records read or removed at once while the lists of a store are completed.
+/// Number of rows read or removed per batch while the lists are rebuilt.
 const CHUNK: usize = 1024;
 
 type Row = Result<(Vec<u8>, sled::IVec), StoreError>;
 
-/// The lists that a submission is in.
+/// Returns the lists that a submission belongs to.
 fn lists(record: &SubmissionRecord) -> impl Iterator<Item = Vec<u8>> {
     let own = [
         keys::everybody(),
@@ -30,7 +31,7 @@ fn lists(record: &SubmissionRecord) -> impl Iterator<Item = Vec<u8>> {
 }
 
 impl Batch<'_> {
-    /// Notes a submission for its lists.
+    /// Queues a submission for insertion into its lists.
     pub(super) fn arrived(&mut self, id: Uuid, record: &SubmissionRecord) {
         for list in lists(record) {
             let arrivals = self.arrivals.entry(list).or_default();
@@ -38,7 +39,7 @@ impl Batch<'_> {
         }
     }
 
-    /// Writes who arrived since this batch began.
+    /// Writes the list rows for the submissions accepted in this batch.
     pub(super) fn write_arrivals(&mut self) -> Result<(), StoreError> {
         for (list, arrivals) in std::mem::take(&mut self.arrivals) {
             for row in arrivals.chunks(ROW_IDS) {
@@ -53,7 +54,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    /// Takes a submission out of its lists; a row goes with the last one in it.
+    /// Removes a submission from its lists and deletes rows that become empty.
     pub(super) fn departed(
         &mut self,
         id: SubmissionId,
@@ -64,7 +65,7 @@ impl Batch<'_> {
                 continue;
             };
             let (key, _) = row?;
-            // As this batch leaves it: it may have taken others out.
+            // Read through the batch, which may already have removed other ids from this row.
             let Some(value) = self.value(Table::Arrivals, &key)? else {
                 continue;
             };
@@ -82,7 +83,7 @@ impl Batch<'_> {
     }
 }
 
-/// The row that the submission with this number is in, if it is in the list.
+/// Returns the row that would contain the submission with this sequence number.
 fn row_of(database: &Database, list: &[u8], seq: u64) -> Option<Row> {
     let (from, end) = (keys::in_list(list, seq), keys::in_list(list, u64::MAX));
     database.range(Table::Arrivals, &from, &end).next()
@@ -98,7 +99,8 @@ fn ids(row: Row) -> Vec<Result<SubmissionId, StoreError>> {
     ids.into_iter().map(id).collect()
 }
 
-/// The submissions of a list with numbers below `below`, or all, newest first. Others of the same row may come before them.
+/// Iterates over the submissions with sequence numbers below `below`, or all of them, newest first.
+/// It may start with newer submissions from the same row.
 pub(super) fn newest_first<'a>(
     database: &'a Database,
     list: &[u8],
@@ -111,7 +113,8 @@ pub(super) fn newest_first<'a>(
     rows.flat_map(|row| ids(row).into_iter().rev())
 }
 
-/// The submissions of a list with numbers above `after`, oldest first. Others of the same row may come before them.
+/// Iterates over the submissions with sequence numbers above `after`, oldest first. It may start
+/// with older submissions from the same row.
 pub(super) fn oldest_first<'a>(
     database: &'a Database,
     list: &[u8],
@@ -122,14 +125,15 @@ pub(super) fn oldest_first<'a>(
     rows.flat_map(ids)
 }
 
-/// Brings the lists of a store up to its log. An earlier version, which had others, may have begun it or gone on with it.
+/// Adds missing submissions from the log to the lists. An older version, which used different
+/// indexes, may have created or written to this store.
 pub(super) fn complete(database: &Database) -> Result<(), StoreError> {
     let mut all = database.prefix(Table::Arrivals, &keys::everybody());
     let newest = all.next_back().transpose()?;
     let mut reached = newest
         .and_then(|(key, _)| keys::last_u64(&key))
         .unwrap_or(0);
-    // The row of the newest one that is listed may go on behind it.
+    // The event row of the newest listed submission may also contain later events.
     let listed = reached;
     loop {
         let mut batch = Batch::new(database, reached, Timestamp(0));
@@ -148,7 +152,7 @@ pub(super) fn complete(database: &Database) -> Result<(), StoreError> {
             for (_, entry) in accepted.filter(|(seq, _)| *seq > listed) {
                 let id = Uuid::from_bytes(entry.submission);
                 let stored = database.get(Table::Submissions, id.as_bytes())?;
-                // One that was deleted is in no list.
+                // Deleted submissions are not listed.
                 let record = stored.and_then(|value| decode_among("submissions", &value));
                 if let Some(record) = record {
                     batch.arrived(id, &record);
@@ -198,12 +202,13 @@ mod tests {
         Database::open(&dir.join("store"), 1 << 20).expect("it opens")
     }
 
-    /// An id that says nothing of when it came.
+    /// Returns an id that does not encode a time.
     fn id(n: u64) -> SubmissionId {
         SubmissionId(Uuid::new_v5(&Uuid::NAMESPACE_OID, &n.to_be_bytes()))
     }
 
-    /// Accepts them in one group commit; every third is of `ada`, every second in the final.
+    /// Accepts the submissions in one group commit. Every third is by `ada`, and every second is in
+    /// the contest `final`.
     fn commit(database: &Database, seq: u64, numbers: &[u64]) -> u64 {
         let mut batch = Batch::new(database, seq, Timestamp(0));
         for n in numbers {
@@ -239,7 +244,8 @@ mod tests {
         expect(&keys::of_contest("final"), &|n| n % 2 == 0);
     }
 
-    /// The row of a submission goes on with the verdicts that came behind it: its others were listed again, in place of the whole list.
+    /// An event row can continue with verdicts after the newest submission. Its submissions must
+    /// not be listed again, which would overwrite the existing list row.
     #[test]
     fn a_verdict_behind_the_newest_one_hides_no_other() {
         use super::super::samples::{accepted, id, judged, started};
@@ -259,7 +265,7 @@ mod tests {
         assert_eq!(found.expect("it reads"), [id(1), id(2)]);
     }
 
-    /// What an earlier version left: the log, and lists of its own.
+    /// Recreates the state that an older version leaves: the log and the old indexes.
     fn make_old(database: &Database) {
         clear(database, Table::Arrivals).expect("it clears");
         let old = |table: Table| (table.key(&[7; 30]), Some(Vec::new()));
@@ -293,7 +299,7 @@ mod tests {
             }
             let all: Vec<u64> = (1..=seq).collect();
             check(&database, &all);
-            // None below a number is missing, and nothing comes between them.
+            // All submissions below the number are returned, with no others between them.
             let found = newest_first(&database, &keys::everybody(), Some(below));
             let found: Vec<SubmissionId> = found.map(|id| id.expect("it reads")).collect();
             let expected: Vec<SubmissionId> = (1..below.min(seq + 1)).rev().map(id).collect();

@@ -1,7 +1,9 @@
-//! Bodies over a few kilobytes: content-addressed files beside the database, durable before the transaction that names them.
+//! Artifacts: content over a few kilobytes, stored as content-addressed files next to the database.
+//! A file is made durable before the transaction that refers to it.
 //!
-//! **Invariants**: a name is the hash of its content; a file appears whole (temporary file, fdatasync, rename, fsync of the
-//! directory) or not at all; it is removed only by the store thread, after the transaction that dropped its last reference.
+//! **Invariants**: a file's name is the hash of its content. Files are written atomically
+//! (temporary file, fdatasync, rename, fsync of the directory). Only the store thread removes them,
+//! after the transaction that drops the last reference.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -14,10 +16,12 @@ use judging::ids::ContentHash;
 use super::{Store, StoreError, damage};
 
 impl Store {
-    /// The content of an artifact, checked against its name; `None` when there is no such artifact. Blocks.
+    /// The content of an artifact, checked against its name; `None` when there is no such artifact.
+    /// Blocks.
     ///
     /// # Errors
-    /// [`StoreError::Artifact`] when it cannot be read, [`StoreError::ArtifactContent`] when it was changed on disk.
+    /// [`StoreError::Artifact`] when it cannot be read, [`StoreError::ArtifactContent`] when it was
+    /// changed on disk.
     pub fn artifact(&self, hash: ContentHash) -> Result<Option<Vec<u8>>, StoreError> {
         match self.shared.artifacts.read(&hash) {
             Ok(bytes) => Ok(Some(bytes)),
@@ -141,12 +145,12 @@ impl Artifacts {
         }
     }
 
-    /// Removes an artifact that nothing names any more. One that is gone already is no error.
+    /// Removes an unreferenced artifact. A missing file is not an error.
     pub(super) fn remove(&self, hash: &ContentHash) -> Result<(), StoreError> {
         self.remove_leftover(self.path(hash))
     }
 
-    /// Removes what a crash left.
+    /// Removes a temporary file left by a crash.
     pub(super) fn remove_leftover(&self, path: PathBuf) -> Result<(), StoreError> {
         match fs::remove_file(&path) {
             Err(source) if source.kind() != io::ErrorKind::NotFound => {
@@ -156,7 +160,7 @@ impl Artifacts {
         }
     }
 
-    /// The names in the directory, one by one: an artifact's hash, or a leftover of a crash.
+    /// Iterates over the directory's artifacts and leftover temporary files.
     pub(crate) fn names(&self) -> Result<impl Iterator<Item = Found> + Send + use<>, StoreError> {
         let entries = fs::read_dir(&self.dir);
         let entries = entries.map_err(|source| StoreError::Directory {
@@ -174,7 +178,7 @@ impl Artifacts {
     }
 }
 
-/// A name in the directory of artifacts.
+/// An entry of the artifact directory.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     Artifact(ContentHash),

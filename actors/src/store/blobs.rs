@@ -1,5 +1,6 @@
-//! Pages of sled over 128 KiB: it writes each into a file of its own, and syncs none of them. Values are kept small, so such a page is
-//! rare: a dozen submissions of many files with long names in one group make one.
+//! Syncs sled's blob files. sled writes each page over 128 KiB to a separate file and never syncs
+//! it. Such pages are rare because values are kept small, but a group commit of a dozen submissions
+//! with many long file names can produce one.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -9,15 +10,15 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 
-/// The directory of these files.
+/// sled's blob directory.
 pub(super) struct Blobs {
     dir: PathBuf,
-    /// Those that are on disk for good.
+    /// The files that have been synced.
     synced: Mutex<BTreeSet<OsString>>,
 }
 
 impl Blobs {
-    /// Those of the database in `store`, which was just opened.
+    /// Tracks the blobs of the newly opened database in `store`.
     pub(super) fn of(store: &Path) -> Self {
         Self {
             dir: store.join("blobs"),
@@ -25,7 +26,7 @@ impl Blobs {
         }
     }
 
-    /// Makes all that are there survive a power cut.
+    /// Syncs all existing blobs, so that they survive a power cut.
     pub(super) fn sync(&self) -> io::Result<()> {
         let mut synced = self.synced.lock();
         let mut there = BTreeSet::new();
@@ -38,7 +39,7 @@ impl Blobs {
             let name = entry?.file_name();
             if !synced.contains(&name) {
                 match File::open(self.dir.join(&name)).and_then(|blob| blob.sync_all()) {
-                    // Its page was written anew meanwhile.
+                    // sled has rewritten the page in the meantime.
                     Err(error) if error.kind() == ErrorKind::NotFound => continue,
                     done => done?,
                 }

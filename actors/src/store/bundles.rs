@@ -1,8 +1,10 @@
-//! Small submissions that came within one millisecond share a row of sled, which copies a leaf for every row that it takes. Only
-//! `rows.rs` knows of it: to everybody else, and in snapshots, each has a row of its own.
+//! Bundles pack small submissions from the same millisecond into one sled row, because sled copies
+//! a leaf for every row it inserts. `rows.rs` hides this: other modules and snapshots see one row
+//! per submission.
 //!
-//! **Invariants**: a key can be in one bundle only, which its id names; where it has a row of its own too, the bundle counts; ranges do
-//! not look into bundles, so submissions are read by their ids alone.
+//! **Invariants**: a key's id determines the only bundle that can contain it. If a key is in a
+//! bundle and also has its own row, the bundle wins. Range scans do not look into bundles, so
+//! submissions are only read by id.
 
 use std::ops::{Deref, Range};
 
@@ -14,16 +16,16 @@ use super::database::Table;
 use super::groups::ROW_BYTES;
 use super::records::BundleRecord;
 
-/// The key of a bundle: the beginning of an id of version 7, which has a millisecond and counts within it, without the three lowest bits
-/// of that count.
+/// The key of a bundle: the prefix of a version 7 UUID, with its millisecond and its counter, minus
+/// the counter's three lowest bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Bundle([u8; 13]);
 
-/// A key with what is written to it; `None` removes.
+/// A key and its new value. `None` removes the row.
 pub(super) type Write<'a> = (&'a [u8], Option<&'a IVec>);
 
 impl Bundle {
-    /// The one that a row may be in.
+    /// Returns the bundle that could contain this key.
     pub(super) fn of(key: &[u8]) -> Option<Self> {
         let is_counted = key.len() == 17 && key[0] == Table::Submissions as u8 && key[7] >> 4 == 7;
         Self::at(key).filter(|_| is_counted)
@@ -41,13 +43,14 @@ impl Bundle {
         Ok(row.as_deref().map(decoded).unwrap_or_default())
     }
 
-    /// The value of a key, if it is in here.
+    /// Returns the value of a key if it is in this bundle.
     pub(super) fn get(self, stored: &sled::Tree, key: &[u8]) -> Result<Option<IVec>, StoreError> {
         let mut rows = self.read(stored)?.rows.into_iter();
         Ok(rows.find(|row| row.0 == key[1..]).map(|row| row.1.into()))
     }
 
-    /// Writes rows that may be in here. Those that do not fit get rows of their own, and so does one that would be alone.
+    /// Writes rows that map to this bundle. A row is stored separately if it does not fit or is the
+    /// only write.
     pub(super) fn write(self, stored: &sled::Tree, writes: &[Write]) -> Result<(), StoreError> {
         let mut record = self.read(stored)?;
         let had = record.rows.len();
@@ -73,10 +76,11 @@ impl Bundle {
         write_row(stored, (&self.0, value.as_ref()))
     }
 
-    /// The bundles behind this one of which sled has no row, in whatever form. New ids fall into them.
+    /// Returns the range of bundles after this one for which sled has no rows, bundled or not. New
+    /// ids fall into this range.
     pub(super) fn vacant_behind(self, stored: &sled::Tree) -> Result<Range<Self>, StoreError> {
         let mut vacant = self..Self([u8::MAX; 13]);
-        // Behind every key of this bundle.
+        // The largest key that this bundle can contain.
         let mut last = [u8::MAX; 17];
         last[..13].copy_from_slice(&self.0);
         last[12] |= 0b111;
@@ -90,13 +94,13 @@ impl Bundle {
         Ok(vacant)
     }
 
-    /// Whether it is one of what [`Bundle::vacant_behind`] found.
+    /// Whether this bundle is in a range returned by [`Bundle::vacant_behind`].
     pub(super) fn is_among(self, vacant: &Range<Self>) -> bool {
         vacant.start < self && self < vacant.end
     }
 }
 
-/// Writes a row of its own.
+/// Writes a row without bundling it.
 pub(super) fn write_row(stored: &sled::Tree, (key, value): Write) -> Result<(), StoreError> {
     let written = match value {
         Some(value) => stored.insert(key, value),
@@ -109,7 +113,7 @@ fn decoded(value: &[u8]) -> BundleRecord {
     decode_among("bundles", value).unwrap_or_default()
 }
 
-/// The rows that a row of sled stands for.
+/// Expands a bundle into its rows. Any other row is returned unchanged.
 pub(super) fn unbundled<B>((key, value): (B, B)) -> Vec<(B, B)>
 where
     B: Deref<Target = [u8]> + From<Vec<u8>>,
@@ -130,7 +134,7 @@ mod tests {
     use super::super::rows::Rows;
     use super::*;
 
-    /// Four bundles, and ids of another version among and behind them.
+    /// Generates keys for four bundles, with ids of another UUID version between and after them.
     fn key(number: u8) -> Vec<u8> {
         let mut id = [0; 16];
         (id[0], id[6], id[11]) = (
@@ -175,7 +179,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(80))]
 
-        /// Also when a round is given twice, as after a crash.
+        /// This must also hold when a round is applied twice, as after a crash.
         #[test]
         fn rows_read_as_they_were_written_in_whatever_form_sled_has_them(
             rounds in prop::collection::vec(

@@ -1,16 +1,19 @@
-//! How a record lies on disk: `[schema version u8][crc32 of version and payload, little endian][payload]`, payload in bincode 2.
+//! The on-disk record format: `[schema version u8][crc32 of version and payload, little
+//! endian][payload]`. The payload is encoded with bincode 2.
 //!
-//! **Invariants**: decoding never allocates more than [`MAX_RECORD_BYTES`], accepts no byte too many or too few, and never takes
-//! one version for another. A released version's layout is frozen: a change makes a new version and an upcaster, enum variants
-//! are only appended. Golden files hold every version.
+//! **Invariants**: decoding never allocates more than [`MAX_RECORD_BYTES`], rejects missing or
+//! trailing bytes, and never confuses versions. The layout of a released version is frozen: a
+//! change needs a new version and an upcaster, and enum variants are only appended. Every version
+//! has a golden file.
 
 use bincode::{Decode, Encode};
 
-/// The longest payload that is written or read. Bodies over a few kilobytes live in artifacts, so this is far away.
+/// Maximum payload size. Records stay far below it, because content over a few kilobytes is stored
+/// in artifacts.
 pub(crate) const MAX_RECORD_BYTES: usize = 256 * 1024;
 
 const HEADER_BYTES: usize = 5;
-/// Room for most records.
+/// Initial buffer capacity, enough for most records.
 const USUAL_BYTES: usize = 512;
 
 /// Why a record could not be written or read.
@@ -34,15 +37,15 @@ pub enum CodecError {
     /// It cannot be decoded.
     #[error("failed to decode record: {0}")]
     Decode(bincode::error::DecodeError),
-    /// The extras of a submission are not what they should be.
+    /// A submission's extras are invalid.
     #[error("failed to decode extras: {0}")]
     Extras(serde_json::Error),
     /// A field holds a value that this program does not know.
     #[error("unknown {field} {value}")]
     Field {
-        /// Which field.
+        /// The field's name.
         field: &'static str,
-        /// What it holds.
+        /// The unknown value.
         value: u64,
     },
 }
@@ -52,7 +55,7 @@ pub(crate) trait Record: Encode + Decode<()> {
     /// The version that is written.
     const VERSION: u8;
 
-    /// Reads the payload of an older version and lifts it to the newest.
+    /// Decodes the payload of an older version and converts it to the current one.
     fn upcast(version: u8, _payload: &[u8]) -> Result<Self, CodecError> {
         Err(CodecError::Version(version))
     }
@@ -65,7 +68,7 @@ fn checksum(version: u8, payload: &[u8]) -> [u8; 4] {
     hasher.finalize().to_le_bytes()
 }
 
-/// Lets bincode write behind a header.
+/// Lets bincode append to a buffer that already contains the header.
 struct Written(Vec<u8>);
 
 impl bincode::enc::write::Writer for Written {
@@ -102,12 +105,13 @@ pub(crate) fn decode<R: Record>(bytes: &[u8]) -> Result<R, CodecError> {
     }
 }
 
-/// Decodes a record among many: one that cannot be read must not hide the others. It is said loudly and counted.
+/// Decodes one record of a scan. An unreadable record is logged, counted and skipped, so that it
+/// does not hide the others.
 pub(crate) fn decode_among<R: Record>(table: &'static str, bytes: &[u8]) -> Option<R> {
     match decode(bytes) {
         Ok(record) => Some(record),
         Err(error) => {
-            tracing::error!(table, %error, "a record of the store cannot be read and is passed over");
+            tracing::error!(table, %error, "a record of the store cannot be read and is skipped");
             metrics::counter!("gavel_store_unreadable_total", "table" => table).increment(1);
             None
         }

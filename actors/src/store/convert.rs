@@ -1,4 +1,5 @@
-//! Between the vocabulary and the records. Bodies pass through [`PutBody`], which keeps large ones in artifacts.
+//! Converts between domain types and stored records. Content goes through [`PutBody`], which stores
+//! large values as artifacts.
 
 use std::time::Duration;
 
@@ -17,12 +18,12 @@ use super::records::{
     ProvenanceRecord, RunEntry, RunRecord, SubmissionRecord,
 };
 
-/// Takes bodies when writing: decides what lies inline and what becomes an artifact.
+/// Stores content, either inline or as an artifact.
 pub(super) trait PutBody {
     fn put(&mut self, bytes: &[u8]) -> Body;
 }
 
-/// Gives bodies when reading.
+/// Loads stored content.
 pub(super) trait GetBody {
     fn get(&self, body: &Body) -> Result<Vec<u8>, StoreError>;
 
@@ -83,7 +84,8 @@ pub(super) fn priority_from(code: u8) -> Result<Priority, CodecError> {
     from_code(&PRIORITIES, "priority", code)
 }
 
-/// Hashes what a repeated request must repeat: everything the client said, not when it was received or as which id.
+/// Hashes the fields that must match when an idempotency key is reused: everything the client sent,
+/// but not the time or the id.
 #[must_use]
 pub(crate) fn content_of(submission: &Submission) -> ContentHash {
     let mut hasher = blake3::Hasher::new();
@@ -150,7 +152,8 @@ pub(super) fn submission_to(
     }
 }
 
-/// Extras are JSON in a last file without a name. So the row keeps its layout, and a gateway that knows none can take a snapshot.
+/// Stores extras as JSON in a final, unnamed file. This keeps the row layout unchanged, so a
+/// gateway that does not know extras can still import a snapshot.
 fn extras_to(extras: &Extras) -> Option<(String, Body)> {
     let json = || serde_json::to_vec(extras).expect("they have no map");
     (!extras.is_empty()).then(|| (String::new(), Body::Inline(json())))
@@ -163,7 +166,7 @@ fn extras_from(record: &mut SubmissionRecord) -> Result<Extras, CodecError> {
     serde_json::from_slice(&json).map_err(CodecError::Extras)
 }
 
-/// The submission of a record; without the files' content unless `bodies` is given.
+/// Converts a record to a submission. File contents are only loaded if `bodies` is given.
 pub(super) fn submission_from(
     id: judging::ids::SubmissionId,
     mut record: SubmissionRecord,
@@ -273,7 +276,8 @@ pub(super) fn run_from(record: RunRecord, bodies: &impl GetBody) -> Result<RunRe
     })
 }
 
-/// The same with what lies beside it: of a verdict, not of an event.
+/// Converts a run including its attachments, which are stored with verdicts but not with progress
+/// events.
 pub(super) fn run_entry_to(run: &RunReport, bodies: &mut impl PutBody) -> RunEntry {
     let attached = run.attachments.iter();
     RunEntry {
@@ -358,7 +362,8 @@ pub(super) fn judgement_to(
     JudgementRecord { body, place }
 }
 
-/// Who cancelled a judgement, if somebody did. Messages as short as these are inline.
+/// Returns the cancellation of a judgement, if it was cancelled. Its messages are short enough to
+/// be inline.
 pub(super) fn cancellation(record: &JudgementBody) -> Option<Cancellation> {
     let (Body::Inline(message), Some(Body::Inline(reason))) =
         (&record.message, &record.staff_message)
@@ -370,7 +375,7 @@ pub(super) fn cancellation(record: &JudgementBody) -> Option<Cancellation> {
     Cancellation::read(reason, Timestamp(record.ended_at))
 }
 
-/// The report of a record and its runs.
+/// Builds the verdict report from a record and its runs.
 pub(super) fn judgement_from(
     judgement: JudgementId,
     record: JudgementRecord,
@@ -381,7 +386,7 @@ pub(super) fn judgement_from(
         body: record,
         place,
     } = record;
-    // Verdicts from before there were several pools.
+    // Verdicts stored by versions without multiple pools have no pool record.
     let place = place.unwrap_or_else(|| PlaceRecord {
         pool: String::new(),
         fallback: None,

@@ -1,4 +1,4 @@
-//! What happens to a damaged database: it is noted, refused or moved aside, and never deleted.
+//! Handles a damaged database. It is marked, refused or moved aside, but never deleted.
 
 use std::fs::{self, File};
 use std::io;

@@ -108,7 +108,7 @@ async fn files_without_a_database_are_refused_and_a_replica_starts_empty() {
     assert!(files > 0 && artifacts(&store) == files);
 }
 
-/// The janitor used to panic at such a page in every pass.
+/// Otherwise the janitor would panic on the damaged page in every pass.
 #[tokio::test]
 async fn a_page_that_fails_at_run_time_ends_the_process_and_the_next_start() {
     let fixture = Fixture::new().await;

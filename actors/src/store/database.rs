@@ -1,8 +1,10 @@
-//! The database: its tables, its one transaction, and what makes a write durable on Linux. A commit goes into a redo file and is read
-//! from memory; sled takes many over at once.
+//! The database: tables, transactions and durable writes on Linux. A commit is written to a redo
+//! file and served from memory. Commits are later moved into sled in batches, which is called
+//! settling.
 //!
-//! **Invariants**: only the store thread writes. `flush()` of sled is `sync_file_range`, so [`Database::sync`] adds an fdatasync of
-//! its own fd of the data file; names are fsynced once at open.
+//! **Invariants**: only the store thread writes. sled's `flush()` only calls `sync_file_range`, so
+//! [`Database::sync`] also calls fdatasync on its own descriptor of the data file. Directory
+//! entries are synced once, on opening.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -21,10 +23,10 @@ use super::rows::{Chunk, Found};
 use super::{StoreError, opening};
 use crate::supervision::panic_text;
 
-/// Commits wait when sled is behind by so many times what it is given at once.
+/// Commits block when the backlog for sled reaches this multiple of the batch size.
 const BEHIND: u64 = 4;
 
-/// One table. All of them lie in one sled tree, each key behind the byte of its table.
+/// A table. All tables share one sled tree, and each key is prefixed with its table's byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub(super) enum Table {
@@ -35,7 +37,7 @@ pub(super) enum Table {
     Runs = 4,
     Events = 5,
     Topics = 6,
-    /// Lists of earlier versions, as [`Table::Contests`]; see `arrivals.rs`.
+    /// An index of older versions, like [`Table::Contests`]; see `arrivals.rs`.
     ByTenant = 7,
     Contests = 8,
     Idempotency = 9,
@@ -48,12 +50,12 @@ pub(super) enum Table {
     Records = 16,
     Cursors = 17,
     Notes = 18,
-    /// Rows of [`Table::Submissions`], several in one; see `bundles.rs`.
+    /// Several rows of [`Table::Submissions`] packed into one; see `bundles.rs`.
     Bundles = 19,
 }
 
 impl Table {
-    /// The key as it lies in the tree.
+    /// Returns the key with this table's prefix.
     pub(super) fn key(self, key: &[u8]) -> Vec<u8> {
         let mut full = Vec::with_capacity(key.len() + 1);
         full.push(self as u8);
@@ -61,20 +63,20 @@ impl Table {
         full
     }
 
-    /// The first key behind this table.
+    /// Returns the first key after this table.
     pub(super) fn end(self) -> Vec<u8> {
         vec![self as u8 + 1]
     }
 }
 
-/// What one transaction writes, by the keys as they lie in the tree: `None` removes.
+/// The writes of one transaction, by prefixed key. `None` removes a row.
 pub(super) type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
 /// An open database.
 pub(super) struct Database {
     disk: Arc<Disk>,
     redo: Mutex<Redo>,
-    /// Gives sled the last round but one.
+    /// The thread that moves the previous redo round into sled.
     settler: Mutex<Option<JoinHandle<Result<(), StoreError>>>>,
     /// Receives a copy of each commit while an export runs.
     export: Mutex<Weak<Changes>>,
@@ -96,16 +98,16 @@ impl Database {
         self.get_full(&table.key(key))
     }
 
-    /// Reads by the key as it lies in the tree.
+    /// Reads a row by its prefixed key.
     pub(super) fn get_full(&self, key: &[u8]) -> Result<Option<sled::IVec>, StoreError> {
         self.disk.rows.get(key)
     }
 
-    /// Everything whose key begins so.
+    /// Returns the rows whose keys start with `prefix`.
     pub(super) fn prefix(&self, table: Table, prefix: &[u8]) -> Found<'_> {
         let first = table.key(prefix);
         let mut behind = first.clone();
-        // A table's byte is never the last one, so something is left.
+        // No table's byte is 255, so at least that byte remains.
         while behind.pop_if(|byte| *byte == u8::MAX).is_some() {}
         if let Some(byte) = behind.last_mut() {
             *byte += 1;
@@ -114,13 +116,13 @@ impl Database {
         self.disk.rows.between(Bound::Included(first), behind)
     }
 
-    /// Everything from a key on.
+    /// Returns the rows from `from` on.
     pub(super) fn from(&self, table: Table, from: &[u8]) -> Found<'_> {
         let first = Bound::Included(table.key(from));
         self.disk.rows.between(first, Bound::Excluded(table.end()))
     }
 
-    /// Everything up to a key, which is included.
+    /// Returns the rows up to and including `last`.
     pub(super) fn up_to(&self, table: Table, last: &[u8]) -> Found<'_> {
         let last = Bound::Included(table.key(last));
         self.disk
@@ -128,21 +130,21 @@ impl Database {
             .between(Bound::Included(table.key(&[])), last)
     }
 
-    /// Everything from a key on and below another.
+    /// Returns the rows in the range `from..below`.
     pub(super) fn range(&self, table: Table, from: &[u8], below: &[u8]) -> Found<'_> {
         let first = Bound::Included(table.key(from));
         let below = Bound::Excluded(table.key(below));
         self.disk.rows.between(first, below)
     }
 
-    /// Every record of every table, by its whole key. Only what is settled.
+    /// Returns the settled rows of all tables, with prefixed keys.
     pub(super) fn everything(
         &self,
     ) -> impl Iterator<Item = Result<(sled::IVec, sled::IVec), StoreError>> {
         self.disk.rows.stored()
     }
 
-    /// About `bytes` of what is settled, from `start` on.
+    /// Returns about `bytes` of settled rows, from `start` on.
     pub(super) fn stored_chunk(
         &self,
         start: Bound<sled::IVec>,
@@ -166,8 +168,8 @@ impl Database {
         self.export.lock().ptr_eq(&Arc::downgrade(changes))
     }
 
-    /// Adds the next commit number to `writes`, and writes everything or nothing into a redo file.
-    /// Nobody reads it before [`Database::publish`].
+    /// Adds the next commit number to `writes` and appends them atomically to a redo file. They are
+    /// not visible until [`Database::publish`].
     pub(super) fn write(&self, writes: &mut Writes) -> Result<(), StoreError> {
         let commit = self.disk.checkpoint.lock().checkpoint.commit.next();
         writes.insert(Commit::key(), Some(commit.to_bytes()));
@@ -175,7 +177,7 @@ impl Database {
         written.map_err(|error| StoreError::Write(error.into()))
     }
 
-    /// Makes what was written survive a power cut, and lets everybody read it.
+    /// Syncs the written commit and makes it visible to readers.
     pub(super) fn publish(&self, writes: Writes) -> Result<(), StoreError> {
         self.redo.lock().sync().map_err(StoreError::Sync)?;
         let mut file = self.disk.checkpoint.lock();
@@ -198,7 +200,8 @@ impl Database {
         self.disk.take_over()
     }
 
-    /// Begins to give sled what only the redo files and the memory have, when it is so many `bytes`. Commits go on meanwhile.
+    /// Starts moving commits into sled in the background once the redo file holds `bytes`. New
+    /// commits continue meanwhile.
     pub(super) fn settle_when_due(&self, bytes: u64) -> Result<(), StoreError> {
         let fullness = self.redo.lock().bytes() / bytes.max(1);
         let is_busy = |settler: &JoinHandle<_>| !settler.is_finished();
@@ -225,7 +228,7 @@ impl Database {
         })
     }
 
-    /// Gives sled everything, and leaves nothing to the next start.
+    /// Moves all commits into sled, so that the next start has nothing to replay.
     pub(super) fn settle(&self) -> Result<(), StoreError> {
         self.await_settler()?;
         let mut redo = self.redo.lock();
@@ -237,14 +240,15 @@ impl Database {
         Ok(())
     }
 
-    /// Writes everything or nothing into sled, past the redo files: for much at once, while all is settled, and not to change a submission
-    /// that is there. Not durable before [`Database::sync`].
+    /// Writes atomically into sled, bypassing the redo files. This is for bulk writes while
+    /// everything is settled, and must not change an existing submission. The writes are not
+    /// durable until [`Database::sync`].
     pub(super) fn commit(&self, writes: Writes) -> Result<(), StoreError> {
         self.settle()?;
         self.disk.rows.apply(writes)
     }
 
-    /// Makes everything that sled was given survive a power cut.
+    /// Makes all writes to sled durable.
     pub(super) fn sync(&self) -> Result<(), StoreError> {
         self.disk.sync()
     }
@@ -257,9 +261,9 @@ impl Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
-        // It holds sled's files, which whoever opens them next needs.
+        // The thread keeps sled's files open, which would block reopening the database.
         if let Err(error) = self.await_settler() {
-            tracing::warn!(%error, "the rest of the redo files is left to the next start");
+            tracing::warn!(%error, "the remaining redo entries will be applied at the next start");
         }
     }
 }
@@ -339,7 +343,7 @@ mod tests {
         let database = open();
         let found = database.get(Table::Events, &[1]).expect("it reads");
         assert_eq!(found.as_deref(), Some(&[3][..]));
-        // What is settled is not read from the redo file any more.
+        // Settled commits are not replayed from the redo file.
         database.commit(row(4)).expect("it commits");
         database.sync().expect("it syncs");
         drop(database);
@@ -355,7 +359,7 @@ mod tests {
         let database = open();
         let key = |n: u64| Table::Events.key(&n.to_be_bytes());
         for n in 0..1_000 {
-            // Each is removed by the next but a few.
+            // Most rows are removed by the next commit.
             let mut writes: Writes = [(key(n), Some(vec![7; 3_000]))].into();
             if n % 100 > 0 {
                 writes.insert(key(n - 1), None);
@@ -379,7 +383,7 @@ mod tests {
         assert_eq!(numbers(&open()), expected);
     }
 
-    /// Once such a page could be lost with the power, and the database with it.
+    /// Losing such a page in a power cut would corrupt the database.
     #[test]
     fn pages_in_files_of_their_own_are_synced_too() {
         let dir = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,5 @@
-//! Submissions that are accepted and wait without a job until it is the turn of their tenant, as a replica remembers them.
+//! A replica's record of deferred submissions, which are accepted but get no job until it is their
+//! tenant's turn.
 
 use bincode::{Decode, Encode};
 use judging::ids::SubmissionId;
@@ -8,22 +9,22 @@ use super::database::Table;
 use super::fold::Batch;
 use super::{Store, StoreError, keys};
 
-/// A submission that is accepted can wait without a job until it is the turn of its tenant.
+/// A change to the set of deferred submissions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Deferral {
-    /// This one waits, if the same entry is what made it known.
+    /// A submission is deferred. This only applies if the same log entry accepted it.
     Deferred {
-        /// Which.
+        /// The submission's id.
         submission: SubmissionId,
-        /// What its job needs beside the submission; the store does not look into it.
+        /// Extra data needed to create its job. It is opaque to the store.
         note: Vec<u8>,
     },
-    /// These have their jobs.
+    /// These submissions now have jobs.
     Released(Vec<SubmissionId>),
 }
 
 impl Deferral {
-    /// Folds it; `is_new` says whether the entry made a submission known.
+    /// Applies the change. `is_new` says whether the log entry added a new submission.
     pub(super) fn fold(self, batch: &mut Batch<'_>, is_new: bool) -> Result<(), StoreError> {
         match self {
             Self::Deferred { submission, note } if is_new => {
@@ -38,7 +39,8 @@ impl Deferral {
     }
 }
 
-/// `deferred/<submission>`: one that waits for its turn. Removed when it has its job, and by its verdict.
+/// `deferred/<submission>`: a deferred submission. The row is removed when it gets a job or a
+/// verdict.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(super) struct DeferredRecord {
     pub(super) note: Vec<u8>,
@@ -48,7 +50,7 @@ impl Record for DeferredRecord {
     const VERSION: u8 = 1;
 }
 
-/// A submission waits for no turn any more.
+/// Removes a submission from the deferred set.
 pub(super) fn has_turn(batch: &mut Batch<'_>, submission: SubmissionId) -> Result<(), StoreError> {
     let key = keys::submission(submission);
     if batch.has(Table::Deferred, &key)? {
@@ -58,7 +60,7 @@ pub(super) fn has_turn(batch: &mut Batch<'_>, submission: SubmissionId) -> Resul
 }
 
 impl Store {
-    /// The submissions that wait for the turn of their tenant, oldest first, each with its note.
+    /// Returns the deferred submissions with their notes, oldest first.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -139,7 +141,7 @@ mod tests {
             ..entry(4, Vec::new())
         };
         let verdict = entry(5, vec![judged(3, Verdict::Ac)]);
-        // What had its job before it was known to wait does not wait.
+        // A deferral that arrives after the submission got its job is ignored.
         let late = vec![released, verdict, deferred(6, 2), deferred(7, 4)];
         store.replicate(late).await.expect("it folds");
         assert_eq!(ids(&store), [id(1)]);

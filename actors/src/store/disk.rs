@@ -1,4 +1,4 @@
-//! What sled has of the store, and how it gets there for good.
+//! Moves rows into sled and syncs its files.
 
 use std::fs::File;
 
@@ -19,7 +19,7 @@ pub(super) struct Disk {
 }
 
 impl Disk {
-    /// Takes over the rows that are on their way.
+    /// Writes the outgoing rows into sled, syncs them and drops them from memory.
     pub(super) fn take_over(&self) -> Result<(), StoreError> {
         self.rows
             .store(|| self.db.flush().map(drop).map_err(StoreError::Write))?;

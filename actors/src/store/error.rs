@@ -6,22 +6,22 @@ use std::path::{Path, PathBuf};
 use super::CodecError;
 use crate::room;
 
-/// What failed in the store.
+/// An error of the store.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// A directory cannot be made, opened or synced.
+    /// A directory cannot be created, opened or synced.
     #[error("failed to prepare directory {path}")]
     Directory {
-        /// Which one.
+        /// The directory.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         #[source]
         source: io::Error,
     },
     /// Another process uses the data directory.
     #[error("data directory {path} is in use by another process")]
     InUse {
-        /// Which one.
+        /// The data directory.
         path: PathBuf,
     },
     /// A file of the store cannot be read or written.
@@ -29,7 +29,7 @@ pub enum StoreError {
     File {
         /// The file or its directory.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         #[source]
         source: io::Error,
     },
@@ -41,7 +41,7 @@ pub enum StoreError {
     Damaged {
         /// The data directory.
         data: PathBuf,
-        /// What was found.
+        /// A description of the damage.
         reason: String,
     },
     /// A restore or a recovery did not finish.
@@ -73,8 +73,8 @@ pub enum StoreError {
     /// A peer's snapshot or a write into sled has failed.
     #[error("database is broken: {0}")]
     Broken(String),
-    /// A snapshot is of a replica that has read no further than this store.
-    #[error("the snapshot goes no further than what is here")]
+    /// A snapshot comes from a replica that is not ahead of this store.
+    #[error("the snapshot is not newer than this store")]
     Behind,
     /// Reading the database failed.
     #[error("failed to read from the database")]
@@ -82,28 +82,28 @@ pub enum StoreError {
     /// Writing the database failed.
     #[error("failed to write to the database")]
     Write(#[source] sled::Error),
-    /// The disk did not confirm.
+    /// Syncing to disk failed.
     #[error("failed to sync to disk")]
     Sync(#[source] io::Error),
     /// An artifact cannot be read or written.
     #[error("failed to access artifact {path}")]
     Artifact {
-        /// Which one.
+        /// The artifact's file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         #[source]
         source: io::Error,
     },
     /// An artifact's content does not match its name.
     #[error("content of artifact {path} does not match its name")]
     ArtifactContent {
-        /// Which one.
+        /// The artifact's file.
         path: PathBuf,
     },
-    /// A record makes no sense.
+    /// A record cannot be encoded or decoded.
     #[error("failed to decode a record")]
     Codec(#[from] CodecError),
-    /// The operating system refused the store thread.
+    /// The store thread cannot be spawned.
     #[error("failed to start the store thread")]
     Thread(#[source] io::Error),
     /// The store is closed, or restarting after a failure.
@@ -144,7 +144,7 @@ impl StoreError {
         is_damage.then(|| "a page of the database cannot be read".to_owned())
     }
 
-    /// Whether it failed for nothing but room on the disk.
+    /// Whether the error was caused by a full disk.
     pub(super) fn is_disk_full(&self) -> bool {
         match self {
             Self::Directory { source, .. }
@@ -157,7 +157,8 @@ impl StoreError {
         }
     }
 
-    /// Whether it is about one record or artifact, which is damaged or missing, and not about the store.
+    /// Whether the error concerns a single damaged or missing record or artifact, rather than the
+    /// whole store.
     #[must_use]
     pub fn is_of_a_record(&self) -> bool {
         match self {

@@ -1,5 +1,6 @@
-//! Attempts that no submission is to blame for: those that ended because the program was asked to. They are noted beside the database,
-//! and stay noted until their judgement ends, however often the program begins before it is tried again.
+//! Counts judging attempts that were interrupted by a requested shutdown, so that they are not held
+//! against the submission. The counts are stored in a file next to the database and survive
+//! restarts until the judgement ends.
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -9,7 +10,7 @@ use judging::events::Event;
 use judging::ids::JudgementId;
 use parking_lot::Mutex;
 
-/// The excuses of one store.
+/// The interrupted attempts of one store.
 pub(super) struct Excuses {
     file: PathBuf,
     state: Mutex<State>,
@@ -17,15 +18,15 @@ pub(super) struct Excuses {
 
 #[derive(Default)]
 struct State {
-    /// Attempts of earlier processes.
+    /// Attempts interrupted in earlier processes.
     before: HashMap<JudgementId, u32>,
-    /// What this process began and has not ended.
+    /// Judgements that this process has started and not finished.
     begun: HashSet<JudgementId>,
     is_asked_to_end: bool,
 }
 
 impl Excuses {
-    /// Reads what lies in `dir`. What cannot be read excuses nobody.
+    /// Loads the counts from `dir`. An unreadable file is treated as empty.
     pub(super) fn open(dir: &Path) -> Self {
         let file = dir.join("excused.json");
         let noted = fs::read(&file).unwrap_or_default();
@@ -40,7 +41,7 @@ impl Excuses {
         }
     }
 
-    /// Follows what is durable.
+    /// Updates the state from a durable event.
     pub(super) fn heard(&self, event: &Event) {
         match event {
             Event::JudgingStarted { judgement, .. } => {
@@ -60,14 +61,15 @@ impl Excuses {
         state.before.get(&judgement).copied().unwrap_or_default()
     }
 
-    /// Notes what is being judged now: the program was asked to end, and may not be given the time to end it.
+    /// Saves the running judgements as soon as a shutdown is requested, because the process may be
+    /// killed before they finish.
     pub(super) fn keep(&self) {
         let mut state = self.state.lock();
         state.is_asked_to_end = true;
         self.write(&state);
     }
 
-    /// Notes what was still being judged when the store was closed.
+    /// Saves the judgements that are still running when the store closes.
     pub(super) fn end(&self) {
         let state = self.state.lock();
         if state.is_asked_to_end {
@@ -85,7 +87,7 @@ impl Excuses {
             .map_err(std::io::Error::from)
             .and_then(|excused| fs::write(&self.file, excused));
         if let Err(error) = written {
-            tracing::warn!(%error, "what is judged now will count an attempt more");
+            tracing::warn!(%error, "failed to record the shutdown; running judgements will count an extra attempt");
         }
     }
 }

@@ -1,5 +1,6 @@
-//! Outputs that lie beside the database go sooner than their verdicts. Each submission is looked at once, in the order of the log; one
-//! that has no verdict by then keeps its outputs as long as that.
+//! Deletes program outputs stored as artifacts earlier than their verdicts. Each submission is
+//! visited once, in log order. If it has no verdict by then, its outputs are kept as long as its
+//! verdict.
 
 use judging::ids::Timestamp;
 use judging::outputs::Kept;
@@ -14,10 +15,11 @@ use super::{StoreError, keys};
 
 /// The name of the cursor.
 const FOLLOWER: &[u8] = b"outputs";
-/// Submissions in one go: a bound on the time the store thread is held.
+/// Submissions per call. This bounds how long the store thread is busy.
 const AT_ONCE: usize = 50;
 
-/// Goes on where it was; whether there may be more that were received `before`.
+/// Expires outputs of submissions received before `before`, resuming at the cursor. Returns whether
+/// there may be more.
 pub(super) fn expire(batch: &mut Batch<'_>, before: Timestamp) -> Result<bool, StoreError> {
     let cursor = batch.value(Table::Cursors, FOLLOWER)?;
     let after = cursor
@@ -32,7 +34,7 @@ pub(super) fn expire(batch: &mut Batch<'_>, before: Timestamp) -> Result<bool, S
         let Some(record) = record.filter(|record| record.seq > after) else {
             continue;
         };
-        // One from the future, by a wrong clock, must not hold up all others.
+        // A timestamp in the future, caused by a wrong clock, must not block all later submissions.
         if done == AT_ONCE
             || (before.0..batch.now.0.saturating_add(3_600_000)).contains(&record.received_at)
         {

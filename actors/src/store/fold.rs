@@ -1,8 +1,10 @@
-//! The fold: what each event writes. A batch gathers the writes of one group commit; reads see the batch's own writes.
+//! Applies (folds) events to the database. A batch collects the writes of one group commit, and its
+//! reads see its own writes.
 //!
-//! **Invariants**: an accepted submission is inserted if absent; the first `Judged` of a (submission, generation) wins, unless a
-//! repaired log shows another one first; progress of a judgement that is not pending is ignored. What is ignored gets no sequence
-//! number and is counted. Order decides, never a clock.
+//! **Invariants**: an accepted submission is inserted only if it is absent. The first `Judged`
+//! event of a submission and generation wins, unless a repaired log has another one first. Progress
+//! of a judgement that is not pending is ignored. Ignored events are counted and get no sequence
+//! number. Log order decides, never a clock.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -24,32 +26,34 @@ use super::records::{
 };
 use super::{StoreError, keys};
 
-/// Bodies of one record that stay inline, together: sled values are kept near 4 kB (it can hang on large ones).
+/// Total inline content per record. Values are kept near 4 kB because sled can hang on large ones.
 const INLINE_BYTES: usize = 3500;
 
-/// The writes of one group commit in the making.
+/// The uncommitted writes of one group commit.
 pub(super) struct Batch<'a> {
     pub(super) database: &'a Database,
     pub(super) writes: Writes,
-    /// New artifacts, to be durable before the writes.
+    /// New artifacts, which must be durable before the writes.
     pub(super) artifacts: HashMap<ContentHash, Vec<u8>>,
     /// Artifacts without a reference after this batch, to be removed once it is durable.
     pub(super) orphans: Vec<ContentHash>,
-    /// The newest sequence number given.
+    /// The last sequence number assigned.
     pub(super) seq: u64,
     pub(super) now: Timestamp,
-    /// Whether a submission counts although its idempotency key was used for another one; see [`super::Replicated::restored`].
+    /// Whether to accept a submission whose idempotency key was already used; see
+    /// [`super::Replicated::restored`].
     pub(super) restoring: bool,
-    /// Whether a verdict counts although the judgement has another one; see [`super::Replicated::decides`].
+    /// Whether a verdict replaces an existing one; see [`super::Replicated::decides`].
     pub(super) deciding: bool,
-    /// Whether it writes a record.
+    /// Whether the batch changes a record.
     pub(super) changes_records: bool,
     inline_left: usize,
-    /// The facts with the numbers up to `seq` that have no row yet; see `groups.rs`.
+    /// Acceptance and verdict events up to `seq` that have no row yet; see `groups.rs`.
     pub(super) facts: Vec<EventEntry>,
-    /// Owed since this batch, without a row yet.
+    /// Judgements queued in this batch that have no row yet.
     pub(super) owed: Vec<OwedEntry>,
-    /// Accepted since this batch, with their numbers, by the lists they are in, without a row yet; see `arrivals.rs`.
+    /// Submissions accepted in this batch that have no list row yet, with their sequence numbers,
+    /// by list; see `arrivals.rs`.
     pub(super) arrivals: BTreeMap<Vec<u8>, Vec<(u64, Uuid)>>,
 }
 
@@ -60,7 +64,7 @@ pub(super) enum Ignored {
     AcceptedBefore,
     /// The judgement has its verdict already.
     JudgedBefore,
-    /// Nothing is owed for this judgement.
+    /// The judgement is neither queued nor running.
     NotPending,
 }
 
@@ -93,7 +97,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Reads a record as this batch will leave it.
+    /// Reads a record, including this batch's writes.
     pub(super) fn read<R: Record>(
         &self,
         table: Table,
@@ -109,7 +113,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Reads a value as this batch will leave it.
+    /// Reads a raw value, including this batch's writes.
     pub(super) fn value(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let key = table.key(key);
         match self.writes.get(&key) {
@@ -144,7 +148,7 @@ impl<'a> Batch<'a> {
         self.writes.insert(table.key(&key), None);
     }
 
-    /// Folds one event. `None` when it changes nothing.
+    /// Applies one event. Returns `None` if it changes nothing.
     pub(super) fn apply(&mut self, event: Event) -> Result<Option<Arc<Sequenced>>, StoreError> {
         let ignored = match &event {
             Event::SubmissionAccepted(submission) => self.accepted(submission)?,
@@ -189,7 +193,7 @@ impl<'a> Batch<'a> {
         })))
     }
 
-    /// Writes what lies in groups, and the offset of everything in this batch.
+    /// Writes the grouped rows and the batch's last sequence number.
     pub(super) fn seal(&mut self) -> Result<(), StoreError> {
         self.write_facts(self.seq)?;
         self.write_owed()?;
@@ -291,7 +295,7 @@ impl<'a> Batch<'a> {
                 metrics::counter!("gavel_duplicate_verdicts_total").increment(1);
                 return Ok(Some(Ignored::JudgedBefore));
             }
-            tracing::warn!(%judgement, "the log has another verdict than this replica: it counts");
+            tracing::warn!(%judgement, "the log has a different verdict than this replica; using the log's");
             self.delete_judgements(&key)?;
         } else if !begun && self.take_owed(judgement)?.is_none() {
             return Ok(Some(Ignored::NotPending));
@@ -313,10 +317,10 @@ impl<'a> Batch<'a> {
         Ok(None)
     }
 
-    /// Whether the verdict at this key came of the same judging.
+    /// Whether the verdict stored at this key comes from the same judging attempt as `report`.
     fn is_stored(&self, report: &VerdictReport, key: &[u8]) -> Result<bool, StoreError> {
         let stored = self.value(Table::Judgements, key)?;
-        // One that cannot be read is replaced.
+        // An unreadable verdict is replaced.
         let stored = stored.and_then(|value| decode_among::<JudgementRecord>("judgements", &value));
         let times = (report.started_at.0, report.ended_at.0);
         Ok(stored.is_some_and(|stored| (stored.body.started_at, stored.body.ended_at) == times))
@@ -339,7 +343,7 @@ impl<'a> Batch<'a> {
         self.put(Table::Events, keys::event(self.seq), &record)
     }
 
-    /// Adds `by` to the references of an artifact; the last one makes it an orphan.
+    /// Adds `by` to an artifact's reference count. At zero, the artifact becomes an orphan.
     fn reference(&mut self, hash: ContentHash, by: i64) -> Result<u64, StoreError> {
         let key = Table::Artifacts.key(&hash.0);
         let count = self
@@ -358,12 +362,12 @@ impl<'a> Batch<'a> {
         Ok(count)
     }
 
-    /// Whether anything names this artifact, in the database or in this batch.
+    /// Whether the database or this batch refers to the artifact.
     pub(super) fn names_artifact(&self, hash: &ContentHash) -> Result<bool, StoreError> {
         self.has(Table::Artifacts, &hash.0)
     }
 
-    /// Drops one reference for each artifact a removed record named.
+    /// Drops one reference to each artifact of a removed record.
     pub(super) fn release<'b>(
         &mut self,
         bodies: impl IntoIterator<Item = &'b Body>,
@@ -389,7 +393,7 @@ impl PutBody for Batch<'_> {
             return Body::Inline(bytes.to_vec());
         }
         let hash = ContentHash::of(bytes);
-        // An unreadable count reads as none: then the file is written once more, which is harmless.
+        // If the count is unreadable, the file is written again, which is harmless.
         let known = self.reference(hash, 1).unwrap_or(1) > 1;
         let is_lost = || {
             self.database

@@ -1,4 +1,5 @@
-//! What a follower of the log needs to go on after a restart: its cursor, and notes that came with events and are no part of them.
+//! State that lets a follower of the log resume after a restart: its cursor, and notes that
+//! accompany events.
 
 use judging::ids::SubmissionId;
 
@@ -10,8 +11,9 @@ use super::{Store, StoreError, keys};
 use crate::event_log::LogError;
 
 impl Store {
-    /// The sequence number up to which a follower is done; `None` for one that is new here. Snapshots carry cursors, so the name of a
-    /// follower that each gateway has should contain the gateway's.
+    /// Returns the last sequence number that a follower has processed, or `None` for a new
+    /// follower. Snapshots include cursors, so a follower that runs on every gateway should include
+    /// the gateway's name in its own.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -23,10 +25,10 @@ impl Store {
         Ok(row?.map(|row| row.seq))
     }
 
-    /// Stores that a follower is done up to `seq`.
+    /// Records that a follower has processed all events up to `seq`.
     ///
     /// # Errors
-    /// [`LogError`]; then it does some of its work again after a restart.
+    /// [`LogError`] if the write fails. The follower then repeats some work after a restart.
     pub async fn move_cursor(&self, follower: &str, seq: u64) -> Result<(), LogError> {
         let moved = Replication::Cursor(follower.to_owned(), seq);
         self.replication(moved, 0, |_| {}).await.map(drop)

@@ -1,6 +1,8 @@
-//! Golden bytes: one file per record type and version. A released file never changes; a new version adds one.
+//! Golden bytes: one file per record type and version. A released file never changes; a new version
+//! adds one.
 //!
-//! To add one, run the test with `GAVEL_WRITE_GOLDEN=1`: it writes files that are missing and never touches one that is there.
+//! To add one, run the test with `GAVEL_WRITE_GOLDEN=1`: it writes files that are missing and never
+//! touches one that is there.
 
 use std::fmt::Debug;
 use std::path::Path;
@@ -92,7 +94,7 @@ fn compile() -> CompileRecord {
     }
 }
 
-/// Holds an event against the files of all versions.
+/// Checks an event against the golden files of all versions.
 fn check_event(name: &str, event: EventBody, before: Vec<[u8; 16]>) {
     let entry = EventEntry {
         at: 1_700_000_000_000,
@@ -178,7 +180,7 @@ fn submissions_keep_their_bytes() {
     let entries = vec![owed(300), owed(70_000)];
     check("owed", &OwedRecord { entries });
     let ids = vec![[7; 16], [9; 16]];
-    // The file is named after the only lists that there were at first.
+    // The golden file is named `user`, but the record type serves all lists.
     check("user", &ArrivalsRecord { ids });
     let rows = vec![([7; 16], b"one".to_vec()), ([9; 16], b"another".to_vec())];
     check("bundle", &BundleRecord { rows });

@@ -1,8 +1,9 @@
-//! Rows that hold what one group commit has in common: facts that follow each other, and the judgements owed. A row of its own for each
-//! of them was most of what accepting cost, and half of what replaying costs: sled copies a leaf for every row that it takes.
+//! Packs the consecutive events and the queued judgements of one group commit into shared rows.
+//! sled copies a leaf for every row it inserts, so separate rows would account for most of the cost
+//! of accepting a submission and half the cost of replaying.
 //!
-//! **Invariants**: the numbers of one row follow each other, and no two rows of a table overlap, so a number has one row where it
-//! can be; a value stays near 4 kB.
+//! **Invariants**: the sequence numbers in a row are consecutive and the rows of a table do not
+//! overlap, so each number can only be in one row. Values stay near 4 kB.
 
 use judging::ids::{JudgementId, SubmissionId};
 
@@ -14,15 +15,15 @@ use super::records::{
 };
 use super::{StoreError, keys};
 
-/// Bytes of one row, roughly: see `INLINE_BYTES` of the fold.
+/// Approximate size of one row; see `INLINE_BYTES` in `fold.rs`.
 pub(super) const ROW_BYTES: usize = 3500;
-/// Ids that fit into it.
+/// Number of ids that fit into a row.
 pub(super) const ROW_IDS: usize = ROW_BYTES / 17;
-/// Facts that fit into it.
+/// Number of events that fit into a row.
 const ROW_FACTS: usize = ROW_BYTES / 24;
 
 impl Batch<'_> {
-    /// A fact has the number `seq`.
+    /// Buffers an acceptance or verdict event with the current sequence number.
     pub(super) fn fact(&mut self, submission: SubmissionId, event: EventBody) {
         self.facts.push(EventEntry {
             at: self.now.0,
@@ -31,7 +32,7 @@ impl Batch<'_> {
         });
     }
 
-    /// Writes the last facts, the newest of which has the number `last`.
+    /// Writes the buffered events. The newest has the sequence number `last`.
     pub(super) fn write_facts(&mut self, last: u64) -> Result<(), StoreError> {
         let facts = std::mem::take(&mut self.facts);
         let mut seq = last.saturating_sub(facts.len() as u64);
@@ -57,7 +58,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    /// Writes the judgements that this batch began to owe.
+    /// Writes the judgements that this batch has queued.
     pub(super) fn write_owed(&mut self) -> Result<(), StoreError> {
         let (mut entries, mut bytes) = (Vec::with_capacity(self.owed.len()), 0);
         for entry in std::mem::take(&mut self.owed) {
@@ -82,12 +83,12 @@ impl Batch<'_> {
         }
     }
 
-    /// Whether a judgement is owed that nobody began.
+    /// Whether a judgement is queued and has not started.
     pub(super) fn owes(&self, judgement: JudgementId) -> Result<bool, StoreError> {
         Ok(self.open_owed(judgement).is_some() || self.stored_owed(judgement)?.is_some())
     }
 
-    /// Takes a judgement out of those that nobody began; `None` when it is not among them.
+    /// Removes a judgement from the queued ones. Returns `None` if it is not queued.
     pub(super) fn take_owed(
         &mut self,
         judgement: JudgementId,
@@ -125,7 +126,7 @@ impl Batch<'_> {
         }
     }
 
-    /// The row of a submission that was accepted under this number and that nobody began.
+    /// Finds the row of a queued submission that was accepted with this sequence number.
     pub(super) fn owed_row(
         &self,
         id: SubmissionId,
@@ -147,14 +148,14 @@ impl Batch<'_> {
 /// The generation of a first judgement.
 const FIRST: u32 = 1;
 
-/// A row of judgements that nobody began, and which of them was looked for.
+/// A row of queued judgements and the index of the requested one.
 pub(super) struct OwedRow {
     key: Vec<u8>,
     record: OwedRecord,
     at: usize,
 }
 
-/// The row of a judgement that has had no attempt yet.
+/// Creates the pending record of a judgement with no attempts yet.
 pub(super) fn begun(entry: OwedEntry) -> PendingRecord {
     PendingRecord {
         attempts: 0,
@@ -165,14 +166,15 @@ pub(super) fn begun(entry: OwedEntry) -> PendingRecord {
     }
 }
 
-/// A record that cannot be decoded is said loudly and passed over: it must not end the store thread again and again.
+/// Logs and skips a record that cannot be decoded, so that it does not crash the store thread
+/// repeatedly.
 fn readable<R>(
     found: Result<Option<R>, StoreError>,
     table: &'static str,
 ) -> Result<Option<R>, StoreError> {
     match found {
         Err(StoreError::Codec(error)) => {
-            tracing::error!(table, %error, "a record cannot be read; nothing is owed for it");
+            tracing::error!(table, %error, "a record cannot be read; its judgements are not queued");
             Ok(None)
         }
         found => found,
@@ -223,7 +225,7 @@ mod tests {
         let seq = commit(&database, 0, &(1..=5).map(accepted).collect::<Vec<_>>());
         assert_eq!(rows(&database, Table::Events), [5]);
         assert_eq!(rows(&database, Table::Owed), [1]);
-        // Another event between the accepted ones ends a row.
+        // A progress event between acceptances ends a row.
         let mixed = [accepted(6), started(2, 1), accepted(7), accepted(8)];
         let seq = commit(&database, seq, &mixed);
         assert_eq!(seq, 9);
@@ -255,7 +257,7 @@ mod tests {
         assert_eq!([1, 2, 3].map(owes), [false; 3]);
         assert!(rows(&database, Table::Owed).is_empty());
         assert_eq!(database.prefix(Table::Pending, &[]).count(), 1);
-        // Accepted and begun within one commit: it never had a row.
+        // A submission accepted and started in the same commit never gets a queue row.
         commit(&database, 8, &[accepted(9), started(9, 1)]);
         assert!(rows(&database, Table::Owed).is_empty());
     }

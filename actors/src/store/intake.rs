@@ -1,4 +1,5 @@
-//! The bounded queue in front of the store thread: many writers, one reader that takes a group commit's worth at once.
+//! The bounded request queue of the store thread. It has many producers and one consumer, which
+//! takes the requests for one group commit at a time.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,41 +14,43 @@ use super::retention::{Retire, Retired};
 use super::snapshot::{self, Snapshot};
 use crate::event_log::LogError;
 
-/// Requests that may wait: at 20,000 a second a fifth of a second's worth; beyond that waiting only hides the overload.
+/// Maximum number of queued requests: 0.2 s of work at 20,000 per second. A longer queue would only
+/// hide overload.
 const MAX_WAITING: usize = 4096;
-/// Their bytes.
+/// Maximum total size of queued requests.
 const MAX_WAITING_BYTES: usize = 16 << 20;
-/// How long a group waits at most for the rest of a batch.
+/// Maximum time that a group commit waits for the rest of a batch.
 const GATHERING: Duration = Duration::from_millis(20);
 
-/// One thing for the store thread to do.
+/// A request to the store thread.
 pub(super) enum Request {
-    /// Append these next to each other.
+    /// Append these events consecutively.
     Append {
         events: Vec<Event>,
         reply: oneshot::Sender<Result<u64, LogError>>,
     },
-    /// Fold what a log elsewhere says.
+    /// Apply changes from an external log.
     Replicate {
         replication: Replication,
         reply: Reply,
     },
-    /// Write or take over a snapshot.
+    /// Export or import a snapshot.
     Snapshot {
         snapshot: Snapshot,
         reply: snapshot::Reply,
     },
-    /// Delete old submissions, within a bound.
+    /// Delete a limited number of old submissions.
     Retire {
         request: Retire,
         reply: oneshot::Sender<Result<Retired, LogError>>,
     },
-    /// Drop some large outputs of what was received before then; answers whether there may be more.
+    /// Delete some large outputs of submissions received before this time. Replies whether there
+    /// may be more.
     Expire {
         before: judging::ids::Timestamp,
         reply: oneshot::Sender<Result<bool, LogError>>,
     },
-    /// Remove those of these artifacts that nothing names; answers how many.
+    /// Remove the unreferenced artifacts among these. Replies with their number.
     Sweep {
         names: Vec<Found>,
         reply: oneshot::Sender<Result<usize, LogError>>,
@@ -55,13 +58,13 @@ pub(super) enum Request {
 }
 
 impl Request {
-    /// Records this request writes, roughly.
+    /// The approximate number of records that this request writes.
     fn records(&self) -> usize {
         match self {
             Self::Append { events, .. } => events.len(),
             Self::Replicate { replication, .. } => replication.records(),
             Self::Retire { request, .. } => request.limit,
-            // Alone in its group: it is no part of a transaction.
+            // A snapshot is not part of a transaction, so it must be alone in its group.
             Self::Snapshot { .. } => usize::MAX / 2,
             Self::Expire { .. } | Self::Sweep { .. } => 1,
         }
@@ -73,9 +76,9 @@ struct Waiting {
     requests: VecDeque<(Request, usize)>,
     bytes: usize,
     closed: bool,
-    /// Writers that are handing in many requests.
+    /// Number of producers that are submitting a batch.
     gathering: usize,
-    /// How many requests the reader waits for, if for more than one.
+    /// The number of requests that the consumer is waiting for, if more than one.
     wanted: usize,
 }
 
@@ -86,18 +89,18 @@ pub(super) struct Intake {
     arrived: Condvar,
 }
 
-/// What the store thread gets.
+/// The result of waiting for requests.
 pub(super) enum Taken {
     /// Work for one group commit.
     Requests(Vec<Request>),
-    /// Nothing came in time.
+    /// The wait timed out.
     Nothing,
-    /// Nothing will come any more.
+    /// The queue is closed and empty.
     Closed,
 }
 
 impl Intake {
-    /// Enqueues, or gives the request back when the queue is full or closed.
+    /// Enqueues a request, or returns it as the error if the queue is full or closed.
     pub(super) fn push(&self, request: Request, bytes: usize) -> Result<(), Request> {
         let mut waiting = self.waiting.lock();
         let full = waiting.requests.len() >= MAX_WAITING
@@ -115,12 +118,12 @@ impl Intake {
         Ok(())
     }
 
-    /// Whether nothing may be added any more.
+    /// Whether the queue is closed.
     pub(super) fn is_closed(&self) -> bool {
         self.waiting.lock().closed
     }
 
-    /// Waits until so many requests are there, but no longer than `patience`. Answers how many are.
+    /// Waits until `wanted` requests are queued or the timeout expires. Returns the queue length.
     pub(super) fn await_many(&self, wanted: usize, patience: Duration) -> usize {
         let mut waiting = self.waiting.lock();
         waiting.wanted = wanted;
@@ -130,7 +133,8 @@ impl Intake {
         waiting.requests.len()
     }
 
-    /// Takes up to `max_records` and `max_bytes`, at least one request; waits up to `patience` for the first.
+    /// Takes requests up to `max_records` and `max_bytes`, but at least one. Waits for the first
+    /// until the timeout expires.
     pub(super) fn take(&self, max_records: usize, max_bytes: usize, patience: Duration) -> Taken {
         let mut waiting = self.waiting.lock();
         if waiting.requests.is_empty() && !waiting.closed {
@@ -161,7 +165,7 @@ impl Intake {
         }
     }
 
-    /// Lets the reader wait for full groups while `hand_in` runs.
+    /// Makes the consumer wait for full groups while the closure runs.
     pub(super) fn gather<T>(&self, hand_in: impl FnOnce() -> T) -> T {
         self.waiting.lock().gathering += 1;
         let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(hand_in));
@@ -170,13 +174,13 @@ impl Intake {
         ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
-    /// Refuses everything from now on; what waits is still handed out.
+    /// Rejects new requests. Queued ones can still be taken.
     pub(super) fn close(&self) {
         self.waiting.lock().closed = true;
         self.arrived.notify_all();
     }
 
-    /// How many requests wait.
+    /// Returns the number of queued requests.
     pub(super) fn len(&self) -> usize {
         self.waiting.lock().requests.len()
     }

@@ -1,5 +1,5 @@
-//! The keys of each tree. Numbers are big endian, so that keys sort as the values do; texts carry their length, since they may
-//! hold any byte.
+//! The keys of each table. Numbers are big endian so that keys sort numerically. Strings are
+//! prefixed with their length because they may contain any byte.
 
 use judging::ids::{ContentHash, JudgementId, SubmissionId, TenantId};
 use uuid::Uuid;
@@ -8,10 +8,10 @@ use super::database::Table;
 
 pub(super) const APPLIED: &[u8] = b"applied";
 pub(super) const POSITION: &[u8] = b"position";
-/// `meta/repairing`: the log that this store follows may lack what is here.
+/// `meta/repairing`: the log that this store follows may lack some of the store's data.
 pub(super) const REPAIRING: &[u8] = b"repairing";
 
-/// `meta/understood`: who read the log up to the position.
+/// `meta/understood`: the reader version that read the log up to the position.
 pub(super) const UNDERSTOOD: &[u8] = b"understood";
 /// `meta/records`: the digest of all records.
 pub(super) const RECORDS: &[u8] = b"records";
@@ -53,34 +53,34 @@ pub(super) fn topic(id: SubmissionId, seq: u64) -> Vec<u8> {
     key
 }
 
-/// The list of all submissions. No list's name is the beginning of another one's.
+/// The list of all submissions. No list's key is a prefix of another's.
 pub(super) fn everybody() -> Vec<u8> {
     vec![0]
 }
 
-/// The list of what one user of a tenant handed in.
+/// The list of one user's submissions within a tenant.
 pub(super) fn of_user(tenant: &str, user: &str) -> Vec<u8> {
     let (tenant, user) = (tenant.as_bytes(), user.as_bytes());
     [&[1][..], &length(tenant), tenant, &length(user), user].concat()
 }
 
-/// Where the lists of users begin, and what comes behind them.
+/// The key range of all users' lists.
 pub(super) fn all_users() -> (Vec<u8>, Vec<u8>) {
     (vec![1], vec![2])
 }
 
-/// The part of the key of a user's list that names the tenant.
+/// Returns the tenant prefix of the key of a user's list.
 pub(super) fn tenant_of_list(key: &[u8]) -> Option<&[u8]> {
     let length = u32::from_be_bytes(key.get(1..5)?.try_into().ok()?);
     key.get(..5 + usize::try_from(length).ok()?)
 }
 
-/// The list of a user, where the tenant is named as [`tenant_of_list`] does.
+/// The list of a user, given a prefix from [`tenant_of_list`].
 pub(super) fn of_user_at(tenant: &[u8], user: &str) -> Vec<u8> {
     [tenant, &text(user)].concat()
 }
 
-/// Behind all lists of a tenant's users: no name is so long.
+/// A key after all user lists of a tenant. No user name has this length.
 pub(super) fn behind_tenant(tenant: &[u8]) -> Vec<u8> {
     [tenant, &[u8::MAX; 4]].concat()
 }
@@ -109,7 +109,7 @@ pub(super) fn idempotency(tenant: &TenantId, key: &str) -> Vec<u8> {
     full
 }
 
-/// The submission whose id ends a key.
+/// Parses the submission id at the end of a key.
 pub(super) fn last_id(key: &[u8]) -> Option<SubmissionId> {
     let at = key.len().checked_sub(16)?;
     Uuid::from_slice(&key[at..]).ok().map(SubmissionId)
@@ -128,7 +128,7 @@ pub(super) fn judgement_of(key: &[u8]) -> Option<JudgementId> {
     })
 }
 
-/// The number that ends a key.
+/// Parses the number at the end of a key.
 pub(super) fn last_u64(key: &[u8]) -> Option<u64> {
     let at = key.len().checked_sub(8)?;
     Some(u64::from_be_bytes(key[at..].try_into().ok()?))

@@ -1,4 +1,4 @@
-//! Rows in memory: the newest of each, and `None` where it is removed.
+//! An in-memory layer of rows. It holds the newest value of each key, or `None` for a removed row.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,13 @@ use sled::IVec;
 use super::bundles::Bundle;
 use super::database::Table;
 
-/// Some commits' rows, by their whole keys.
+/// The rows of several commits, by prefixed key.
 #[derive(Default)]
 pub(super) struct Layer {
-    /// Those that may be in a [`Bundle`], by their ids. In a flood they are most, and numbers are compared in a fraction of the time.
+    /// Rows that can be in a [`Bundle`], by id. They are the majority under load, and integers
+    /// compare much faster than byte strings.
     submissions: BTreeMap<u128, Option<IVec>>,
-    /// All that ranges look at.
+    /// All other rows. Range scans only look at these.
     pub(super) others: BTreeMap<Vec<u8>, Option<IVec>>,
 }
 
@@ -31,7 +32,7 @@ impl Layer {
         };
     }
 
-    /// Those that may be in a [`Bundle`], in the order of their keys.
+    /// Iterates over the rows that can be in a [`Bundle`], in key order.
     pub(super) fn submissions(&self) -> impl DoubleEndedIterator<Item = ([u8; 17], Option<&IVec>)> {
         self.submissions.iter().map(|(id, value)| {
             let mut key = [Table::Submissions as u8; 17];

@@ -1,26 +1,26 @@
-//! When those who follow the log are woken: at once, but in a rush only every few milliseconds. Waking them for each commit costs more
-//! than what they do.
+//! Decides when to wake the followers of the log: normally immediately, but under heavy load only
+//! every few milliseconds. Waking them for every commit would cost more than the work they do.
 
 use std::time::{Duration, Instant};
 
-/// Requests in one commit that show a rush.
+/// A commit with at least this many requests indicates heavy load.
 const RUSH: usize = 16;
 const DELAY: Duration = Duration::from_millis(5);
 
 #[derive(Default)]
 pub(super) struct News {
-    /// Until when followers may be left without what they have not been told.
+    /// The deadline for notifying followers of new events.
     due: Option<Instant>,
 }
 
 impl News {
-    /// How long the writer may sleep, if something is untold.
+    /// Returns how long the writer may sleep, if a notification is pending.
     pub(super) fn patience(&self) -> Option<Duration> {
         self.due
             .map(|at| at.saturating_duration_since(Instant::now()))
     }
 
-    /// Whether to wake them after a commit of a `group` of requests.
+    /// Whether to wake the followers after a commit of `group` requests.
     pub(super) fn is_due(&mut self, has_events: bool, group: usize) -> bool {
         let now = Instant::now();
         if has_events {

@@ -1,4 +1,4 @@
-//! Pages of submissions: which lists are read for a filter, and what of them fits.
+//! Paginated submission lists: selects the indexes for a filter and applies it.
 
 use judging::ids::{SubmissionId, UserId};
 
@@ -9,13 +9,15 @@ use super::records::SubmissionRecord;
 use super::views::{Filter, Page};
 use super::{Store, StoreError, keys};
 
-/// Records looked at for one page: a bound on the time a rare filter costs.
+/// Maximum number of records scanned per page. This bounds the cost of a filter that rarely
+/// matches.
 const LOOKED_AT_PER_PAGE: usize = 5000;
 
 type Found = Result<(SubmissionId, SubmissionRecord), StoreError>;
 
 impl Store {
-    /// One page of submissions, newest in the log first; `before` is the `next` of the page before.
+    /// Returns one page of submissions, newest first in log order. `before` is the previous page's
+    /// `next`.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -52,7 +54,7 @@ impl Store {
     }
 }
 
-/// The shortest lists that have all submissions that fit a filter.
+/// Returns the shortest lists that contain all submissions matching a filter.
 fn lists_of(database: &Database, filter: &Filter) -> Result<Vec<Vec<u8>>, StoreError> {
     match (&filter.tenant, &filter.user, &filter.contest) {
         (Some(tenant), Some(user), _) => Ok(vec![keys::of_user(tenant.as_str(), user.as_str())]),
@@ -62,7 +64,7 @@ fn lists_of(database: &Database, filter: &Filter) -> Result<Vec<Vec<u8>>, StoreE
     }
 }
 
-/// The lists of a user, one for each tenant. It looks twice for every tenant there is.
+/// Returns a user's lists, one per tenant. This takes two lookups for every existing tenant.
 fn lists_of_user(database: &Database, user: &UserId) -> Result<Vec<Vec<u8>>, StoreError> {
     let mut lists = Vec::new();
     let (mut from, end) = keys::all_users();
@@ -81,7 +83,8 @@ fn lists_of_user(database: &Database, user: &UserId) -> Result<Vec<Vec<u8>>, Sto
     Ok(lists)
 }
 
-/// The submissions of some lists with numbers below `before`, or all, newest first. A few others may come before them.
+/// Merges the submissions of several lists with sequence numbers below `before`, newest first. It
+/// may start with a few newer ones.
 fn merged(
     database: &Database,
     lists: &[Vec<u8>],
@@ -120,7 +123,7 @@ mod tests {
     use crate::event_log::EventLog;
     use crate::store::tests::temporary;
 
-    /// Over HTTP each user is a tenant, and services have users of the same names.
+    /// Over HTTP each user is a tenant, and other services can have users with the same names.
     #[tokio::test]
     async fn a_users_list_is_short_whatever_others_hand_in() {
         let (_dir, store) = temporary();

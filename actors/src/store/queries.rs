@@ -1,4 +1,4 @@
-//! What can be asked of the store.
+//! Queries on the store.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -79,7 +79,7 @@ impl Store {
         })
     }
 
-    /// Whether a judgement was cancelled; not while the store cannot tell.
+    /// Whether a judgement was cancelled. Returns false if the store cannot be read.
     #[must_use]
     pub fn is_cancelled(&self, id: JudgementId) -> bool {
         let key = keys::judgement(id);
@@ -99,7 +99,7 @@ impl Store {
             .with(|db| report(db, &self.shared.artifacts, id, newest))
     }
 
-    /// The place in the log of a submission's newest verdict; `None` when there is none yet.
+    /// Returns the sequence number of a submission's newest verdict, or `None` if it has none yet.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -152,7 +152,7 @@ impl Store {
                 let seq = record.map(|record| record.body.seq);
                 seqs.extend(seq.filter(|seq| *seq > since && *seq <= newest));
             }
-            // The progress between; of earlier versions the verdicts too.
+            // Add the progress events. Older versions also indexed verdicts in this table.
             let (from, below) = (
                 keys::topic(id, since.saturating_add(1)),
                 keys::topic(id, newest.saturating_add(1)),
@@ -170,7 +170,7 @@ impl Store {
         })
     }
 
-    /// Every judgement that is owed, in log order.
+    /// Returns all queued and running judgements, in log order.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -235,7 +235,8 @@ impl Store {
             }))
     }
 
-    /// When a user's newest submissions were received, newest first: at most `limit`, none older than `since`.
+    /// When a user's newest submissions were received, newest first: at most `limit`, none older
+    /// than `since`.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -268,7 +269,7 @@ impl Store {
         self.shared.with(|db| Ok(db.bytes_on_disk())).unwrap_or(0)
     }
 
-    /// Appends that wait for the store thread.
+    /// Returns the number of requests queued for the store thread.
     #[must_use]
     pub fn waiting_appends(&self) -> usize {
         self.shared.intake.len()
@@ -325,19 +326,20 @@ impl Store {
         })
     }
 
-    /// Deletes old submissions, as many as the request bounds.
+    /// Deletes old submissions, up to the request's limit.
     pub(crate) async fn retire(&self, request: Retire) -> Result<Retired, LogError> {
         let (reply, answer) = oneshot::channel();
         self.ask(Request::Retire { request, reply }, answer).await
     }
 
-    /// Drops some large outputs of what was received `before`; whether there may be more.
+    /// Deletes some large outputs of submissions received before `before`. Returns whether there
+    /// may be more.
     pub(crate) async fn expire(&self, before: Timestamp) -> Result<bool, LogError> {
         let (reply, answer) = oneshot::channel();
         self.ask(Request::Expire { before, reply }, answer).await
     }
 
-    /// Removes those of these artifacts that nothing names.
+    /// Removes the unreferenced artifacts among `names`.
     pub(crate) async fn sweep(&self, names: Vec<Found>) -> Result<usize, LogError> {
         let kept =
             |found: &Found| matches!(found, Found::Artifact(hash) if self.shared.kept.has(hash));
@@ -346,7 +348,7 @@ impl Store {
         self.ask(Request::Sweep { names, reply }, answer).await
     }
 
-    /// The files beside the database, one by one.
+    /// Iterates over the files in the artifact directory.
     pub(crate) fn artifact_names(
         &self,
     ) -> Result<impl Iterator<Item = Found> + Send + use<>, StoreError> {
@@ -365,7 +367,7 @@ impl Store {
             .map_err(|_| LogError::Busy)?;
         answer.await.unwrap_or_else(|_| {
             Err(LogError::Failed(
-                "the store thread failed before it answered".to_owned(),
+                "the store thread failed before it responded".to_owned(),
             ))
         })
     }

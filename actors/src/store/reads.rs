@@ -1,4 +1,5 @@
-//! Reading records into values. Answers hold only what is durable: a record whose sequence number is not published yet is not there.
+//! Reads records and converts them to domain types. Results only contain durable data: a record is
+//! invisible until its sequence number is published.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -67,7 +68,7 @@ impl Shared {
         }
         match self.recent.after(since, limit) {
             Some(mut events) => {
-                // It has them a moment before they are shown.
+                // The cache receives events just before they are published.
                 events.retain(|event| event.seq <= newest);
                 Ok(events)
             }
@@ -84,7 +85,8 @@ impl Shared {
     }
 }
 
-/// Reads events `since+1..=newest` from the database. The row of several events has the number of the last one.
+/// Reads events `since+1..=newest` from the database. The row of several events has the number of
+/// the last one.
 pub(super) fn events(
     database: &Database,
     artifacts: &Artifacts,
@@ -116,7 +118,7 @@ pub(super) fn events(
                 Ok(event) => found.extend(event.map(Arc::new)),
                 Err(error) if error.unreadable_page().is_some() => return Err(error),
                 Err(error) => {
-                    tracing::error!(seq, %error, "an event cannot be read and is passed over")
+                    tracing::error!(seq, %error, "an event cannot be read and is skipped")
                 }
             }
         }
@@ -124,7 +126,7 @@ pub(super) fn events(
     Ok(found)
 }
 
-/// The event with this number, wherever its row is; `None` when it was deleted.
+/// Returns the event with this sequence number, or `None` if it was deleted.
 pub(super) fn event_at(
     database: &Database,
     artifacts: &Artifacts,
@@ -144,7 +146,7 @@ pub(super) fn event_at(
     }
 }
 
-/// The event of an entry; `None` when what it names was deleted meanwhile.
+/// Builds the event of an entry. Returns `None` if the data it refers to was deleted.
 pub(super) fn event(
     database: &Database,
     artifacts: &Artifacts,
@@ -249,7 +251,7 @@ pub(super) fn state(
         let (key, value) = item?;
         let JudgementRecord { body: record, .. } = decode(&value)?;
         if record.seq > newest {
-            // Its verdict is being written: until that is durable it is being judged.
+            // The verdict is not durable yet, so the submission still counts as being judged.
             attempt = record.provenance.map_or(1, |provenance| provenance.attempt);
             continue;
         }

@@ -1,4 +1,4 @@
-//! The newest events in memory, so that those who follow the log do not read the disk.
+//! Caches the newest events in memory, so that followers of the log do not read from disk.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -6,9 +6,9 @@ use std::sync::Arc;
 use judging::events::{Event, Sequenced};
 use parking_lot::RwLock;
 
-/// Events kept: what a follower may lag behind in a burst before it reads the database.
+/// Maximum number of cached events. A follower that lags further behind reads the database.
 const MAX_EVENTS: usize = 4096;
-/// Their bytes, sources included.
+/// Maximum size of the cached events, including source files.
 const MAX_BYTES: usize = 8 << 20;
 
 #[derive(Default)]
@@ -17,7 +17,7 @@ struct Ring {
     bytes: usize,
 }
 
-/// A bounded window on the end of the log, without gaps.
+/// A bounded, contiguous cache of the end of the log.
 #[derive(Default)]
 pub(super) struct Recent {
     ring: RwLock<Ring>,
@@ -39,12 +39,13 @@ impl Recent {
         }
     }
 
-    /// Forgets everything; the log goes on without this window.
+    /// Empties the cache.
     pub(super) fn clear(&self) {
         *self.ring.write() = Ring::default();
     }
 
-    /// Up to `limit` events after `since`; `None` when the window begins later than that.
+    /// Returns up to `limit` events after `since`, or `None` if the cache does not reach back that
+    /// far.
     pub(super) fn after(&self, since: u64, limit: usize) -> Option<Vec<Arc<Sequenced>>> {
         let ring = self.ring.read();
         let (first, _) = ring.events.front()?;
@@ -62,7 +63,7 @@ impl Recent {
     }
 }
 
-/// About how many bytes an event holds.
+/// Estimates the size of an event in bytes.
 pub(super) fn weight(event: &Event) -> usize {
     const OBJECT: usize = 256;
     OBJECT

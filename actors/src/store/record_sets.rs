@@ -1,8 +1,8 @@
-//! The table of [records](judging::records): of each kind and key the write that counts, deletions too, so that an older write cannot
-//! come back.
+//! The table of [records](judging::records). It holds the winning write for each kind and key.
+//! Deletions are kept as tombstones, so that an older write cannot reappear.
 //!
-//! **Invariants**: a record takes no sequence number, so gateways count events alike whether they read records or not; one of an unknown
-//! kind is kept like any other.
+//! **Invariants**: records get no sequence number, so gateways number events identically whether or
+//! not they read records. Records of unknown kinds are stored like any other.
 
 use bincode::{Decode, Encode};
 use futures_util::FutureExt;
@@ -61,7 +61,7 @@ pub(super) fn add_to_digest(digest: &mut [u8; 32], record: &RecordSet) {
     }
 }
 
-/// Folds one write. Whether it counts.
+/// Applies one write. Returns whether it wins over the stored one.
 pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {
     let key = keys::record(&set.kind, &set.key);
     let known = batch.value(Table::Records, &key)?;
@@ -101,14 +101,15 @@ fn digest(stored: Option<&[u8]>) -> [u8; 32] {
 }
 
 impl Store {
-    /// Folds writes of records that have no place in a stream, or one that was read before. Resolves when they are durable.
+    /// Applies record writes without changing the stream position: they are not from a stream, or
+    /// from a part that was already read. Resolves when they are durable.
     pub fn keep_records(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
         let bytes = sets.iter().map(RecordSet::bytes).sum();
         let kept = self.replication(Replication::Records(sets), bytes, |_| {});
         kept.map(|kept| kept.map(drop)).boxed()
     }
 
-    /// The write that counts under a kind and a key, which may be a deletion.
+    /// Returns the current write for a kind and key, which may be a deletion.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -120,7 +121,8 @@ impl Store {
         Ok(row?.map(Into::into))
     }
 
-    /// The writes that count of a kind and of keys with a beginning, or all; by key, deletions included.
+    /// Returns the current writes in key order, including deletions. `only` restricts them to a
+    /// kind and a key prefix.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -133,7 +135,7 @@ impl Store {
         })
     }
 
-    /// Sixteen letters that are the same for stores with the same records.
+    /// Returns a 16-character digest that is equal for stores with the same records.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -144,7 +146,8 @@ impl Store {
         Ok(text)
     }
 
-    /// Counts up whenever records may have changed, before their writer is answered.
+    /// Returns a counter that increases whenever records may have changed, before the write is
+    /// acknowledged.
     #[must_use]
     pub fn watch_records(&self) -> watch::Receiver<u64> {
         self.shared.records.subscribe()

@@ -1,19 +1,20 @@
-//! The records on disk, one dedicated type each, so that a change of the vocabulary never changes the layout by accident.
+//! The on-disk record types. They are separate from the domain types, so that changing those cannot
+//! change the layout by accident.
 //!
-//! Field order is the layout. See `codec.rs` before touching anything here.
+//! Field order defines the layout. Read `codec.rs` before changing anything here.
 
 use bincode::{Decode, Encode};
 
 use super::codec::{CodecError, Record, decode_payload};
 
-/// A text or a file: inline when small, else a content-addressed file beside the database.
+/// Text or file content, stored inline if it is small and as an artifact otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Body {
     Inline(Vec<u8>),
     Artifact { hash: [u8; 32], bytes: u64 },
 }
 
-/// `submissions/<id>`: what was handed in. Written once.
+/// `submissions/<id>`: a submission. Written once.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct SubmissionRecord {
     pub(crate) seq: u64,
@@ -28,11 +29,11 @@ pub(crate) struct SubmissionRecord {
     pub(crate) priority: u8,
     pub(crate) received_at: i64,
     pub(crate) idempotency_key: Option<String>,
-    /// Everything a repeated request must repeat, hashed.
+    /// Hash of the fields that must match when the idempotency key is reused.
     pub(crate) content: [u8; 32],
 }
 
-/// `pending/<id><generation>`: a judgement that is owed and was begun. Removed by its verdict.
+/// `pending/<id><generation>`: a judgement that has started. Its verdict removes the row.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct PendingRecord {
     pub(crate) attempts: u32,
@@ -42,14 +43,14 @@ pub(crate) struct PendingRecord {
     pub(crate) seq: u64,
 }
 
-/// `owed/<seq of the first>`: first judgements that nobody began yet, in log order: a row per group commit. One that begins
-/// leaves it for a [`PendingRecord`] of its own.
+/// `owed/<seq of the first>`: the queued first judgements of one group commit, in log order. When
+/// one starts, it moves to its own [`PendingRecord`].
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct OwedRecord {
     pub(crate) entries: Vec<OwedEntry>,
 }
 
-/// One of them.
+/// A queued judgement.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct OwedEntry {
     pub(crate) submission: [u8; 16],
@@ -59,19 +60,20 @@ pub(crate) struct OwedEntry {
     pub(crate) seq: u64,
 }
 
-/// `arrivals/<list><seq of the newest>`: the submissions that one group commit added to a list, in log order; see `arrivals.rs`.
+/// `arrivals/<list><seq of the newest>`: the submissions that one group commit added to a list, in
+/// log order; see `arrivals.rs`.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct ArrivalsRecord {
     pub(crate) ids: Vec<[u8; 16]>,
 }
 
-/// `bundles/<beginning of an id>`: rows of submissions, each with its id; see `bundles.rs`.
+/// `bundles/<id prefix>`: several submission rows with their ids; see `bundles.rs`.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub(crate) struct BundleRecord {
     pub(crate) rows: Vec<([u8; 16], Vec<u8>)>,
 }
 
-/// How compiling went.
+/// The result of compilation.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct CompileRecord {
     pub(crate) success: bool,
@@ -92,7 +94,7 @@ pub(crate) struct ProvenanceRecord {
     pub(crate) attempt: u32,
 }
 
-/// Which pool ran it.
+/// The pool that ran a judgement.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct PlaceRecord {
     pub(crate) pool: String,
@@ -100,15 +102,15 @@ pub(crate) struct PlaceRecord {
     pub(crate) time_factor: f64,
 }
 
-/// `judgements/<id><generation>`: a verdict without its runs. Written once, the first in log order. Version 1 was a
-/// [`JudgementBody`] alone.
+/// `judgements/<id><generation>`: a verdict without its runs. The first one in log order is
+/// written, once. Version 1 was only a [`JudgementBody`].
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct JudgementRecord {
     pub(crate) body: JudgementBody,
     pub(crate) place: Option<PlaceRecord>,
 }
 
-/// What a judgement came to.
+/// The result of a judgement.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct JudgementBody {
     pub(crate) seq: u64,
@@ -147,7 +149,7 @@ pub(crate) struct EvidenceRecord {
     pub(crate) output_bytes: u64,
 }
 
-/// One testcase of a verdict, as an event tells it.
+/// The result of one testcase, as stored in a progress event.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct RunRecord {
     pub(crate) ordinal: u32,
@@ -159,7 +161,8 @@ pub(crate) struct RunRecord {
     pub(crate) evidence: EvidenceRecord,
 }
 
-/// `runs/<id><generation><ordinal>`: one testcase of a verdict with what lies beside it. Version 1 was a [`RunRecord`] alone.
+/// `runs/<id><generation><ordinal>`: the result of one testcase with its attachments. Version 1 was
+/// only a [`RunRecord`].
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct RunEntry {
     pub(crate) run: RunRecord,
@@ -191,27 +194,28 @@ impl Record for RunEntry {
     }
 }
 
-/// `events/<seq>`: one fact or step of progress, behind the facts right before it. Version 1 was an [`EventEntry`] alone, version 2
-/// an [`AcceptedRow`].
+/// `events/<seq>`: one event, together with the acceptance and verdict events directly before it.
+/// Version 1 was only an [`EventEntry`], and version 2 an [`AcceptedRow`].
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct EventRecord {
     pub(crate) entry: EventEntry,
-    /// What has the sequence numbers before this one, the oldest first.
+    /// The events with the preceding sequence numbers, oldest first.
     pub(crate) before: Vec<FactEntry>,
 }
 
-/// A fact in the row of a later one.
+/// An acceptance or verdict event stored in the row of a later event.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct FactEntry {
-    /// Nil where it was deleted.
+    /// Nil if the event was deleted.
     pub(crate) submission: [u8; 16],
-    /// How much earlier than the row's own event it was written, milliseconds.
+    /// Milliseconds between this event and the row's main event.
     pub(crate) earlier: i64,
-    /// Whose verdict it is; none where the submission was accepted.
+    /// The judgement's generation for a verdict, or `None` for an acceptance.
     pub(crate) generation: Option<u32>,
 }
 
-/// An event behind submissions that were accepted at the same moment, under the numbers before it.
+/// An event, together with the submissions accepted at the same time under the preceding sequence
+/// numbers.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct AcceptedRow {
     pub(crate) entry: EventEntry,
@@ -219,7 +223,7 @@ pub(crate) struct AcceptedRow {
 }
 
 impl EventRecord {
-    /// Each event of the row at `seq` with its own number, in order.
+    /// Iterates over the events of the row at `seq`, in order, with their sequence numbers.
     pub(crate) fn entries(self, seq: u64) -> impl Iterator<Item = (u64, EventEntry)> {
         let (at, count) = (self.entry.at, self.before.len() as u64);
         let before = self.before.into_iter().map(move |fact| EventEntry {
@@ -260,7 +264,7 @@ impl Record for AcceptedRow {
     const VERSION: u8 = 2;
 }
 
-/// One event. What another tree holds is named, not repeated.
+/// One event. It refers to data in other tables instead of repeating it.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct EventEntry {
     pub(crate) at: i64,
@@ -268,7 +272,7 @@ pub(crate) struct EventEntry {
     pub(crate) event: EventBody,
 }
 
-/// What happened.
+/// The type and data of an event.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) enum EventBody {
     Accepted,
@@ -291,7 +295,7 @@ pub(crate) enum EventBody {
     },
 }
 
-/// `idempotency/<tenant>\0<key>`: which submission a repeated request means.
+/// `idempotency/<tenant><key>`: the submission that an idempotency key refers to.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct IdempotencyRecord {
     pub(crate) submission: [u8; 16],
@@ -299,7 +303,7 @@ pub(crate) struct IdempotencyRecord {
     pub(crate) seq: u64,
 }
 
-/// `meta/applied`: the newest sequence number, in the same transaction as what it covers.
+/// `meta/applied`: the newest sequence number, written in the same transaction as its events.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct AppliedRecord {
     pub(crate) seq: u64,

@@ -1,9 +1,12 @@
-//! The redo files: what was committed and sled may not have yet, in blocks that are written over again and again. A disk confirms such a
-//! write in half the time that a file takes which grows. While sled takes over what is in one file, commits go into the other.
+//! The redo files: a write-ahead log of the commits that sled may not have yet. Their blocks are
+//! reused, because syncing an overwrite takes half as long as syncing a growing file. While one
+//! file's commits are moved into sled, new commits go to the other. Each pass through a file is a
+//! round.
 //!
-//! **Invariants**: an entry is a whole commit or nothing, and begins a block of its own, so that writing one never touches another that was
-//! confirmed. The entries of one round follow each other from the beginning of a file; what lies behind them is of earlier rounds. A file
-//! begins a new round only when sled has the one before for good.
+//! **Invariants**: an entry is a complete commit or is ignored. Each entry starts a new block, so
+//! writing it never touches an acknowledged one. The entries of a round are contiguous from the
+//! start of the file, and anything after them is from earlier rounds. A file starts a new round
+//! only when its previous round is durable in sled.
 
 use std::fs::File;
 use std::io;
@@ -18,14 +21,15 @@ use super::database::Writes;
 const NAMES: [&str; 2] = ["redo.0", "redo.1"];
 /// The layout of entries that is written.
 const VERSION: u8 = 1;
-/// What disks write whole or not at all, and file systems too.
+/// The unit that disks and file systems write atomically.
 const BLOCK: usize = 4096;
-/// The checksum of what follows, the length of the entry, the version, the round, the entry's number in it.
+/// Header fields: checksum of the rest, entry length, version, round, and the entry's number in the
+/// round.
 const HEADER: usize = 4 + 4 + 1 + 8 + 8;
-/// In place of a value's length: the row is removed.
+/// The value length that marks a removed row.
 const REMOVED: u32 = u32::MAX;
 
-/// Both files, one of which is written.
+/// The two redo files. One of them is being written.
 pub(super) struct Redo {
     files: [RedoFile; 2],
     round: u64,
@@ -116,35 +120,36 @@ impl Redo {
         &mut self.files[usize::from(self.round % 2 == 1)]
     }
 
-    /// Writes a commit. It lasts once [`Redo::sync`] has returned.
+    /// Writes a commit. It is durable once [`Redo::sync`] has returned.
     pub(super) fn append(&mut self, writes: &Writes) -> io::Result<()> {
         self.is_clear = false;
         self.current().append(writes)
     }
 
-    /// Makes what was written survive a power cut.
+    /// Makes the written commits durable.
     pub(super) fn sync(&mut self) -> io::Result<()> {
         self.current().file.sync_data()
     }
 
-    /// How much the file that is written has of this round.
+    /// Returns the number of bytes written in the current round.
     pub(super) fn bytes(&mut self) -> u64 {
         self.current().end
     }
 
-    /// Whether the next start would read nothing.
+    /// Whether the next start would have nothing to replay.
     pub(super) fn is_clear(&self) -> bool {
         self.is_clear
     }
 
-    /// Begins a new round in the other file, whose last one sled has for good.
+    /// Starts a new round in the other file, whose previous round must be durable in sled.
     pub(super) fn turn(&mut self) {
         self.round += 1;
         let round = self.round;
         self.current().begin(round);
     }
 
-    /// Sled has everything for good: the next start reads nothing here. What sled is given past these files would else be undone.
+    /// Marks both files as empty once everything is durable in sled. Otherwise a replay would undo
+    /// later writes that bypass the redo files.
     pub(super) fn clear(&mut self) -> io::Result<()> {
         for _ in 0..self.files.len() {
             self.turn();
@@ -156,7 +161,7 @@ impl Redo {
     }
 }
 
-/// One file, and where its next entry goes.
+/// One redo file and its write position.
 struct RedoFile {
     file: File,
     round: u64,
@@ -307,7 +312,7 @@ mod tests {
         super::read(dir).expect("it reads").has_gap
     }
 
-    /// Writes a round, and answers in which file.
+    /// Writes a round and returns the path of its file.
     fn written(dir: &Path, all: &[Writes]) -> (Redo, PathBuf) {
         let mut redo = Redo::open(dir, &RedoContents::default()).expect("it opens");
         redo.clear().expect("it clears");

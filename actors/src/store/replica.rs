@@ -1,7 +1,8 @@
-//! A store that is the fold of a log kept elsewhere: what comes from there, and how far it has been read.
+//! Replication: builds the store from an external log and tracks how far that log has been read.
 //!
-//! **Invariants**: events and the position behind them are one transaction, so a replica that comes back reads on where its state
-//! ends; what is at or before the position is passed over; the fold is the one of the embedded log.
+//! **Invariants**: events and the new position are written in one transaction, so a restarted
+//! replica resumes exactly where its state ends. Entries at or before the position are skipped.
+//! Events are applied by the same code as for the embedded log.
 
 use bincode::{Decode, Encode};
 use futures_util::FutureExt;
@@ -23,71 +24,75 @@ use super::records::AppliedRecord;
 use super::{Store, StoreError, keys, record_sets};
 use crate::event_log::LogError;
 
-/// How far a log has been read: the offset of the last entry, and what was found there.
+/// A read position: the offset and id of the last entry read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Position {
-    /// Where in the log. Strictly increasing, with holes.
+    /// The offset in the log. Offsets are strictly increasing but may have gaps.
     pub offset: u64,
-    /// The id of the entry at this offset: another one there means another log.
+    /// The id of the entry at this offset. A different id there means that the log was replaced.
     pub anchor: String,
 }
 
 /// One entry of the log.
 #[derive(Clone, Debug)]
 pub struct Replicated {
-    /// Where it lies.
+    /// The entry's position in the log.
     pub position: Position,
     /// When it was written.
     pub at: Timestamp,
-    /// What it says; nothing when it cannot be read, and then only the position moves on.
+    /// The entry's events. Empty if the entry is unreadable, in which case only the position
+    /// advances.
     pub events: Vec<Event>,
-    /// What it says of submissions whose job is in no queue yet.
+    /// A change to the submissions that have no queued job yet.
     pub deferral: Option<Deferral>,
-    /// What else it says.
+    /// Additional data that is not an event.
     pub aside: Option<Aside>,
-    /// Whether its submission counts although its idempotency key was used for another one. Usually the first one in the log has the
-    /// key, and a second one never was; but a log that lost its tail no longer tells who was first, and both may have been acknowledged.
+    /// Whether to accept the submission even if its idempotency key was already used. Normally the
+    /// first submission in the log wins and later ones are discarded. After the log has lost its
+    /// tail, the order is unknown and both may have been acknowledged.
     pub restored: bool,
-    /// Whether its verdict replaces another one that this replica has: the log lost that one, and this is the first that it shows since.
+    /// Whether the verdict replaces one that this replica already has. This happens when the log
+    /// lost the original and this is its first verdict since.
     pub decides: bool,
 }
 
-/// What an entry says that takes no sequence number.
+/// Data in a log entry that gets no sequence number.
 #[derive(Clone, Debug)]
 pub enum Aside {
     /// A write of a record.
     Record(RecordSet),
-    /// For followers of the log, kept as long as the submission if the entry's verdict counts; the store does not look into it.
+    /// Opaque data for followers of the log. If the entry's verdict is applied, it is kept as long
+    /// as the submission.
     Note(SubmissionId, Vec<u8>),
 }
 
-/// What came of an entry.
+/// The result of applying an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Folded {
-    /// The newest sequence number behind it.
+    /// The newest sequence number after the entry.
     pub seq: u64,
-    /// Whether the last of its events changed anything: a repeated one does not.
+    /// Whether its last event changed anything. A duplicate does not.
     pub applied: bool,
 }
 
-/// What replication asks of the store thread.
+/// A replication request to the store thread.
 pub(super) enum Replication {
-    /// Fold these, in order.
+    /// Apply these entries in order.
     Fold(Vec<Replicated>),
-    /// Read the log from its beginning: the state stays, and what it knows already will be passed over. The log lacks something,
-    /// and that is remembered.
+    /// Reset the position to read the log from the start, and record that the log needs repair. The
+    /// state is kept, and known events will be skipped.
     Forget,
-    /// The log has everything again that this store has.
+    /// The log again contains everything that this store has.
     Repaired,
-    /// Fold these, and leave the position as it is.
+    /// Apply these records without changing the position.
     Records(Vec<RecordSet>),
-    /// Nothing up to the position is passed over any more.
+    /// All previously skipped entries up to the position have been applied.
     Understood,
-    /// A follower is done up to this number.
+    /// A follower has processed all events up to this sequence number.
     Cursor(String, u64),
 }
 
-/// Told what came of it once that is durable, on the store's own thread.
+/// Called on the store thread with the results once they are durable.
 pub(super) type Reply = Box<dyn FnOnce(Vec<Folded>) + Send>;
 
 /// `meta/position`.
@@ -101,10 +106,12 @@ impl Record for PositionRecord {
     const VERSION: u8 = 1;
 }
 
-/// Counts up with each version that reads a type of entry which those before it pass over. 1: records.
+/// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
+/// Version 1 added records.
 const READER: u32 = 1;
 
-/// `meta/understood`: written with each position. The first release does not, which tells that it has read on.
+/// `meta/understood`: written with each position. The first release does not write it, so a
+/// mismatch shows that this release has advanced the position.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(super) struct UnderstoodRecord {
     pub(super) position: PositionRecord,
@@ -125,7 +132,7 @@ impl Replication {
     }
 }
 
-/// Folds into a batch; answers for each entry, with the events that are new.
+/// Applies a request to a batch. Returns a result for each entry and adds the new events to `new`.
 pub(super) fn replicate(
     batch: &mut Batch<'_>,
     replication: Replication,
@@ -136,7 +143,7 @@ pub(super) fn replicate(
         Replication::Forget => {
             batch.remove(Table::Meta, keys::POSITION.to_vec());
             batch.put_empty(Table::Meta, keys::REPAIRING.to_vec());
-            // They tell what came first in that log.
+            // These rows depend on the order of entries in the old log.
             for item in batch.database.prefix(Table::Repetitions, &[]) {
                 batch.remove(Table::Repetitions, item?.0);
             }
@@ -229,7 +236,7 @@ pub(super) fn position(database: &Database) -> Result<Option<Position>, StoreErr
 }
 
 impl Store {
-    /// How far the log was read that this store is a replica of; `None` before its first entry.
+    /// Returns how far this replica has read its log, or `None` before the first entry.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -237,7 +244,7 @@ impl Store {
         self.shared.with(position)
     }
 
-    /// Folds entries of the log, in order. Resolves when they are durable.
+    /// Applies log entries in order. Resolves when they are durable.
     pub fn replicate(
         &self,
         entries: Vec<Replicated>,
@@ -245,8 +252,9 @@ impl Store {
         self.replicate_telling(entries, |_| {})
     }
 
-    /// Folds entries of the log, in order. When they are durable, `tell` is called on the store's thread, and then this resolves: who
-    /// waits in another thread than the caller's need not wait for the caller's to wake. When it fails, `tell` is dropped.
+    /// Applies log entries in order. Once they are durable, the callback runs on the store thread
+    /// and then the future resolves. The callback lets other threads continue without waiting for
+    /// the caller to wake up. On failure it is dropped.
     pub fn replicate_telling(
         &self,
         entries: Vec<Replicated>,
@@ -257,18 +265,19 @@ impl Store {
         self.replication(Replication::Fold(entries), bytes, tell)
     }
 
-    /// Forgets how far the log was read: it is another one now. Everything that was folded stays, and the store remembers that the
-    /// log has to get it back, until [`Store::repaired`].
+    /// Resets the read position because the log was replaced. The store keeps its data, and
+    /// remembers until [`Store::repaired`] that the data must be republished to the log.
     pub fn forget_position(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
         self.replication(Replication::Forget, 0, |_| {})
     }
 
-    /// The log has everything again that this store has.
+    /// Records that the log again contains everything that this store has.
     pub fn repaired(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
         self.replication(Replication::Repaired, 0, |_| {})
     }
 
-    /// Whether this store may have what the log lacks: a repair was begun and not ended, or it was filled before it followed a log.
+    /// Whether this store may have data that the log lacks, because a repair is unfinished or the
+    /// store was used before it followed a log.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -282,7 +291,8 @@ impl Store {
         })
     }
 
-    /// Whether an older version has read a part of the log into this store, and may have passed over what this one reads.
+    /// Whether an older version has read part of the log into this store and may have skipped
+    /// entries that this version understands.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -295,7 +305,7 @@ impl Store {
         })
     }
 
-    /// What was passed over is folded now.
+    /// Records that the skipped entries have now been applied.
     pub fn understood(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
         self.replication(Replication::Understood, 0, |_| {})
     }
@@ -309,18 +319,18 @@ impl Store {
         let (sender, answer) = oneshot::channel();
         let reply = Box::new(move |folded: Vec<Folded>| {
             tell(&folded);
-            // Nobody may wait any more; that is their business.
+            // The caller may have stopped waiting.
             let _ = sender.send(folded);
         });
         let request = Request::Replicate { replication, reply };
         if self.shared.intake.push(request, bytes).is_err() {
             return ready(Err(LogError::Busy)).boxed();
         }
-        let lost = || LogError::Failed("the store thread failed before it answered".to_owned());
+        let lost = || LogError::Failed("the store thread failed before it responded".to_owned());
         answer.map(move |answer| answer.map_err(|_| lost())).boxed()
     }
 
-    /// Whether a submission was folded.
+    /// Whether the store has this submission.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -330,7 +340,7 @@ impl Store {
             .with(|database| Ok(database.get(Table::Submissions, &key)?.is_some()))
     }
 
-    /// Whether a submission was only the repetition of another one's idempotency key, and so never was.
+    /// Whether a submission was discarded because it reused another one's idempotency key.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -350,7 +360,7 @@ impl Store {
             .with(|database| Ok(database.get(Table::Judgements, &key)?.is_some()))
     }
 
-    /// Keeps content that events will name by its hash. Durable when it returns; blocks.
+    /// Stores content that later events will refer to by hash. Blocks until it is durable.
     ///
     /// # Errors
     /// [`StoreError`] when it cannot be written.
@@ -363,7 +373,7 @@ impl Store {
         Ok(hash)
     }
 
-    /// Tells readers that a judgement is under way somewhere, which is no fact: it lasts as long as this process.
+    /// Records that a judgement is running on another machine. This is kept in memory only.
     pub fn note_begun(&self, judgement: JudgementId, attempt: u32) {
         self.shared.begun_elsewhere.note(judgement, attempt);
     }

@@ -1,4 +1,4 @@
-//! Retention: whole submissions with everything that hangs on them, oldest first, a bounded number at a time.
+//! Retention: deletes old submissions with all their data, oldest first and in bounded batches.
 
 use std::collections::BTreeMap;
 
@@ -15,33 +15,35 @@ use super::records::{
 };
 use super::{StoreError, keys};
 
-/// What to delete. Submissions without a verdict are always kept.
+/// A request to delete old submissions. Submissions without a verdict are always kept.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Retire {
-    /// Submissions received before this moment.
+    /// Delete submissions received before this time.
     pub(crate) before: Timestamp,
-    /// The same for those of a contest: a scoreboard outlives everyday results.
+    /// The cutoff for contest submissions, which are kept longer for their scoreboards.
     pub(crate) contests_before: Timestamp,
-    /// Where the last request of this pass ended: a place in the log.
+    /// The sequence number at which the previous request of this pass ended.
     pub(crate) after: Option<u64>,
-    /// Submissions to delete at most.
+    /// Maximum number of submissions to delete.
     pub(crate) limit: usize,
 }
 
-/// What was deleted.
+/// The result of a deletion request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Retired {
     /// Submissions deleted.
     pub(crate) submissions: usize,
-    /// Where to go on; `None` at the end of the pass.
+    /// The sequence number to resume from, or `None` at the end of the pass.
     pub(crate) next: Option<u64>,
 }
 
-/// Submissions looked at in one go, kept ones included: a bound on the time the store thread is held.
+/// Maximum number of submissions scanned per request, including kept ones. This bounds how long the
+/// store thread is busy.
 const LOOKED_AT: usize = 500;
 
-/// Deletes into `batch`, in the order of the log, which is nearly that of time: a repaired log, or a clock that was wrong, has some old
-/// ones behind younger ones. So a pass ends where all that was looked at is young, and what lies behind goes when that is old.
+/// Adds deletions to `batch` in log order, which is only roughly time order: a repaired log or a
+/// wrong clock can put old submissions after newer ones. A pass ends when a whole scan finds only
+/// recent submissions. Older ones further on are deleted once those have aged.
 pub(super) fn retire(batch: &mut Batch<'_>, request: Retire) -> Result<Retired, StoreError> {
     let newest = request.before.max(request.contests_before);
     let after = request.after.unwrap_or(0);
@@ -84,8 +86,8 @@ pub(super) fn retire(batch: &mut Batch<'_>, request: Retire) -> Result<Retired, 
     Ok(retired)
 }
 
-/// Removes those artifacts that nothing names, and what a crash left. Only names that were read before the batch began are
-/// given, and only the store thread writes artifacts, so none of them is on its way.
+/// Removes unreferenced artifacts and files left by a crash. None of them is being written, because
+/// the names were read before the batch began and only the store thread writes artifacts.
 pub(super) fn sweep(
     batch: &Batch<'_>,
     artifacts: &Artifacts,
@@ -104,7 +106,7 @@ pub(super) fn sweep(
 }
 
 fn is_pending(batch: &Batch<'_>, id: SubmissionId, seq: u64) -> Result<bool, StoreError> {
-    // With a verdict of this very batch it goes in the next pass, which sees all of it.
+    // A submission judged in this batch is left for the next pass, which sees all of its rows.
     let judged = Table::Judgements.key(&keys::submission(id));
     let mut written = batch.writes.range(judged.clone()..);
     if written
@@ -136,7 +138,8 @@ fn delete(
     batch.departed(id, record)?;
     if let Some(key) = &record.idempotency_key {
         let key = keys::idempotency(&record.tenant.as_str().into(), key);
-        // It may stand for another one: both count when the log lost who was first.
+        // The key may refer to another submission, because both are kept if the log lost their
+        // order.
         let stands_for = batch.value(Table::Idempotency, &key)?;
         let stands_for =
             stands_for.and_then(|value| decode_among::<IdempotencyRecord>("idempotency", &value));
@@ -152,7 +155,8 @@ fn delete(
 }
 
 impl Batch<'_> {
-    /// Deletes the judgements whose keys begin with `prefix`, with their runs and the events of their verdicts.
+    /// Deletes the judgements whose keys begin with `prefix`, with their runs and the events of
+    /// their verdicts.
     pub(super) fn delete_judgements(&mut self, prefix: &[u8]) -> Result<(), StoreError> {
         for (key, value) in rows(self, Table::Judgements, prefix)? {
             if let Some(record) = decode_among::<JudgementRecord>("judgements", &value) {
@@ -171,7 +175,7 @@ impl Batch<'_> {
     }
 }
 
-/// The rows whose keys begin so, by their whole keys, as this batch will leave them.
+/// Returns the rows with this prefix, by prefixed key and including the batch's writes.
 pub(super) fn rows(
     batch: &Batch<'_>,
     table: Table,
@@ -193,7 +197,7 @@ pub(super) fn rows(
     Ok(rows)
 }
 
-/// Deletes the event with this number; its row goes with the last of the row's events.
+/// Deletes the event with this sequence number, and its row if no other events remain in it.
 fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
     const NIL: [u8; 16] = [0; 16];
     let row = batch.database.from(Table::Events, &keys::event(seq)).next();
@@ -209,7 +213,7 @@ fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
         }
         return Ok(());
     }
-    // As this batch leaves it: it may have deleted others of the row.
+    // Read through the batch, which may already have deleted other events of this row.
     let Some(mut record) = batch.read::<EventRecord>(Table::Events, &key)? else {
         return Ok(());
     };
@@ -267,7 +271,7 @@ mod tests {
     use super::super::samples::{accepted, judged};
     use super::*;
 
-    /// Its verdict stayed for ever, without a submission.
+    /// Otherwise the verdict would remain forever without its submission.
     #[test]
     fn who_is_judged_in_a_commit_is_not_deleted_in_the_same_one() {
         let dir = tempfile::tempdir().expect("a directory");

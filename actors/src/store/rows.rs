@@ -1,4 +1,5 @@
-//! Rows as they are now: those that the redo files have and sled does not yet, in memory, before those of sled.
+//! The current view of all rows: in-memory layers with the commits that sled does not have yet, on
+//! top of sled.
 
 use std::cmp::Ordering;
 use std::ops::{Bound, Range};
@@ -12,29 +13,32 @@ use super::checkpoint::Commit;
 use super::database::Writes;
 use super::layer::Layer;
 
-/// Bytes that sled is given at once: it can hang for good on a deep queue of unflushed writes.
+/// Bytes written to sled between flushes. sled can hang permanently on a deep queue of unflushed
+/// writes.
 const STEP: usize = 128 * 1024;
-/// Rows that a leaf of sled holds, and those that it keeps when one more splits it.
+/// The number of rows that a sled leaf holds, and the number it keeps after a split.
 const LEAF: usize = 16;
 const SPLIT_LEAF: usize = 9;
 
 /// Some rows of sled, and the key after which more follow.
 pub(super) type Chunk = (Vec<(sled::IVec, sled::IVec)>, Option<sled::IVec>);
 
-/// What sled does not have yet.
+/// The rows that sled does not have yet.
 #[derive(Default)]
 struct Fresh {
-    /// Committed last.
+    /// The most recent commits.
     newest: Layer,
-    /// On its way into sled.
+    /// The rows being moved into sled.
     leaving: Arc<Layer>,
-    /// Where sled has nothing but what is `leaving`, so that it is not asked whether a new submission is new.
+    /// A range in which sled has no rows other than those in `leaving`. Lookups of new submission
+    /// ids in it skip sled.
     vacant: Option<Range<Bundle>>,
 }
 
 /// All rows.
 ///
-/// **Invariant**: sled has rows before they leave memory, and every read looks at memory first, the newest before the others.
+/// **Invariant**: rows are written to sled before they are dropped from memory. Every read checks
+/// the newest layer first, then the older one, then sled.
 pub(super) struct Rows {
     stored: sled::Tree,
     fresh: RwLock<Fresh>,
@@ -74,7 +78,7 @@ impl Rows {
         }
     }
 
-    /// What sled has, by whole keys. Where a key comes twice, the later row counts.
+    /// Iterates over sled's rows, with prefixed keys. If a key occurs twice, the later row wins.
     pub(super) fn stored(
         &self,
     ) -> impl Iterator<Item = Result<(sled::IVec, sled::IVec), StoreError>> {
@@ -121,7 +125,7 @@ impl Rows {
         writes
     }
 
-    /// Lets everybody read what the redo files have.
+    /// Makes committed writes visible to readers.
     pub(super) fn put(&self, writes: Writes) {
         let rows = writes
             .into_iter()
@@ -133,13 +137,14 @@ impl Rows {
         }
     }
 
-    /// Sends what was committed on its way into sled: [`Rows::store`] comes next, before anything else is sent.
+    /// Marks the committed rows as outgoing. [`Rows::store`] must be called before this is called
+    /// again.
     pub(super) fn send(&self) {
         let mut fresh = self.fresh.write();
         fresh.leaving = Arc::new(std::mem::take(&mut fresh.newest));
     }
 
-    /// Gives sled what is on its way; `flush` follows each step.
+    /// Writes the outgoing rows into sled, calling `flush` after each step.
     pub(super) fn store(
         &self,
         flush: impl Fn() -> Result<(), StoreError>,
@@ -156,7 +161,8 @@ impl Rows {
             bytes = 0;
             flush()
         };
-        // One by one: a batch of sled locks out every reader, the writer's thread too. The redo files make it whole after a crash.
+        // Write rows individually, because a sled batch blocks all readers, including the store
+        // thread. After a crash, the redo files complete a partial write.
         let submissions = Vec::from_iter(leaving.submissions());
         let submissions = submissions.iter().map(|(key, value)| (&key[..], *value));
         let submissions = Vec::from_iter(submissions);
@@ -176,7 +182,7 @@ impl Rows {
         Ok(())
     }
 
-    /// Writes everything or nothing into sled, each into a row of its own. None of it may be in a bundle.
+    /// Writes atomically into sled, without bundling. None of the keys may already be in a bundle.
     pub(super) fn apply(&self, writes: Writes) -> Result<(), StoreError> {
         self.fresh.write().vacant = None;
         let mut batch = sled::Batch::default();
@@ -189,7 +195,7 @@ impl Rows {
         self.stored.apply_batch(batch).map_err(StoreError::Write)
     }
 
-    /// Forgets what was on its way and is in sled for good now.
+    /// Drops the outgoing rows from memory once they are durable in sled.
     pub(super) fn forget(&self) -> Result<(), StoreError> {
         let leaving = Arc::clone(&self.fresh.read().leaving);
         let newest = leaving.submissions().next_back();
@@ -203,8 +209,9 @@ impl Rows {
     }
 }
 
-/// Sorted rows in an order in which sled writes less. One after the other they would leave every leaf half empty, and each split writes
-/// both halves and their parent anew. So the leaves are split first, and filled then.
+/// Reorders sorted rows so that sled writes less. Inserting them in order would leave every leaf
+/// half empty, and each split rewrites both halves and their parent. This order splits the leaves
+/// first and fills them afterwards.
 fn filling<T>(sorted: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     let (first, then): (Vec<_>, Vec<_>) = sorted
         .enumerate()
@@ -212,7 +219,8 @@ fn filling<T>(sorted: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     first.into_iter().chain(then).map(|(_, row)| row)
 }
 
-/// Rows in the order of their keys, the keys without their table. Each is as it is when it is reached.
+/// An iterator over rows in key order, without the table prefix. It is not a snapshot: each row is
+/// read when it is reached.
 pub(super) struct Found<'a> {
     rows: &'a Rows,
     first: Bound<Vec<u8>>,
@@ -233,7 +241,7 @@ impl End {
         }
     }
 
-    /// Whether a key comes before another, seen from here.
+    /// Whether `key` is closer to this end than `than`.
     fn is_nearer(self, key: &[u8], than: &[u8]) -> bool {
         let nearer = match self {
             Self::Front => Ordering::Less,
@@ -244,9 +252,9 @@ impl End {
 }
 
 impl Found<'_> {
-    /// The outermost row that is left, by its whole key.
+    /// Takes the next row from one end, with its prefixed key.
     fn step(&mut self, end: End) -> Result<Option<(Vec<u8>, sled::IVec)>, StoreError> {
-        // Held meanwhile, so that no row leaves memory between the looks.
+        // Hold the lock so that no row moves from memory to sled between the lookups.
         let fresh = self.rows.fresh.read();
         loop {
             let left = (borrowed(&self.first), borrowed(&self.last));
@@ -296,7 +304,7 @@ fn borrowed(bound: &Bound<Vec<u8>>) -> Bound<&[u8]> {
     }
 }
 
-/// Whether nothing can lie between them. Maps of the standard library panic when asked for less than nothing.
+/// Whether the range is empty. The standard library's maps panic on an inverted range.
 fn is_empty(left: (Bound<&[u8]>, Bound<&[u8]>)) -> bool {
     use Bound::{Excluded, Included};
     match left {
@@ -351,7 +359,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(60))]
 
-        /// Wherever a row is, and from whichever end it is looked for.
+        /// This holds wherever a row is stored, and in both directions of iteration.
         #[test]
         fn rows_are_the_same_in_memory_and_in_sled(
             steps in steps(),

@@ -1,35 +1,38 @@
-//! How many requests a group waits for. A commit costs as much as several requests, so in a rush it waits for half of the clients: the
-//! other half is served while it is written. Waiting for more would leave processors idle.
+//! Decides how many requests a group commit waits for. A commit costs as much as several requests,
+//! so under heavy load it waits for half of the clients. The other half is served while it is
+//! written. Waiting for more would leave CPUs idle.
 
 use std::time::Duration;
 
-/// How long a group waits at most.
+/// Maximum time that a group commit waits for more requests.
 pub(super) const LINGER: Duration = Duration::from_millis(1);
-/// Clients at once that make a rush.
+/// Minimum number of concurrent clients that counts as heavy load.
 const FEWEST: f64 = 16.0;
-/// Larger groups save little more.
+/// Upper bound of the estimate. Larger groups save little more.
 const MOST: f64 = 64.0;
-/// What a commit leaves of an earlier count. All clients are seen at once only now and then, when the disk is slow.
+/// Decay of the estimate per commit. It is slow because all clients are only seen together
+/// occasionally, when the disk is slow.
 const KEPT: f64 = 0.995;
 
-/// How many clients there are at least, by what was seen lately.
+/// Estimates a lower bound on the number of concurrent clients from recent commits.
 #[derive(Default)]
 pub(super) struct Rush {
     clients: f64,
 }
 
 impl Rush {
-    /// The requests to wait for; `None` when there is no rush.
+    /// Returns the number of requests to wait for, or `None` under light load.
     pub(super) fn wanted(&self) -> Option<usize> {
         (self.clients >= FEWEST).then_some((self.clients / 2.0).round() as usize)
     }
 
-    /// So many requests were without an answer at the end of a commit.
+    /// Records how many requests were unacknowledged at the end of a commit.
     pub(super) fn saw(&mut self, at_once: usize) {
         self.clients = (self.clients * KEPT).max(at_once as f64).min(MOST);
     }
 
-    /// So many requests came in a wait. Those that did not are not waited for again.
+    /// Records how many requests arrived during a wait, so that missing clients are not waited for
+    /// again.
     pub(super) fn got(&mut self, came: usize) {
         self.clients = self.clients.min(2.0 * came as f64);
     }

@@ -89,7 +89,7 @@ pub(crate) fn run(ordinal: u32, verdict: Verdict) -> RunReport {
     }
 }
 
-/// As an interactive problem leaves it.
+/// Adds the transcript that an interactive problem produces.
 fn with_attachment(run: RunReport) -> RunReport {
     let attachment = Attachment {
         name: "interaction.txt".to_owned(),

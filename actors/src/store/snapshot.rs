@@ -1,8 +1,8 @@
-//! A snapshot: all records as they are between two group commits, and the artifacts they name, in one file. A new replica begins with
-//! the one of a peer.
+//! Snapshots: one file with all rows between two group commits and the artifacts they refer to. A
+//! new replica starts from a peer's snapshot.
 //!
-//! **Invariants**: the records are of one moment; a snapshot is taken over whole or not at all: it becomes a database of its own, on
-//! disk, before it takes the place of the one in use.
+//! **Invariants**: the rows are from a single point in time. An import is atomic: the snapshot is
+//! loaded into a separate database on disk, which then replaces the current one.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read, Write};
@@ -22,30 +22,31 @@ use super::{Loader, Position, Shared, Store, StoreError, arrivals, replica, writ
 use crate::event_log::LogError;
 use crate::supervision::Beat;
 
-/// The first line of every snapshot: a program that does not know it must not guess.
+/// The first line of every snapshot. A file with any other header is rejected.
 const MAGIC: &[u8] = b"gavel-snapshot-1\n";
-/// Records committed at once while one is taken over.
+/// Rows per commit during an import.
 const CHUNK: usize = 256;
-/// The longest key or value that makes sense.
+/// Maximum size of a key or value.
 const MAX_BYTES: u32 = 1 << 20;
-/// The longest artifact that makes sense.
+/// Maximum size of an artifact.
 const MAX_ARTIFACT: u64 = 1 << 30;
-/// Behind the last record.
+/// Marks the end of the rows.
 const END: u32 = u32::MAX;
 
-/// What the store thread is asked.
+/// A snapshot request to the store thread.
 pub(super) enum Snapshot {
     /// Write the records into this file.
     Export(PathBuf),
-    /// Begin anew with what this file says, if it has read further than this.
+    /// Replace the store with this snapshot if it is ahead of the given log offset.
     Import(PathBuf, Option<u64>),
 }
 
-/// Its answer.
+/// The reply channel of a snapshot request.
 pub(super) type Reply = oneshot::Sender<Result<(), LogError>>;
 
 impl Store {
-    /// Writes a snapshot into a new file. Commits wait while the records are written; the artifacts follow beside them.
+    /// Writes a snapshot to a new file. Commits are paused while the rows are written, but not
+    /// while the artifacts are appended.
     pub fn export(&self, to: &Path) -> BoxFuture<'static, Result<(), LogError>> {
         let records = self.snapshot(Snapshot::Export(to.to_owned()));
         let (shared, to) = (std::sync::Arc::clone(&self.shared), to.to_owned());
@@ -62,8 +63,8 @@ impl Store {
         .boxed()
     }
 
-    /// Takes over a snapshot: afterwards this store is what the other one was. What was only here is gone, so one of a replica that
-    /// has not read the log beyond `beyond` is refused.
+    /// Replaces this store's content with a snapshot. Local data is lost, so the snapshot is
+    /// rejected unless its log offset is greater than `beyond`.
     pub fn import(
         &self,
         from: &Path,
@@ -72,7 +73,7 @@ impl Store {
         self.snapshot(Snapshot::Import(from.to_owned(), beyond))
     }
 
-    /// Where files of this store's own lie.
+    /// Returns the data directory.
     #[must_use]
     pub fn directory(&self) -> &Path {
         &self.shared.config.dir
@@ -84,7 +85,7 @@ impl Store {
         if self.shared.intake.push(request, 0).is_err() {
             return ready(Err(LogError::Busy)).boxed();
         }
-        let lost = || LogError::Failed("the store thread failed before it answered".to_owned());
+        let lost = || LogError::Failed("the store thread failed before it responded".to_owned());
         answer
             .map(move |answer| answer.unwrap_or_else(|_| Err(lost())))
             .boxed()
@@ -98,15 +99,15 @@ fn at(path: &Path) -> impl Fn(io::Error) -> StoreError + '_ {
     }
 }
 
-/// Does what was asked. A snapshot that makes no sense is the caller's trouble, not the store's. A large one takes minutes: `beat` says
-/// meanwhile that the store thread lives.
+/// Handles a snapshot request. An invalid snapshot fails the request but not the store. A large one
+/// takes minutes, so the heartbeat is ticked meanwhile.
 pub(super) fn answer(shared: &Shared, snapshot: Snapshot, reply: Reply, beat: &Beat) {
     let done = match &snapshot {
         Snapshot::Export(to) => export(shared, to, beat),
         Snapshot::Import(from, beyond) => import(shared, from, *beyond, beat),
     };
     let done = done.map_err(|error| LogError::Failed(in_full(&error)));
-    // Who asked may be gone.
+    // The caller may have stopped waiting.
     drop(reply.send(done));
 }
 
@@ -131,7 +132,8 @@ fn export(shared: &Shared, to: &Path, beat: &Beat) -> Result<(), StoreError> {
     })
 }
 
-/// The artifacts behind the records: hash, length, content. One that goes meanwhile was named by nothing in the snapshot that lasts.
+/// Appends each artifact after the rows as hash, length and content. An artifact that was deleted
+/// meanwhile is skipped, because the rows that referred to it are being deleted too.
 fn append_artifacts(artifacts: &Artifacts, to: &Path) -> Result<(), StoreError> {
     let file = File::options().append(true).open(to).map_err(at(to))?;
     let mut out = BufWriter::new(file);
@@ -178,13 +180,14 @@ fn import(
     writer::records_changed(shared);
     writer::reach(shared, newest);
     writer::wake(shared);
-    tracing::warn!(newest, "this store is a peer's snapshot now");
-    // Only space is lost if it stays.
+    tracing::warn!(newest, "replaced this store with a peer's snapshot");
+    // A failure only wastes disk space.
     let _ = fs::remove_dir_all(&old);
     Ok(())
 }
 
-/// Makes a database, and the artifacts it names, of a snapshot. Answers how far its replica had read.
+/// Loads a snapshot into a new database and stores its artifacts. Returns the snapshot's log
+/// position.
 fn fill(
     shared: &Shared,
     from: &Path,
@@ -196,7 +199,7 @@ fn fill(
     let mut magic = [0; MAGIC.len()];
     input.read_exact(&mut magic).map_err(at(from))?;
     if magic != MAGIC {
-        return Err(broken("it is none, or of another version"));
+        return Err(broken("not a snapshot, or an unsupported version"));
     }
     let opened = Database::open(next, shared.config.cache_bytes)?;
     let mut writes = Writes::new();
@@ -234,7 +237,7 @@ fn fill(
         let read = input.by_ref().take(length).read_to_end(&mut content);
         let named = ContentHash(hash);
         if read.map_err(at(from))? as u64 != length || ContentHash::of(&content) != named {
-            return Err(broken("an artifact is not what its name says"));
+            return Err(broken("an artifact does not match its hash"));
         }
         shared
             .artifacts
@@ -331,7 +334,7 @@ mod tests {
             peer.log().read(0, 10).unwrap(),
             store.log().read(0, 10).unwrap()
         );
-        // It goes on from there, and is the same after a restart.
+        // Replication continues from the snapshot and survives a restart.
         peer.replicate(vec![entry(10, accepted(3))])
             .await
             .expect("it folds");

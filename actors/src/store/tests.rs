@@ -1,4 +1,5 @@
-//! The store as its users see it: append, read back, reopen, fail, go on.
+//! Tests of the store's public interface: appending, reading, reopening and recovering from
+//! failures.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -110,7 +111,7 @@ async fn the_first_verdict_wins_and_late_progress_is_ignored() {
     assert_eq!(
         log.append(vec![judged(9, Verdict::Ac)]).await,
         Ok(2),
-        "nothing is owed for an unknown submission"
+        "an unknown submission has no pending judgement"
     );
     assert_eq!(
         store
@@ -151,8 +152,8 @@ async fn large_bodies_become_artifacts_and_come_back() {
     assert_eq!(artifact(ContentHash::of(b"another")), None);
 }
 
-/// Thirty submissions: every third by carol, every second in the final, every fifth for another problem; twenty are judged, every
-/// fourth of them accepted.
+/// Creates thirty submissions. Every third is by carol, every second is in the contest `final`, and
+/// every fifth is for another problem. Twenty are judged, and every fourth of those is accepted.
 fn thirty() -> Vec<Event> {
     let mut events = Vec::new();
     for n in 1..=30 {
@@ -258,7 +259,7 @@ async fn lists_filter_and_page_newest_first() {
     );
 }
 
-/// Ids of other services' orders are made of the names that these have there.
+/// The id of a submission from another service is derived from its external name.
 #[tokio::test]
 async fn ids_that_tell_no_time_hinder_neither_lists_nor_retention() {
     let (_dir, store) = temporary();
@@ -266,7 +267,7 @@ async fn ids_that_tell_no_time_hinder_neither_lists_nor_retention() {
     let accepted = |n: u64| {
         let mut one = submission(n, "user");
         one.id = named(n);
-        // A few young ones lie among the old.
+        // A few recent submissions are mixed in with the old ones.
         one.received_at = Timestamp(if n % 10 == 3 { 9_000 } else { 10 });
         Event::SubmissionAccepted(Box::new(one))
     };
@@ -285,7 +286,7 @@ async fn ids_that_tell_no_time_hinder_neither_lists_nor_retention() {
         if before.is_none() {
             break;
         }
-        // What comes meanwhile moves nothing.
+        // New submissions do not shift the pages.
         let event = vec![accepted(late)];
         store.log().append(event).await.expect("it appends");
     }
@@ -427,7 +428,8 @@ fn a_second_process_is_refused() {
     open(dir.path()).close();
 }
 
-/// Plants a failure at `point` and shows that the store goes on, with nothing acknowledged lost and nothing numbered twice.
+/// Injects a failure at `point` and checks that the store continues, loses nothing acknowledged and
+/// reuses no sequence number.
 async fn survives(point: &str) {
     let dir = tempfile::tempdir().expect("a directory");
     let escalations = Arc::new(Mutex::new(Vec::new()));

@@ -1,5 +1,5 @@
-//! What a replica remembers that is in no log: judgements under way on other machines, and content that nothing names yet. It lasts as
-//! long as the process.
+//! In-memory state of a replica that is not in any log: judgements running on other machines, and
+//! artifacts that no row refers to yet.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -10,20 +10,22 @@ use super::StoreError;
 use super::database::Database;
 use super::replica::position;
 
-/// What is under way elsewhere, as far as somebody said so. Bounded: the oldest is forgotten first.
+/// Judgements reported as running on other machines. When the map is full, the oldest is evicted.
 #[derive(Default)]
 pub(super) struct BegunElsewhere {
     begun: parking_lot::Mutex<std::collections::BTreeMap<JudgementId, u32>>,
 }
 
-/// Content that was kept lately: nothing may sweep it away before what names it has come.
+/// Recently stored artifacts. They must not be swept before the event that refers to them arrives.
 pub(super) struct Kept {
     lately: parking_lot::Mutex<HashMap<ContentHash, Instant>>,
-    /// Since when a replica is open: its log goes on where it was, perhaps between content and what names it.
+    /// When the replica was opened. It may resume its log between an artifact and the event that
+    /// refers to it.
     opened: Option<Instant>,
 }
 
-/// What names content comes within seconds; much later it never will.
+/// How long an unreferenced artifact is protected. The event that refers to it normally arrives
+/// within seconds.
 const KEPT_FOR: Duration = Duration::from_secs(3600);
 
 impl Kept {
@@ -40,7 +42,7 @@ impl Kept {
         lately.insert(hash, Instant::now());
     }
 
-    /// Whether it was kept lately.
+    /// Whether the artifact is still protected.
     pub(super) fn has(&self, hash: &ContentHash) -> bool {
         let lately = self.lately.lock();
         let since = self.opened.iter().chain(lately.get(hash));
@@ -48,7 +50,7 @@ impl Kept {
     }
 }
 
-/// Judgements under way in the largest cluster that anybody runs.
+/// Maximum number of tracked judgements, enough for the largest clusters.
 const MAX_BEGUN: usize = 10_000;
 
 impl BegunElsewhere {
@@ -60,12 +62,12 @@ impl BegunElsewhere {
         begun.insert(judgement, attempt);
     }
 
-    /// Its verdict came.
+    /// Removes a judgement that has its verdict.
     pub(super) fn ended(&self, judgement: JudgementId) {
         self.begun.lock().remove(&judgement);
     }
 
-    /// The attempt under way of the newest judgement of a submission.
+    /// Returns the current attempt of a submission's newest running judgement.
     pub(super) fn attempt(&self, submission: SubmissionId) -> Option<u32> {
         let first = |generation| JudgementId {
             submission,

@@ -1,4 +1,4 @@
-//! What the store answers with.
+//! The result types of store queries.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 
 use super::records::SubmissionRecord;
 
-/// Where a submission stands.
+/// The state of a submission.
 #[derive(Clone, Debug, PartialEq)]
 pub enum State {
     /// It waits for a slot.
@@ -27,7 +27,7 @@ pub enum State {
 }
 
 impl State {
-    /// How far that is.
+    /// Returns the state without its details.
     #[must_use]
     pub const fn phase(&self) -> Phase {
         match self {
@@ -38,7 +38,7 @@ impl State {
     }
 }
 
-/// A [`State`] without what is known about it.
+/// A [`State`] without its details.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
     /// It waits for a slot.
@@ -52,7 +52,7 @@ pub enum Phase {
 /// A verdict without its runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VerdictSummary {
-    /// Which judging.
+    /// The judgement's id.
     pub judgement: JudgementId,
     /// The verdict.
     pub verdict: Verdict,
@@ -60,30 +60,30 @@ pub struct VerdictSummary {
     pub score: Option<f64>,
     /// One sentence for the contestant.
     pub message: String,
-    /// Runs made.
+    /// Number of testcases that were run.
     pub run_count: u32,
-    /// Testcases of the problem.
+    /// Number of testcases in the problem.
     pub testcase_count: u32,
     /// CPU time of the slowest run.
     pub longest_cpu: Duration,
-    /// Peak memory of the hungriest run.
+    /// The highest peak memory of any run.
     pub peak_memory_bytes: u64,
     /// When judging began.
     pub started_at: Timestamp,
     /// When the verdict was reached.
     pub ended_at: Timestamp,
-    /// Who cancelled it, if somebody did.
+    /// The cancellation, if the judgement was cancelled.
     pub cancelled: Option<Cancellation>,
 }
 
 /// A submission as lists show it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SubmissionView {
-    /// Its place in the log.
+    /// Its sequence number in the log.
     pub seq: u64,
     /// The submission; its files have no content.
     pub submission: Submission,
-    /// Where its newest judgement stands.
+    /// The state of its newest judgement.
     pub state: State,
 }
 
@@ -104,7 +104,7 @@ pub struct Filter {
     pub language: Option<LanguageId>,
     /// With this newest verdict.
     pub verdict: Option<Verdict>,
-    /// That have come so far.
+    /// In this phase.
     pub phase: Option<Phase>,
     /// Whether they are runs without a problem.
     pub snippets: Option<bool>,
@@ -113,48 +113,49 @@ pub struct Filter {
 /// One page of a list, newest first.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
-    /// At most as many as asked for; a rare filter may give fewer although `next` is set.
+    /// The submissions, up to the limit. A filter that rarely matches may return fewer even though
+    /// `next` is set.
     pub items: Vec<SubmissionView>,
-    /// Pass it to get the next page, a place in the log; `None` at the end.
+    /// The cursor for the next page (a sequence number), or `None` at the end.
     pub next: Option<u64>,
 }
 
-/// A judgement that is owed.
+/// A queued or running judgement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingJudgement {
-    /// Which one.
+    /// The judgement's id.
     pub judgement: JudgementId,
     /// Attempts that were started.
     pub attempts: u32,
-    /// How urgent.
+    /// The submission's priority.
     pub priority: Priority,
-    /// Whose.
+    /// The submission's tenant.
     pub tenant: TenantId,
-    /// Submitted by.
+    /// The user who submitted it.
     pub user: UserId,
-    /// Its place in the log.
+    /// The submission's sequence number in the log.
     pub seq: u64,
 }
 
 /// The submission that an idempotency key was used for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Known {
-    /// Which one.
+    /// The submission's id.
     pub submission: SubmissionId,
-    /// Its place in the log.
+    /// Its sequence number in the log.
     pub seq: u64,
-    /// What the request said, hashed.
+    /// Hash of the request's content.
     pub(crate) content: ContentHash,
 }
 
 /// A contest's submission with its verdicts, as a scoreboard needs it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ContestEntry {
-    /// Which one.
+    /// The submission's id.
     pub submission: SubmissionId,
-    /// Of which team.
+    /// The submitting team.
     pub team: TeamId,
-    /// For which problem.
+    /// The problem's id.
     pub problem: ProblemId,
     /// When it was received.
     pub received_at: Timestamp,

@@ -1,8 +1,11 @@
-//! The store thread: group commit, durability, publication.
+//! The store thread: group commit, durability and publication.
 //!
-//! A batch is what waits when the last one is done: at most 100 records and 128 kB, and waited for only in a rush, so an idle store
-//! answers in one fdatasync and a busy one shares it. Order of one batch: artifacts durable, transaction, flush, fdatasync, let it be read,
-//! answer, wake those who follow the log.
+//! A batch consists of the requests queued when the previous batch finishes, up to 100 records and
+//! 128 kB. The thread only waits for more under heavy load. An idle store therefore responds after
+//! one fdatasync, and a busy one shares it between requests.
+//!
+//! Each batch syncs its artifacts, writes the transaction, flushes and calls fdatasync, becomes
+//! visible to readers, sends the replies, and wakes the followers of the log, in that order.
 
 use std::fs::{self, File, TryLockError};
 use std::path::Path;
@@ -27,16 +30,16 @@ use crate::event_log::LogError;
 use crate::room::{self, Room};
 use crate::supervision::Beat;
 
-/// Records of one group commit.
+/// Maximum number of records per group commit.
 const MAX_RECORDS: usize = 100;
-/// Bytes of one group commit: sled can hang for good on a deep queue of unflushed writes.
+/// Maximum bytes per group commit. sled can hang permanently on a deep queue of unflushed writes.
 const MAX_BYTES: usize = 128 * 1024;
-/// How long the thread waits for more before it takes itself for idle.
+/// How long the thread waits for requests before it counts as idle.
 const PATIENCE: Duration = Duration::from_millis(500);
-/// How long an idle thread waits before it ticks its beat again: twice for each look of the root.
+/// The heartbeat interval of an idle thread: two heartbeats per check of the root supervisor.
 const REST: Duration = Duration::from_secs(1);
 
-/// Takes the lock of a data directory, which outlives every reopening of the database.
+/// Locks a data directory. The lock is held across reopenings of the database.
 pub(super) fn lock_dir(dir: &Path) -> Result<File, StoreError> {
     let failed = |source| StoreError::Directory {
         path: dir.to_owned(),
@@ -71,14 +74,15 @@ pub(super) fn applied(database: &Database) -> Result<u64, StoreError> {
 /// The body of the store thread. Returns when the store is closed.
 ///
 /// # Panics
-/// When the database fails: the supervisor calls again, and the database is opened anew.
+/// When the database fails. The supervisor then calls this again, and the database is reopened.
 pub(super) fn run(shared: &Shared, beat: &Beat) {
     if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
         return;
     }
-    // Every answer waits for this thread, and the clients that it has just answered would keep it from its processor.
+    // Every reply waits for this thread, and the clients it has just replied to would otherwise
+    // compete with it for the CPU.
     if let Err(error) = sandboxes::precedence::take() {
-        tracing::debug!(%error, "the store's thread runs without precedence");
+        tracing::debug!(%error, "failed to raise the store thread's scheduling priority");
     }
     let (mut news, mut rush) = (News::default(), Rush::default());
     let mut is_idle = false;
@@ -111,16 +115,16 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
                 or_fail(shared, "settling", settle(shared, false));
             }
             Taken::Nothing if news.is_due(false, 0) => wake(shared),
-            // An idle store holds no memory for it, and opens at once.
+            // Settling when idle frees memory and makes the next start fast.
             Taken::Nothing => {
                 or_fail(shared, "settling", settle(shared, true));
-                // A full disk is looked at more often.
+                // Check a full disk more often.
                 is_idle = has_room;
             }
             Taken::Closed => {
                 if let Err(error) = settle(shared, true) {
                     let error = in_full(&error);
-                    tracing::warn!(%error, "what the redo files have is left to the next start");
+                    tracing::warn!(%error, "the remaining redo entries will be applied at the next start");
                 }
                 return;
             }
@@ -139,7 +143,8 @@ fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
     })
 }
 
-/// Gives sled what only the redo files have: all of it, or what is due, and nobody waits for that.
+/// Moves commits from the redo files into sled: all of them, or in the background if enough have
+/// accumulated.
 fn settle(shared: &Shared, all: bool) -> Result<(), StoreError> {
     shared.with(|database| {
         if all {
@@ -154,7 +159,7 @@ fn room(shared: &Shared) -> Room {
     room::at(&shared.config.dir, shared.config.reserve_bytes)
 }
 
-/// An answer that waits for durability.
+/// A reply that is held back until the commit is durable.
 enum Answer {
     Append(oneshot::Sender<Result<u64, LogError>>, u64),
     Replicate(replica::Reply, Vec<replica::Folded>),
@@ -167,7 +172,7 @@ enum Answer {
 }
 
 impl Answer {
-    /// Nobody may wait any more; that is their business.
+    /// Sends the reply. The caller may have stopped waiting.
     fn give(self) {
         match self {
             Self::Append(reply, seq) => drop(reply.send(Ok(seq))),
@@ -202,7 +207,7 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
                 answers.push(Answer::Replicate(reply, folded));
             }
             Request::Snapshot { reply, .. } => {
-                // It comes alone, and was answered before.
+                // A snapshot request is alone in its group and was already handled.
                 drop(reply);
             }
             Request::Retire { request, reply } => {
@@ -228,7 +233,8 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
         faults.point("store.before_sync");
         database.publish(std::mem::take(&mut batch.writes))?;
         faults.point("store.before_publish");
-        // What came lately may be named by what comes next; the janitor finds it otherwise.
+        // An upcoming event may refer to a recently stored artifact. If none does, the janitor
+        // removes it later.
         let unwanted =
             |orphan: &&ContentHash| shared.artifacts.may_remove() && !shared.kept.has(orphan);
         for orphan in batch.orphans.iter().filter(unwanted) {
@@ -243,17 +249,17 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
     }
     show(shared, &events);
     rush.saw(answers.len() + shared.intake.len());
-    // Before those who follow the log: clients wait for an answer, and there may be few processors.
+    // Reply before waking the followers, because clients are waiting and there may be few CPUs.
     answers.into_iter().for_each(Answer::give);
     Ok(!events.is_empty())
 }
 
-/// Tells those who keep something that they have read from records.
+/// Notifies readers that cache data from records.
 pub(super) fn records_changed(shared: &Shared) {
     shared.records.send_modify(|changes| *changes += 1);
 }
 
-/// Lets everybody read durable events.
+/// Makes durable events visible to readers.
 fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
     let Some(last) = events.last() else { return };
     shared.recent.push(events);
@@ -266,7 +272,7 @@ fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
     reach(shared, last.seq);
 }
 
-/// Lets everybody read up to `newest`. Those who wait for more are told by [`wake`].
+/// Makes events up to `newest` visible. Waiting followers are notified separately by [`wake`].
 pub(super) fn reach(shared: &Shared, newest: u64) {
     shared.durable.send_if_modified(|reached| {
         *reached = newest;
@@ -274,18 +280,18 @@ pub(super) fn reach(shared: &Shared, newest: u64) {
     });
 }
 
-/// Tells those who wait for more than was shown before.
+/// Notifies the followers that are waiting for new events.
 pub(super) fn wake(shared: &Shared) {
     shared.durable.send_modify(|_| {});
     for wake in shared.wakes.lock().iter() {
-        // Whoever waits now, and whoever comes next if nobody does.
+        // Wake the current waiters, and store a permit for the next one.
         wake.notify_waiters();
         wake.notify_one();
     }
 }
 
-/// Opens the database again after a failure; where the disk was full, once there is room: opening writes. False when the store was
-/// closed meanwhile or is damaged.
+/// Reopens the database after a failure. If the disk was full, waits for free space first, because
+/// opening writes. Returns false if the store is damaged or was closed meanwhile.
 fn reopen_with_room(shared: &Shared, beat: &Beat) -> bool {
     let mut told = false;
     while !shared.intake.is_closed() {
@@ -313,13 +319,14 @@ fn reopen_with_room(shared: &Shared, beat: &Beat) -> bool {
     false
 }
 
-/// Fails the requests that wait, and all later ones.
+/// Fails all queued and future requests.
 fn refuse_everything(shared: &Shared) {
     shared.intake.close();
     while let Taken::Requests(_) = shared.intake.take(MAX_RECORDS, MAX_BYTES, Duration::ZERO) {}
 }
 
-/// Opens the database again after a failure. What it holds beyond the published end is published: it is durable now.
+/// Reopens the database after a failure. Events beyond the published end are durable now, so they
+/// are published.
 fn reopen(shared: &Shared) -> Result<(), StoreError> {
     let mut slot = shared.database.write();
     let old = slot.take();

@@ -1,4 +1,4 @@
-//! A store as the replica of a log.
+//! Tests of a store that replicates an external log.
 
 use judging::verdicts::Verdict;
 
@@ -41,7 +41,7 @@ async fn entries_are_folded_once_and_the_position_survives() {
     let store = open(dir.path());
     let at = store.position().expect("it reads").expect("it was read");
     assert_eq!((at.offset, at.anchor.as_str()), (7, "m7"));
-    // Read again from a little before: nothing happens twice.
+    // Rereading from an earlier offset applies nothing twice.
     let again = vec![
         entry(7, vec![accepted(2)]),
         entry(9, vec![judged(1, Verdict::Ac)]),
@@ -57,7 +57,7 @@ async fn entries_are_folded_once_and_the_position_survives() {
     assert!(!store.is_ahead().expect("it reads"));
     store.forget_position().await.expect("it forgets");
     assert_eq!(store.position().expect("it reads"), None);
-    // It reads the log from its beginning and is killed on the way: the repair is not forgotten.
+    // The unfinished repair is remembered if the replica restarts while rereading the log.
     let again = vec![entry(0, vec![accepted(1)])];
     store.replicate(again).await.expect("it folds");
     store.close();
@@ -88,7 +88,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
     assert_eq!([1, 2, 3].map(there), [true, false, true]);
     let repeats = |n| store.is_repetition(id(n)).expect("it reads");
     assert_eq!([1, 2, 3].map(repeats), [false, true, false]);
-    // A replica that has it gives it back: the log had lost who was first.
+    // Another replica republishes the submission after the log lost the original order.
     let restored = Replicated {
         restored: true,
         ..entry(3, with_key(2))
@@ -96,7 +96,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
     let folded = store.replicate(vec![restored]).await.expect("it folds");
     assert!(folded[0].applied);
     assert_eq!([1, 2, 3].map(repeats), [false; 3]);
-    // Who repeated a key in this log says nothing of the next one.
+    // Duplicates recorded for one log do not carry over to the next.
     let repeated = vec![entry(4, with_key(4))];
     store.replicate(repeated).await.expect("it folds");
     assert!(repeats(4));
@@ -147,7 +147,7 @@ async fn a_verdict_brings_its_submission_along() {
             applied: true
         }]
     );
-    // The acceptance comes late, and says nothing new.
+    // A late acceptance changes nothing.
     let late = entry(4, vec![accepted(1)]);
     assert!(!store.replicate(vec![late]).await.expect("it folds")[0].applied);
     assert!(store.pending().expect("it reads").is_empty());
