@@ -1,4 +1,5 @@
-//! Fuzz targets for what reads files of others; each takes bytes and must come back.
+//! Fuzz targets for the parsers of untrusted files. Each target takes bytes and must return
+//! normally.
 
 #![forbid(unsafe_code)]
 

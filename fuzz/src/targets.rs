@@ -1,4 +1,4 @@
-//! What reads files of others, given anything: none of it may panic, hang, or eat memory. A refusal is fine.
+//! The fuzz targets. A parser may reject any input, but it must not panic, hang or exhaust memory.
 
 use std::cell::RefCell;
 use std::fs;
@@ -11,10 +11,10 @@ use judging::packages::{Leniency, lint, load};
 use judging::validation::{Flags, compare};
 use tempfile::TempDir;
 
-/// A target by its name.
+/// The entry point of a fuzz target.
 pub type Target = fn(&[u8]);
 
-/// All of them, in the order of a brief run.
+/// All targets with their names, in the order in which `brief` runs them.
 pub const TARGETS: [(&str, Target); 4] = [
     ("problem_yaml", problem_yaml),
     ("groups", groups),
@@ -22,13 +22,13 @@ pub const TARGETS: [(&str, Target); 4] = [
     ("tokens", tokens),
 ];
 
-/// `problem.yaml` of an otherwise plain package.
+/// Fuzzes `problem.yaml` in an otherwise valid package.
 pub fn problem_yaml(data: &[u8]) {
     within_package(&[("problem.yaml", data)]);
 }
 
-/// A file of settings; the first byte says which: `testdata.yaml`, `test_group.yaml`, that of a testcase, `submissions.yaml`,
-/// `submissions.json`, `domjudge-problem.ini`.
+/// Fuzzes a settings file. The first byte selects `testdata.yaml`, `test_group.yaml`, the YAML file
+/// of a testcase, `submissions.yaml` or `submissions.json`.
 pub fn groups(data: &[u8]) {
     let Some((kind, text)) = data.split_first() else {
         return;
@@ -48,7 +48,7 @@ pub fn groups(data: &[u8]) {
     within_package(&[("problem.yaml", metadata), (path, text)]);
 }
 
-/// An archive of a package.
+/// Fuzzes the unpacking and loading of a package archive.
 pub fn archives(data: &[u8]) {
     let bounds = Bounds {
         entries: 1000,
@@ -64,7 +64,8 @@ pub fn archives(data: &[u8]) {
     }
 }
 
-/// The default output validator: flags, then answer, then output, with a zero byte between them.
+/// Fuzzes the default output validator. The input is the flags, the answer and the output,
+/// separated by zero bytes.
 pub fn tokens(data: &[u8]) {
     let mut parts = data.splitn(3, |byte| *byte == 0);
     let [flags, answer, output] = [(); 3].map(|()| parts.next().unwrap_or_default());
@@ -90,7 +91,7 @@ thread_local! {
     static PACKAGE: RefCell<Option<TempDir>> = const { RefCell::new(None) };
 }
 
-/// Loads and lints a package with these files instead of its own.
+/// Loads and lints a minimal package with these files added.
 fn within_package(files: &[(&str, &[u8])]) {
     PACKAGE.with_borrow_mut(|kept| {
         let dir = kept.get_or_insert_with(|| {

@@ -1,4 +1,4 @@
-//! Answers to a submit-answer problem that come in one zip archive.
+//! Unpacks a zip archive of answers to a submit-answer problem.
 
 use std::io::{Cursor, Read};
 
@@ -6,20 +6,22 @@ use crate::packages::ProblemPackage;
 use crate::submissions::{SourceFile, is_file_name};
 use crate::zips::{self, OpenError};
 
-/// More files than any problem has testcases.
+/// The maximum number of files, which is more than any problem has testcases.
 const MOST_FILES: usize = 10_000;
 
-/// Whether this is an archive, by how it begins.
+/// Returns whether `content` starts with the zip signature.
 #[must_use]
 pub fn is_packed(content: &[u8]) -> bool {
     content.starts_with(b"PK\x03\x04")
 }
 
-/// The answers in an archive, each called by its whole path, with `-` between directories. A directory that everything is in is left
-/// out, unless it is one of the package's groups; so is what no file of a submission may be called.
+/// Returns the answers in an archive. Each is named by its full path, with `-` between directories.
+///
+/// A directory that contains all files is stripped from the names, unless it is a test group of the
+/// package. Files whose names are not allowed in a submission are skipped.
 ///
 /// # Errors
-/// One sentence, when it is no whole archive, or has more than `most_bytes` unpacked.
+/// Returns a message if the archive is damaged or unpacks to more than `most_bytes`.
 pub fn unpack(
     package: &ProblemPackage,
     content: &[u8],
@@ -68,9 +70,12 @@ pub fn unpack(
     Ok(named.filter(|file| is_file_name(&file.name)).collect())
 }
 
-/// The directory that all files are in.
-fn common_directory(files: &[(String, Vec<u8>)]) -> Option<String> {
-    let mut directories = files.iter().map(|(path, _)| Some(path.split_once('/')?.0));
+/// Returns the top-level directory that contains all files, if there is one.
+fn common_directory(files: &[(Vec<String>, Vec<u8>)]) -> Option<String> {
+    let mut directories = files.iter().map(|(parts, _)| match &parts[..] {
+        [directory, _, ..] => Some(directory),
+        _ => None,
+    });
     let first = directories.next()??;
     directories
         .all(|other| other == Some(first))

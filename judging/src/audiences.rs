@@ -1,17 +1,17 @@
-//! For whom a view of a submission is made.
+//! The audiences for which a view of a submission is built.
 
-/// Who looks at a submission; each sees all that the one before sees.
+/// The viewer of a submission. Each variant sees everything that the previous one sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Audience {
-    /// Whoever may watch its contest.
+    /// Anyone who may view the submission's contest.
     Public,
-    /// Who handed it in, or its team.
+    /// The user or team that submitted it.
     Owner,
     /// Judges, services, admins and operators.
     Staff,
 }
 
 impl Audience {
-    /// All of them, in order.
+    /// All audiences, from the least to the most privileged.
     pub const ALL: [Self; 3] = [Self::Public, Self::Owner, Self::Staff];
 }

@@ -1,4 +1,4 @@
-//! How bytes stand in JSON: as the text they are, or in base64 where they are none.
+//! Serialises bytes in JSON: as a string if they are UTF-8 text, and as base64 otherwise.
 
 use base64::Engine;
 use base64::engine::DecodePaddingMode;
@@ -16,7 +16,7 @@ enum Spelled<'a> {
 /// Writes a string, or `{"base64": "..."}`.
 ///
 /// # Errors
-/// Those of the serializer.
+/// Fails if the serializer fails.
 pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     let spelled = match std::str::from_utf8(bytes) {
         Ok(text) if !swells(bytes) => Spelled::Text(text.into()),
@@ -27,10 +27,10 @@ pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S:
     spelled.serialize(serializer)
 }
 
-/// Reads what [`serialize`] wrote.
+/// Reads the output of [`serialize`].
 ///
 /// # Errors
-/// Those of the deserializer, and when the base64 is none.
+/// Fails if the deserializer fails or the base64 is invalid.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     match Spelled::deserialize(deserializer)? {
         Spelled::Text(text) => Ok(text.into_owned().into_bytes()),
@@ -38,7 +38,8 @@ pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>
     }
 }
 
-/// Whether the escapes of JSON would make a long text longer than base64 does: up to six times, which no message has room for.
+/// Returns whether JSON escapes would make a long text larger than base64 does. Escapes can grow a
+/// text sixfold, which would not fit into a message.
 fn swells(text: &[u8]) -> bool {
     let more = |byte: &u8| match byte {
         b'\n' | b'\r' | b'\t' | b'"' | b'\\' => 1,
@@ -48,10 +49,10 @@ fn swells(text: &[u8]) -> bool {
     text.iter().map(more).sum::<usize>() > text.len() / 3 + 1024
 }
 
-/// Reads base64 as tools write it: in lines, and with or without the signs that fill up its end.
+/// Decodes base64 as common tools write it: with line breaks, and with or without padding.
 ///
 /// # Errors
-/// What is no base64, and where.
+/// Returns the invalid character and its position.
 pub fn from_base64(text: &str) -> Result<Vec<u8>, DecodeError> {
     const LENIENT: GeneralPurpose = GeneralPurpose::new(
         &alphabet::STANDARD,

@@ -10,24 +10,27 @@ mod testlib;
 use crate::evidence::{Evidence, Exit};
 use crate::validators::{self, Decision};
 
-/// How a program of a package is called, and how its result is read.
+/// The calling convention of a program in a package: its arguments and how its result is read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Convention {
-    /// The package format's: the output is on standard input, 42 accepts and 43 rejects.
+    /// The package format's convention: the output is on standard input, exit code 42 accepts and
+    /// 43 rejects.
     #[default]
     Kattis,
-    /// testlib's: `input output answer`, exit codes, and a status line on standard error.
+    /// testlib's convention: arguments `input output answer`, exit codes, and a status line on
+    /// standard error.
     Testlib {
-        /// What kind of program it is.
+        /// The kind of program.
         role: TestlibRole,
-        /// Whether the package says so. Otherwise it was guessed from the sources.
+        /// Whether the package declares the convention. Otherwise it was guessed from the sources.
         declared: bool,
     },
-    /// That of CMS and TPS: `input answer output`, and a score from 0 to 1 on standard output.
+    /// The convention of CMS and TPS: arguments `input answer output`, and a score from 0 to 1 on
+    /// standard output.
     Cms,
 }
 
-/// What a program written with testlib is.
+/// The role of a program written with testlib.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TestlibRole {
     /// Judges output: calls `registerTestlibCmd`.
@@ -41,13 +44,13 @@ pub enum TestlibRole {
 /// The points that a checker gave with its acceptance.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Points {
-    /// So many points. How many a correct output gets is not known.
+    /// An absolute number of points. The maximum for a correct output is unknown.
     Absolute(f64),
-    /// This part of the testcase's score, above 0 and below 1.
+    /// A fraction of the testcase's score, above 0 and below 1.
     Fraction(f64),
 }
 
-/// What a checker or interactor decided.
+/// The result of a checker or interactor.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Checked {
     /// The decision.
@@ -58,7 +61,7 @@ pub struct Checked {
     pub message: String,
 }
 
-/// What a checker or interactor printed.
+/// The output of a checker or interactor.
 #[derive(Clone, Copy, Debug)]
 pub struct Printed<'a> {
     /// Standard output; empty for an interactor.
@@ -68,7 +71,7 @@ pub struct Printed<'a> {
 }
 
 impl Convention {
-    /// Its role, if it follows testlib.
+    /// Returns the program's role, if it follows testlib's convention.
     #[must_use]
     pub fn testlib_role(self) -> Option<TestlibRole> {
         match self {
@@ -77,7 +80,8 @@ impl Convention {
         }
     }
 
-    /// Whether it reads the output from a file, and so cannot talk to a submission.
+    /// Returns whether the program reads the output from a file, and so cannot interact with a
+    /// submission.
     #[must_use]
     pub fn is_checker(self) -> bool {
         self == Self::Cms || self.testlib_role() == Some(TestlibRole::Checker)

@@ -1,20 +1,21 @@
-//! Contests: who competes, on what, from when to when. Read from `contest.yaml`.
+//! Contests: their teams, problems and schedule, read from `contest.yaml`.
 //!
-//! The names are those of the ICPC contest package (`contest.yaml`, `problems.yaml`, `teams.json`), in one file:
+//! The keys are those of the ICPC contest package (`contest.yaml`, `problems.yaml`, `teams.json`),
+//! combined in one file:
 //!
 //! ```yaml
 //! id: demo
 //! name: Demo Contest
 //! formal_name: The First Demo Contest          # optional
-//! start_time: 2026-11-20T09:00:00+01:00        # TIME; or `now`, `now+0:05:00`, `now-1:00:00` for a demonstration
+//! start_time: 2026-11-20T09:00:00+01:00        # TIME; for demos `now`, `now+0:05:00`, `now-1:00:00`
 //! duration: 5:00:00                            # RELTIME
 //! scoreboard_freeze_duration: 1:00:00          # optional: the last hour is frozen
-//! scoreboard_thaw_time: 2026-11-20T15:00:00Z   # optional: without it, frozen until somebody thaws it
+//! scoreboard_thaw_time: 2026-11-20T15:00:00Z   # optional: without it, the thaw is manual
 //! penalty_time: 20                             # optional, minutes, default 20
-//! problems:
-//!   - {id: hello, label: A, rgb: "#ff0000", color: red}   # label, rgb and color are optional
-//! teams:
-//!   - {id: "1", name: First Team, organization: First University}   # organization is optional
+//! problems:                                    # label, rgb and color are optional
+//!   - {id: hello, label: A, rgb: "#ff0000", color: red}
+//! teams:                                       # organization is optional
+//!   - {id: "1", name: First Team, organization: First University}
 //! ```
 
 use std::fmt;
@@ -28,7 +29,7 @@ use crate::ids::{ContestId, ProblemId, TeamId, Timestamp};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Contest {
-    /// Names it in URLs.
+    /// The id used in URLs.
     pub id: ContestId,
     /// Short name.
     pub name: String,
@@ -36,23 +37,23 @@ pub struct Contest {
     pub formal_name: Option<String>,
     /// The name of the tenant that it belongs to.
     pub tenant: String,
-    /// Whether those outside of its tenant may watch it.
+    /// Whether users outside its tenant may view it.
     pub public: bool,
-    /// Whether teams see what their programs wrote for samples.
+    /// Whether teams can see the output of their programs on sample testcases.
     pub sample_outputs: bool,
-    /// When it begins.
+    /// The start time.
     pub start: Timestamp,
-    /// How long it lasts.
+    /// The length of the contest.
     pub duration: Duration,
     /// How long before its end the public scoreboard freezes.
     pub freeze: Option<Duration>,
-    /// When the public scoreboard shows everything again; `None`: when somebody says so.
+    /// When the public scoreboard is unfrozen. With `None`, it must be thawed manually.
     pub thaw: Option<Timestamp>,
-    /// Minutes each penalised submission costs.
+    /// The penalty for each penalised submission, in minutes.
     pub penalty_minutes: u32,
-    /// In order of their labels.
+    /// The problems, in label order.
     pub problems: Vec<ContestProblem>,
-    /// In order of the file.
+    /// The teams, in file order.
     pub teams: Vec<Team>,
 }
 
@@ -60,14 +61,14 @@ pub struct Contest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ContestProblem {
-    /// The problem package.
+    /// The id of the problem package.
     #[schema(value_type = String)]
     pub id: ProblemId,
-    /// What teams call it: `A`.
+    /// The label that teams see, such as `A`.
     pub label: String,
-    /// Its balloon: `#ff0000`.
+    /// The balloon colour, such as `#ff0000`.
     pub rgb: Option<String>,
-    /// The name of that colour.
+    /// The name of the balloon colour.
     pub color: Option<String>,
 }
 
@@ -75,42 +76,42 @@ pub struct ContestProblem {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Team {
-    /// Names it in submissions.
+    /// The id that identifies the team in submissions.
     #[schema(value_type = String)]
     pub id: TeamId,
-    /// What the scoreboard shows.
+    /// The name shown on the scoreboard.
     pub name: String,
-    /// Its university.
+    /// The team's university or other organisation.
     pub organization: Option<String>,
 }
 
-/// Where a contest stands at some moment.
+/// The phase of a contest at a given time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Phase {
-    /// It has not begun.
+    /// The contest has not started.
     Before,
-    /// It runs, and the public sees everything.
+    /// The contest is running, and the public scoreboard is live.
     Running,
-    /// It runs, and the public scoreboard is frozen.
+    /// The contest is running, and the public scoreboard is frozen.
     Frozen,
-    /// It has ended.
+    /// The contest has ended.
     Over,
 }
 
-/// Why a submission does not belong to a contest.
+/// The reason why a contest rejects a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// It came before the start.
+    /// The submission arrived before the start.
     #[error("the contest has not begun")]
     NotStarted,
-    /// It came at the end or later.
+    /// The submission arrived at or after the end.
     #[error("the contest is over")]
     Over,
     /// The problem is not part of the contest.
     #[error("the problem is not part of the contest")]
     UnknownProblem,
-    /// The team does not take part.
+    /// The team is not registered for the contest.
     #[error("the team does not take part in the contest")]
     UnknownTeam,
 }
@@ -129,20 +130,20 @@ impl Refusal {
 }
 
 impl Contest {
-    /// When it ends; a submission at that moment comes too late.
+    /// Returns the end time. A submission at exactly that time is too late.
     #[must_use]
     pub fn end(&self) -> Timestamp {
         Timestamp(self.start.0.saturating_add(millis(self.duration)))
     }
 
-    /// From when on the public scoreboard shows submissions as pending.
+    /// Returns the time from which the public scoreboard shows submissions as pending.
     #[must_use]
     pub fn freeze_at(&self) -> Option<Timestamp> {
         self.freeze
             .map(|freeze| Timestamp(self.end().0.saturating_sub(millis(freeze))))
     }
 
-    /// Where it stands at `at`.
+    /// Returns the phase at time `at`.
     #[must_use]
     pub fn phase(&self, at: Timestamp) -> Phase {
         if at < self.start {
@@ -162,10 +163,10 @@ impl Contest {
         u64::try_from(at.0.saturating_sub(self.start.0)).unwrap_or(0) / 60_000
     }
 
-    /// Whether a submission of `team` for `problem` received at `at` belongs to this contest.
+    /// Checks that a submission by `team` for `problem`, received at `at`, belongs to this contest.
     ///
     /// # Errors
-    /// Why it does not.
+    /// Returns the reason why it does not.
     pub fn admits(&self, team: &TeamId, problem: &ProblemId, at: Timestamp) -> Result<(), Refusal> {
         if !self.teams.iter().any(|known| known.id == *team) {
             return Err(Refusal::UnknownTeam);
@@ -180,14 +181,14 @@ impl Contest {
         }
     }
 
-    /// Whether what is received at `at` counts.
+    /// Returns whether submissions received at `at` count.
     #[must_use]
     pub fn is_open(&self, at: Timestamp) -> bool {
         matches!(self.phase(at), Phase::Running | Phase::Frozen)
     }
 }
 
-/// Everything that is wrong with a `contest.yaml`, one sentence each, beginning with the key.
+/// All errors in a `contest.yaml`. Each is one sentence that starts with the key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ContestMistakes(pub Vec<String>);
 

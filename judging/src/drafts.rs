@@ -1,5 +1,7 @@
-//! What is wrong with something that somebody hands in: the files and their names, sizes and encodings, and one list of refusals for
-//! every way in.
+//! Validates drafts, which are submissions that have not been accepted yet.
+//!
+//! This module checks files and their names, sizes and encodings. It also defines the rejection
+//! codes that all interfaces share.
 
 mod body;
 
@@ -11,20 +13,20 @@ use crate::bytes::from_base64;
 use crate::contests;
 use crate::submissions::{SourceFile, is_file_name};
 
-/// What is wrong, in the words that programs may rely on.
+/// The stable error code of a rejected draft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Code {
-    /// Something has another form.
+    /// The request is malformed.
     InvalidRequest,
-    /// A source that is no text.
+    /// A source file is not text.
     InvalidSource,
-    /// A file name that leads elsewhere.
+    /// A file name is invalid, for example because it contains a directory.
     InvalidFileName,
-    /// More bytes than are taken.
+    /// The source exceeds the size limit.
     SourceTooLarge,
-    /// Nobody has heard of the language.
+    /// The language is unknown.
     UnknownLanguage,
-    /// Known, but nobody here can judge it.
+    /// The language is known, but no judgehost supports it.
     LanguageUnavailable,
     /// There is no such problem.
     UnknownProblem,
@@ -41,7 +43,7 @@ pub enum Code {
 }
 
 impl Code {
-    /// As it is written.
+    /// Returns the code as clients see it.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -61,20 +63,20 @@ impl Code {
     }
 }
 
-/// Why a draft never becomes a submission.
+/// The reason why a draft is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{sentence}")]
 pub struct Refusal {
-    /// Stable, for programs.
+    /// The stable code for programs.
     pub code: Code,
-    /// For people.
+    /// The human-readable message.
     pub sentence: String,
-    /// Where in the draft, as a JSON pointer; `None` when it is the whole.
+    /// The JSON pointer to the invalid field, or `None` if the error concerns the whole draft.
     pub at: Option<String>,
 }
 
 impl Refusal {
-    /// With a sentence for people.
+    /// Creates a rejection with a human-readable message.
     #[must_use]
     pub fn new(code: Code, sentence: impl Into<String>) -> Self {
         Self {
@@ -84,7 +86,7 @@ impl Refusal {
         }
     }
 
-    /// Says where in the draft it is.
+    /// Sets the JSON pointer to the invalid field.
     #[must_use]
     pub fn at(mut self, pointer: impl Into<String>) -> Self {
         self.at = Some(pointer.into());
@@ -104,23 +106,23 @@ impl From<contests::Refusal> for Refusal {
     }
 }
 
-/// Bounds of what is taken in.
+/// Size limits for a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bounds {
-    /// All files together.
+    /// The maximum total size of all files.
     pub source_bytes: usize,
-    /// How many files.
+    /// The maximum number of files.
     pub files: usize,
 }
 
-/// One file as it comes: text as `content`, or bytes as `contentBase64`.
+/// One file of a request, with either text in `content` or bytes in `contentBase64`.
 #[derive(Clone, Debug)]
 pub struct FileDraft {
-    /// Its name.
+    /// The file name.
     pub name: String,
-    /// Text.
+    /// The content as text.
     pub content: Option<String>,
-    /// Bytes in base64.
+    /// The content in base64.
     pub content_base64: Option<String>,
 }
 
@@ -153,17 +155,18 @@ impl FileDraft {
     }
 }
 
-/// What is to be judged.
+/// The source code of a submission.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// A text whose file gets the usual name of its language.
+    /// A single unnamed source. Its file gets the language's default file name.
     Lone(Vec<u8>),
     /// Files with their names.
     Files(Vec<SourceFile>),
 }
 
 impl Source {
-    /// Reads the two ways to say what is to be judged. An archive is taken for a text: whether the problem takes one is asked later.
+    /// Reads the source from either the `source` or the `files` field. A zip archive passes the
+    /// text check; whether the problem accepts archives is checked later.
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::InvalidSource`].
@@ -173,7 +176,7 @@ impl Source {
             (Some(source), None) => {
                 let content = source.into_bytes();
                 if content.contains(&0) && !is_packed(&content) {
-                    let sentence = "the source is not a text: it has a NUL byte";
+                    let sentence = "the source is not text: it contains a NUL byte";
                     return Err(Refusal::new(Code::InvalidSource, sentence).at("/source"));
                 }
                 Ok(Self::Lone(content))
@@ -188,7 +191,7 @@ impl Source {
         }
     }
 
-    /// The files; `usual_name` is that of the language's usual file.
+    /// Returns the files. `usual_name` is the language's default file name.
     #[must_use]
     pub fn into_files(self, usual_name: &str) -> Vec<SourceFile> {
         match self {
@@ -200,7 +203,7 @@ impl Source {
         }
     }
 
-    /// Holds it against the bounds and the rules for names.
+    /// Checks the source against the size limits and the rules for file names.
     ///
     /// # Errors
     /// As [`check_files`].
@@ -212,7 +215,7 @@ impl Source {
     }
 }
 
-/// Holds files against the bounds and the rules for names.
+/// Checks files against the size limits and the rules for file names.
 ///
 /// # Errors
 /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::SourceTooLarge`].
@@ -233,7 +236,7 @@ pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), Refusal> 
     check_size(files.iter().map(|file| file.content.len()).sum(), bounds)
 }
 
-/// Refuses files that are no texts.
+/// Rejects files that are not text.
 ///
 /// # Errors
 /// [`Code::InvalidSource`].
@@ -243,7 +246,7 @@ pub fn check_texts(files: &[SourceFile]) -> Result<(), Refusal> {
 
 fn check_text(file: &SourceFile) -> Result<(), Refusal> {
     if file.content.contains(&0) {
-        let sentence = format!("{:?} is not a text: it has a NUL byte", file.name);
+        let sentence = format!("{:?} is not text: it contains a NUL byte", file.name);
         return Err(Refusal::new(Code::InvalidSource, sentence));
     }
     Ok(())
@@ -264,7 +267,7 @@ fn check_name(name: &str) -> Result<(), Refusal> {
     }
     let shown: String = name.chars().take(64).collect();
     let sentence = format!(
-        "{shown:?} is no file name: at most 255 bytes, no directories, no control characters, no '.' at the start"
+        "{shown:?} is not a valid file name: use at most 255 bytes, without directories, control characters or a leading '.'"
     );
     Err(Refusal::new(Code::InvalidFileName, sentence))
 }

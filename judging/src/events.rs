@@ -1,4 +1,5 @@
-//! What happens to a submission, as facts in one order. The fold of these events is the whole state.
+//! The events in the life of a submission. They are totally ordered, and replaying them rebuilds
+//! the whole state.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,38 +7,39 @@ use crate::ids::{JudgementId, SubmissionId, Timestamp};
 use crate::judgements::{CompileReport, RunReport, VerdictReport};
 use crate::submissions::Submission;
 
-/// One thing that happened.
+/// One event in the life of a submission.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", content = "data", rename_all = "snake_case")]
 pub enum Event {
     /// A submission passed admission and is durable.
     SubmissionAccepted(Box<Submission>),
-    /// A judgehost took the submission.
+    /// A judgehost started judging the submission.
     JudgingStarted {
-        /// Which judging.
+        /// The judgement.
         judgement: JudgementId,
         /// Name of the judgehost.
         judgehost: String,
         /// 1 for the first attempt.
         attempt: u32,
-        /// How many testcases there are to run at most.
+        /// The maximum number of testcases to run.
         testcase_count: u32,
     },
-    /// Compiling ended.
+    /// Compilation finished.
     Compiled {
-        /// Which judging.
+        /// The judgement.
         judgement: JudgementId,
-        /// How it went.
+        /// The result of the compilation.
         compile: CompileReport,
     },
     /// One testcase was judged.
     RunJudged {
-        /// Which judging.
+        /// The judgement.
         judgement: JudgementId,
-        /// The run, without what lies beside it: that comes with the verdict.
+        /// The run without its attachments, which are sent with the verdict.
         run: Box<RunReport>,
     },
-    /// The judgement ended; terminal for its generation, the first one in log order wins.
+    /// The judgement finished. This is the last event of its generation. If there are several, the
+    /// first in log order wins.
     Judged(Box<VerdictReport>),
 }
 
@@ -55,13 +57,13 @@ impl Event {
     }
 }
 
-/// An event with its place in the log.
+/// An event with its position in the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Sequenced {
-    /// Strictly increasing, not necessarily by one.
+    /// The sequence number. It is strictly increasing, but may have gaps.
     pub seq: u64,
     /// When it was appended.
     pub at: Timestamp,
-    /// What happened.
+    /// The event.
     pub event: Event,
 }

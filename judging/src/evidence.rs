@@ -1,4 +1,5 @@
-//! What a sandbox measured about one run, in the words of judging. The `actors` crate fills it from the sandbox's outcome.
+//! The measurements of one run that verdicts are based on. The `actors` crate converts them from
+//! the sandbox's outcome.
 
 use std::time::Duration;
 
@@ -10,21 +11,21 @@ use serde::{Deserialize, Serialize};
 pub enum Exit {
     /// It returned this exit code.
     Code(i32),
-    /// This signal ended it.
+    /// It was killed by this signal.
     Signal(i32),
 }
 
-/// Why a program was stopped that had not ended by itself.
+/// The reason why the sandbox stopped a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Stop {
     /// CPU time reached the limit.
     CpuLimit,
-    /// Wall time reached the limit.
+    /// Wall-clock time reached the limit.
     WallLimit,
-    /// It used next to no CPU for too long: asleep, waiting or deadlocked.
+    /// The program used almost no CPU for too long: it was sleeping, waiting or deadlocked.
     Idle,
-    /// It wrote more than its output cap.
+    /// The program exceeded its output limit.
     OutputLimit,
 }
 
@@ -34,11 +35,11 @@ pub enum Stop {
 pub struct Evidence {
     /// How the program ended.
     pub exit: Exit,
-    /// Set when it was stopped.
+    /// Set if the sandbox stopped the program.
     pub stop: Option<Stop>,
     /// CPU time of the program and everything it started.
     pub cpu: Duration,
-    /// Wall time.
+    /// Wall-clock time.
     pub wall: Duration,
     /// Peak memory of the program and everything it started.
     pub memory_bytes: u64,

@@ -1,18 +1,23 @@
-//! What a jury submission promises, and whether a judgement kept it. `gavel verify` asks [`Expectation::judge`] and nothing else.
+//! The expected result of a jury submission, and whether a judgement matches it. `gavel verify`
+//! relies only on [`Expectation::judge`].
 //!
-//! Two ways of promising exist, and both are honoured:
+//! There are two kinds of expectation:
 //!
-//! - **By testcases** (2025-09, "Example submissions"; the table of the legacy text): every testcase ends in a permitted verdict,
-//!   at least one in a required one; scores, messages; for all testcases or those a glob names.
-//! - **By the final verdict**: what problemtools and DOMjudge hold legacy packages against, hence what their authors have seen
-//!   pass. A legacy directory is therefore kept when the final verdict is the promised one *or* its testcases are as the
-//!   text says: a slow program that gave a wrong answer first is as promised once it was slow later. DOMjudge's annotations
-//!   are final verdicts only.
+//! - **By testcases** (2025-09, "Example submissions", and the table in the legacy specification):
+//!   every testcase must get a permitted verdict, and at least one must get a required verdict.
+//!   Scores and messages can be specified too. A rule applies to all testcases or to those that a
+//!   glob matches.
+//! - **By final verdict**: problemtools and DOMjudge check legacy packages this way, so it is what
+//!   their authors have tested. A submission in a legacy directory therefore passes if its final
+//!   verdict is the expected one *or* its testcases follow the specification. For example, a slow
+//!   program passes even if it gave a wrong answer before it exceeded the time limit. DOMjudge's
+//!   annotations specify only final verdicts.
 //!
-//! A judgement that stopped early shows some testcases only. What they show can break a promise for good; what they do not
-//! show leaves it [`Kept::Open`]: judge the rest (`Grading::judging_all`) and ask again.
+//! A judgement that stopped early covers only some testcases. These can be enough to violate an
+//! expectation. If the missing testcases matter, the result is [`Kept::Open`]: judge the rest
+//! (`Grading::judging_all`) and check again.
 //!
-//! MLE counts as RTE and OLE as WA or RTE, because the formats know AC, WA, TLE and RTE only.
+//! MLE counts as RTE, and OLE as WA or RTE, because the formats define only AC, WA, TLE and RTE.
 
 mod check;
 mod glob;
@@ -23,52 +28,53 @@ pub use glob::Glob;
 
 use crate::verdicts::Verdict;
 
-/// What must come of a jury submission.
+/// The expected result of a jury submission.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Expectation {
-    /// Final verdicts of which one is enough; empty where only testcases count.
+    /// The acceptable final verdicts. Empty if only testcases count.
     pub final_verdicts: Vec<Verdict>,
-    /// What holds for testcases, all of it; empty where only the final verdict counts.
+    /// The rules for testcases, all of which must hold. Empty if only the final verdict counts.
     pub requirements: Vec<Requirement>,
-    /// What its score must be, besides.
+    /// An additional condition on the score.
     pub score: ScorePromise,
 }
 
-/// What is promised about the score as a whole.
+/// The expected total score.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum ScorePromise {
-    /// Nothing.
+    /// Any score is acceptable.
     #[default]
     Any,
-    /// Not the best one (legacy `partially_accepted`): less than the largest of the range, more than the smallest where
-    /// the objective is `min`. The reference implementation warns when it is not kept, and no more.
+    /// Not the best score (legacy `partially_accepted`): below the top of the range, or above the
+    /// bottom if the objective is `min`. The reference implementation only warns about a violation.
     NotBest,
-    /// This one (DOMjudge `@EXPECTED_SCORE@`).
+    /// Exactly this score (DOMjudge `@EXPECTED_SCORE@`).
     Exactly(f64),
 }
 
-/// One set of rules for the testcases of a submission, as an entry of `submissions.yaml` has them.
+/// One set of rules for the testcases of a submission, such as an entry of `submissions.yaml`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Requirement {
-    /// Where it was found, for messages: `accepted`, `mixed/*.py`.
+    /// The origin of the rules for use in messages, such as `accepted` or `mixed/*.py`.
     pub from: String,
-    /// The testcases and groups it is about, below `data/`; `None` for all.
+    /// The testcases and groups below `data/` that the rules apply to. `None` means all.
     pub scope: Option<Glob>,
-    /// No testcase may end in anything else; empty for anything.
+    /// Every testcase must get one of these verdicts. Empty means no restriction.
     pub permitted: Vec<Verdict>,
-    /// At least one testcase must end in one of these; empty for anything.
+    /// At least one testcase must get one of these verdicts. Empty means no restriction.
     pub required: Vec<Verdict>,
     /// The lowest and highest score allowed.
     pub score: Option<(f64, f64)>,
-    /// Must be in at least one judge message.
+    /// Text that must appear in at least one judge message.
     pub message: Option<String>,
-    /// Whether it takes part in finding the time limit.
+    /// How the rules are used to infer the time limit.
     pub time_limit: TimeLimitUse,
 }
 
 impl Requirement {
-    /// The permitted and the required verdicts, with what taking part in the time limit adds: "`lower` [...] is equivalent to
-    /// a `permitted: [AC, WA, RTE]` constraint, and `upper` to a `required: [TLE]` constraint".
+    /// Returns the permitted and the required verdicts, including those that `use_for_time_limit`
+    /// implies. In the specification, `lower` is equivalent to `permitted: [AC, WA, RTE]`, and
+    /// `upper` to `required: [TLE]`.
     fn verdicts(&self) -> (Vec<Verdict>, Vec<Verdict>) {
         let (mut permitted, mut required) = (self.permitted.clone(), self.required.clone());
         match self.time_limit {
@@ -84,7 +90,7 @@ impl Requirement {
         (permitted, required)
     }
 
-    /// Whether it bounds the time limit from above: something must be too slow.
+    /// Returns whether it sets an upper bound on the time limit, because some run must be too slow.
     fn bounds_from_above(&self) -> bool {
         match self.time_limit {
             TimeLimitUse::Upper => true,
@@ -104,17 +110,18 @@ impl Requirement {
     }
 }
 
-/// How a requirement takes part in finding the time limit (2025-09, "Timelimit inference").
+/// How a requirement is used to infer the time limit (2025-09, "Timelimit inference").
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TimeLimitUse {
-    /// As its verdicts say: from below when TLE is not permitted, from above when only TLE is required.
+    /// Derived from its verdicts: a lower bound if TLE is not permitted, and an upper bound if only
+    /// TLE is required.
     #[default]
     ByVerdicts,
-    /// Not at all (`false`).
+    /// Not used (`false`).
     No,
-    /// From below (`lower`).
+    /// As a lower bound (`lower`).
     Lower,
-    /// From above (`upper`).
+    /// As an upper bound (`upper`).
     Upper,
 }
 
@@ -123,23 +130,24 @@ pub enum TimeLimitUse {
 pub struct Bounds {
     /// The time limit must be at least `ac_to_time_limit` times the slowest such run.
     pub lower: bool,
-    /// It must be at most the slowest such run of the submission divided by `time_limit_to_tle`.
+    /// The time limit must be at most the submission's slowest such run divided by
+    /// `time_limit_to_tle`.
     pub upper: bool,
 }
 
-/// Whether a promise was kept.
+/// Whether a judgement matches an expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Kept {
-    /// It was.
+    /// It matches.
     Yes,
-    /// It was not; the reason.
+    /// It does not match, for this reason.
     No(String),
-    /// Testcases decide that were not judged; which is missing.
+    /// The result depends on testcases that were not judged. The message names one of them.
     Open(String),
 }
 
 impl Expectation {
-    /// The final verdicts it comes down to, for people: `[AC]`, `[RTE, TLE]`.
+    /// Returns the acceptable final verdicts for display, such as `[AC]` or `[RTE, TLE]`.
     #[must_use]
     pub fn verdicts(&self) -> Vec<Verdict> {
         if !self.final_verdicts.is_empty() {
@@ -158,8 +166,8 @@ impl Expectation {
         all.into_iter().filter(allowed).collect()
     }
 
-    /// Whether a run of the testcase `name` bounds the time limit. Legacy packages: only from `accepted`, which the reading
-    /// of directories sees to.
+    /// Returns how a run of the testcase `name` bounds the time limit. In legacy packages, the
+    /// loader ensures that only `accepted` submissions do.
     #[must_use]
     pub fn bounds(&self, name: &str) -> Bounds {
         let mut bounds = Bounds::default();
@@ -173,19 +181,21 @@ impl Expectation {
         bounds
     }
 
-    /// Whether any run of it can bound the time limit from below: those are the submissions to measure.
+    /// Returns whether any run can set a lower bound on the time limit. These are the submissions
+    /// to measure.
     #[must_use]
     pub fn bounds_from_below(&self) -> bool {
         self.requirements.iter().any(Requirement::bounds_from_below)
     }
 
-    /// Whether something must be too slow.
+    /// Returns whether some run must exceed the time limit.
     #[must_use]
     pub fn bounds_from_above(&self) -> bool {
         self.requirements.iter().any(Requirement::bounds_from_above)
     }
 
-    /// What can be kept of the promise while the time limit is still to be found: nothing is too slow yet, and scores are others then.
+    /// Returns the part of the expectation that can be checked while the time limit is being
+    /// inferred. No run is too slow at that point, so scores differ too.
     #[must_use]
     pub fn while_measuring(&self) -> Self {
         if !self.bounds_from_above() {
@@ -204,12 +214,13 @@ impl Expectation {
     }
 }
 
-/// Whether a verdict is as good as the one that was promised: the formats know AC, WA, TLE and RTE, CE only by directory.
+/// Returns whether a verdict satisfies the expected one. The formats define only AC, WA, TLE and
+/// RTE; CE can be expected only through a directory name.
 pub(crate) fn stands_for(promised: Verdict, found: Verdict) -> bool {
     match promised {
         Verdict::Wa => matches!(found, Verdict::Wa | Verdict::Ole),
         Verdict::Rte => matches!(found, Verdict::Rte | Verdict::Mle | Verdict::Ole),
-        // One that writes without end runs into its time limit where output is cut off and thrown away (DOMjudge).
+        // On DOMjudge, excess output is discarded, so a program that writes forever gets TLE there.
         Verdict::Tle => matches!(found, Verdict::Tle | Verdict::Ole),
         promised => promised == found,
     }

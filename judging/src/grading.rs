@@ -1,7 +1,9 @@
-//! From the verdicts of testcases to the verdict of a judgement: which testcase is next, when to stop, what comes out.
+//! Combines testcase results into the verdict of a judgement, and decides which testcase to run
+//! next and when to stop.
 //!
-//! Results may arrive in any order, when testcases are spread over idle slots. The grade is always that of judging one
-//! testcase after the other: results that this would not have asked for are not looked at.
+//! Results may arrive in any order when testcases are spread over idle slots. The grade is always
+//! the same as in sequential judging: results that sequential judging would not have produced are
+//! ignored.
 
 #[cfg(test)]
 mod comparison;
@@ -25,14 +27,14 @@ use crate::packages::{
 };
 use crate::verdicts::Verdict;
 
-/// What judging one testcase gave.
+/// The result of judging one testcase.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TestcaseResult {
     /// AC, WA, TLE, MLE, OLE, RTE or JE.
     pub verdict: Verdict,
-    /// What the output validator wrote into `score.txt`.
+    /// The value that the output validator wrote to `score.txt`.
     pub score: Option<f64>,
-    /// What it wrote into `score_multiplier.txt`.
+    /// The value that the output validator wrote to `score_multiplier.txt`.
     pub multiplier: Option<f64>,
 }
 
@@ -48,21 +50,23 @@ impl TestcaseResult {
     }
 }
 
-/// What the whole judgement came to.
+/// The overall result of a judgement.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Grade {
     /// The verdict.
     pub verdict: Verdict,
     /// The score of an accepted submission to a scoring problem.
     pub score: Option<f64>,
-    /// The first testcase with that verdict, when it is not AC: its message is the judgement's.
+    /// The first testcase with that verdict, unless it is AC. Its message becomes the judgement's
+    /// message.
     pub deciding: Option<usize>,
-    /// For staff: why the package is at fault, when the verdict is JE by a rule of scoring; or that a score lies outside the
-    /// range of its group, which changes nothing.
+    /// A note for staff. It explains a JE caused by the package's scoring rules, or reports a score
+    /// outside its group's range, which does not affect the grade.
     pub note: Option<String>,
 }
 
-/// The state of grading one judgement. Testcases are named by their index in [`ProblemPackage::testcases`].
+/// The state of grading one judgement. Testcases are named by their index in
+/// [`ProblemPackage::testcases`].
 #[derive(Clone, Debug)]
 pub struct Grading {
     groups: Vec<TestGroup>,
@@ -72,18 +76,17 @@ pub struct Grading {
     judge_all: bool,
 }
 
-/// Where a testcase stands.
+/// The progress of a testcase.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum State {
-    /// Nobody has it.
+    /// Not started yet.
     Waiting,
-    /// It is being judged.
     Running,
-    /// It is judged.
     Done(TestcaseResult),
 }
 
-/// What a walk over a group in judging order came to. Scores are 0 in a walk that does not ask for them.
+/// The result of a testcase or group, from a walk in judging order. The score is 0 if the walk does
+/// not compute scores.
 #[derive(Clone, Debug, PartialEq)]
 struct Sub {
     verdict: Verdict,
@@ -94,7 +97,7 @@ struct Sub {
     note: Option<String>,
 }
 
-/// What a grader made of the items of a group.
+/// A grader's result for the items of a group.
 struct Tally {
     verdict: Verdict,
     score: Exact,
@@ -111,38 +114,41 @@ impl Tally {
     }
 }
 
-/// What a walk takes for the result of a testcase that has none.
+/// The result that a walk assumes for a testcase that has none yet.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Guess {
-    /// Nothing: the walk stops there.
+    /// Assume nothing: the walk stops there.
     Nothing,
-    /// Of one that is being judged: accepted.
+    /// Assume that running testcases are accepted.
     Accepted,
-    /// Of all but this one: accepted. The walk stops at this one, if it comes to it.
+    /// Assume that all testcases except this one are accepted. The walk stops if it reaches this
+    /// one.
     AllBut(usize),
 }
 
-/// Groups that a walk has been through already, and whether they were accepted: others may require them.
+/// Whether each group that a walk has already visited was accepted. Later groups may require them.
 type Passed = Vec<Option<bool>>;
 
-/// What stops a walk: a testcase whose result is needed.
+/// The missing result that stopped a walk.
 enum Needs {
-    /// It waits: this is the one to judge next.
+    /// This testcase has not started, so it is the next to judge.
     Waiting(usize),
-    /// Its result is on the way.
+    /// The testcase is still running.
     Running,
     /// The grader of this group must be run.
     Grader(usize),
 }
 
 impl Grading {
-    /// Begins to grade a judgement of `package`, stopping early where its rules allow it.
+    /// Starts grading a judgement of `package`. Grading stops early if the package's rules allow
+    /// it.
     #[must_use]
     pub fn new(package: &ProblemPackage) -> Self {
         Self::of(&package.groups, package.kind, package.testcases.len())
     }
 
-    /// The same without a package: the root group first, then all others; `testcases` of them.
+    /// Like [`Grading::new`], but from the groups, with the root first, and the number of
+    /// testcases.
     #[must_use]
     pub fn of(groups: &[TestGroup], kind: ProblemKind, testcases: usize) -> Self {
         Self {
@@ -161,10 +167,12 @@ impl Grading {
         self
     }
 
-    /// Takes the next testcase to judge. `None`: nothing more is to be begun, for now; what is being judged may still turn
-    /// out to be rejected. Ask again after each [`Grading::record`] until [`Grading::is_finished`].
+    /// Returns the next testcase to judge and marks it as running.
     ///
-    /// One testcase is handed out after the other as long as the ones before it are accepted or still being judged.
+    /// Testcases are returned in order for as long as the earlier ones are accepted or still
+    /// running. `None` means that nothing can be started now, which may change if a running
+    /// testcase is rejected. Call this again after each [`Grading::record`] until
+    /// [`Grading::is_finished`].
     pub fn take_next(&mut self) -> Option<usize> {
         let mut next = match self.walk(0, Guess::Accepted, false) {
             Err(Needs::Waiting(testcase)) => Some(testcase),
@@ -182,7 +190,7 @@ impl Grading {
         next
     }
 
-    /// Notes the result of a testcase; the first one counts.
+    /// Records the result of a testcase. Only the first result counts.
     pub fn record(&mut self, testcase: usize, result: TestcaseResult) {
         if let Some(state) = self.states.get_mut(testcase)
             && !matches!(state, State::Done(_))
@@ -191,7 +199,7 @@ impl Grading {
         }
     }
 
-    /// Gives back a testcase that was taken but not judged.
+    /// Requeues a testcase that was taken but not judged.
     pub fn give_back(&mut self, testcase: usize) {
         if let Some(state) = self.states.get_mut(testcase)
             && *state == State::Running
@@ -200,7 +208,8 @@ impl Grading {
         }
     }
 
-    /// Whether the result of a testcase that was taken can still change the grade: if not, its run may be cancelled.
+    /// Returns whether the result of a running testcase can still change the grade. If not, the run
+    /// may be cancelled.
     #[must_use]
     pub fn still_needs(&self, testcase: usize) -> bool {
         let done = |state: &State| matches!(state, State::Done(_));
@@ -210,7 +219,7 @@ impl Grading {
         self.judge_all || self.walk(0, Guess::AllBut(testcase), false).is_err()
     }
 
-    /// Whether everything that is to be judged is judged.
+    /// Returns whether all necessary testcases have been judged.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         if self.judge_all {
@@ -220,8 +229,8 @@ impl Grading {
         self.walk(0, Guess::Nothing, false).is_ok()
     }
 
-    /// The custom grader to run next, when the grade waits for one. Ask after each [`Grading::record`] and each
-    /// [`Grading::record_grader`]; testcases may go on meanwhile.
+    /// Returns the custom grader call that the grade is waiting for, if any. Call this after each
+    /// [`Grading::record`] and [`Grading::record_grader`]. Testcases may keep running meanwhile.
     #[must_use]
     pub fn next_grader(&self) -> Option<GraderCall> {
         let Err(Needs::Grader(group)) = self.walk(0, Guess::Nothing, false) else {
@@ -240,12 +249,12 @@ impl Grading {
         })
     }
 
-    /// Notes what the grader of a group answered; the first answer counts.
+    /// Records the reply of a group's grader. Only the first reply counts.
     pub fn record_grader(&mut self, group: usize, reply: GraderReply) {
         self.replies.entry(group).or_insert(reply);
     }
 
-    /// The grade, as soon as no result that is missing can change it.
+    /// Returns the grade once no missing result can change it.
     #[must_use]
     pub fn grade(&self) -> Option<Grade> {
         let root = self.walk(0, Guess::Nothing, true).ok()?;
@@ -277,7 +286,8 @@ impl Grading {
         groups.map(score).collect()
     }
 
-    /// Grades a group in judging order; `None` for one without a testcase, which is as if it were not there.
+    /// Grades a group in judging order. Returns `None` for a group without testcases, which is
+    /// ignored.
     fn walk(&self, group: usize, guess: Guess, scores: bool) -> Result<Option<Sub>, Needs> {
         self.walk_on(group, guess, scores, &mut self.nothing_passed())
     }
@@ -365,7 +375,7 @@ impl Grading {
         }
     }
 
-    /// The results of the items of a group, up to the one that ends it.
+    /// Returns the results of a group's items, up to the one that ends the group.
     fn items(
         &self,
         group: usize,
@@ -444,7 +454,7 @@ impl Grading {
         }
     }
 
-    /// The largest score a testcase can get (2025-09); `None` for one without a bound.
+    /// Returns the maximum score of a testcase (2025-09), or `None` if it is unbounded.
     fn largest_score(&self, testcase: usize, group: usize) -> Option<Exact> {
         largest_score(&self.groups[group], testcase)
     }
@@ -453,7 +463,8 @@ impl Grading {
     fn may_run(&self, group: usize, guess: Guess, passed: &mut Passed) -> Result<bool, Needs> {
         for name in &self.groups[group].config.require_pass {
             let required = self.groups.iter().position(|other| other.name == *name);
-            // Loading refuses groups that do not come earlier; here it keeps the recursion finite.
+            // The loader rejects requirements on later groups. This check keeps the recursion
+            // finite regardless.
             let Some(required) = required.filter(|&required| required < group) else {
                 continue;
             };
@@ -468,8 +479,8 @@ impl Grading {
     }
 }
 
-/// The largest score a testcase of a group can get (2025-09, "Scoring problems"): `None` for one without a bound. The static
-/// validation test case comes first where a group has one.
+/// Returns the maximum score of a testcase in a group (2025-09, "Scoring problems"), or `None` if
+/// it is unbounded. A group's static validation test case, if any, comes first.
 fn largest_score(group: &TestGroup, testcase: usize) -> Option<Exact> {
     let has_static = group.config.static_validation.is_some();
     let is_static = has_static && group.items.first() == Some(&GroupItem::Testcase(testcase));
@@ -477,7 +488,8 @@ fn largest_score(group: &TestGroup, testcase: usize) -> Option<Exact> {
     graders::largest_of_testcase(&group.config, is_static, testcases)
 }
 
-/// The same for those who hold a validator's score against it, to the nearest `f64`.
+/// Returns the maximum score of a testcase as the nearest `f64`, or `None` if it is unbounded. A
+/// validator's score is checked against it.
 #[must_use]
 pub fn largest_testcase_score(package: &ProblemPackage, testcase: usize) -> Option<f64> {
     let group = &package.groups[package.testcases.get(testcase)?.group];

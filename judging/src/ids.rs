@@ -1,11 +1,11 @@
-//! Identifiers as newtypes, so that a problem is never taken for a team.
+//! Identifiers as newtypes, so that ids of different kinds cannot be confused.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// Identifies one submission; a version 7 UUID, so ids sort by the time they were made.
+/// Identifies one submission. It is a version 7 UUID, so ids sort by creation time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SubmissionId(pub Uuid);
@@ -25,14 +25,15 @@ impl std::str::FromStr for SubmissionId {
 }
 
 impl SubmissionId {
-    /// The id as a number, which is quick to compare. Most ids are made of the time, so their numbers grow.
+    /// Returns the id as a number, which is fast to compare. Most ids are time-based, so the
+    /// numbers increase.
     #[must_use]
     pub fn number(self) -> u128 {
         self.0.as_u128()
     }
 }
 
-/// Identifies one judging of a submission: generation 1 is the first, each rejudge adds one.
+/// Identifies one judgement of a submission. The first has generation 1, and each rejudge adds one.
 #[derive(
     Clone,
     Copy,
@@ -91,27 +92,28 @@ macro_rules! text_id {
 }
 
 text_id!(
-    /// Names a problem: the base name of its package directory.
+    /// Identifies a problem by the base name of its package directory.
     ProblemId
 );
 text_id!(
-    /// Names a language as the ICPC Contest API spells it: `cpp`, `python3`, ...
+    /// Identifies a language by its ICPC Contest API id, such as `cpp` or `python3`.
     LanguageId
 );
 text_id!(
-    /// Names a contest.
+    /// Identifies a contest.
     ContestId
 );
 text_id!(
-    /// Names a team of a contest.
+    /// Identifies a team in a contest.
     TeamId
 );
 text_id!(
-    /// Names who shares quotas and fairness: a contest platform, a producer, or one user.
+    /// Identifies a tenant, the unit of quotas and fair scheduling: a contest platform, a producer
+    /// or one user.
     TenantId
 );
 text_id!(
-    /// Names who submitted, within a tenant.
+    /// Identifies a user within a tenant.
     UserId
 );
 
@@ -172,10 +174,10 @@ impl<'de> Deserialize<'de> for ContentHash {
 
 /// A content hash that is not 64 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a content hash is 64 hexadecimal digits")]
+#[error("a content hash must be 64 hexadecimal digits")]
 pub struct InvalidHash;
 
-/// A moment: milliseconds since the Unix epoch, UTC.
+/// A point in time, in milliseconds since the Unix epoch (UTC).
 #[derive(
     Clone,
     Copy,

@@ -1,4 +1,4 @@
-//! What judging a submission produced: a report per run, one for the compilation, one for the whole.
+//! The reports of a judgement: one per run, one for the compilation and one for the overall result.
 
 use std::time::Duration;
 
@@ -8,17 +8,17 @@ use crate::evidence::Evidence;
 use crate::ids::{ContentHash, JudgementId, Timestamp, UserId};
 use crate::verdicts::Verdict;
 
-/// How compiling went.
+/// The result of a compilation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CompileReport {
     /// Whether there is a program to run.
     pub success: bool,
-    /// What the compiler said, capped at 64 KiB.
+    /// The compiler's output, truncated to 64 KiB.
     pub message: String,
     /// CPU time of the compiler.
     pub cpu: Duration,
-    /// Wall time of the compiler.
+    /// Wall-clock time of the compiler.
     pub wall: Duration,
     /// Whether the program came from the cache.
     pub cached: bool,
@@ -40,18 +40,20 @@ pub struct RunReport {
     pub judge_message: Option<String>,
     /// Score of this testcase for scoring problems.
     pub score: Option<f64>,
-    /// The counters the verdict rests on; of several passes, how the last one ended and the largest of each counter.
+    /// The measurements that the verdict is based on. With several passes, this has the exit status
+    /// of the last pass and the maximum of each counter.
     pub evidence: Evidence,
-    /// What only staff may read beside it: what was said in an interaction, the counters of each pass, pictures.
+    /// Additional data for staff only, such as the interaction log, the measurements of each pass,
+    /// and images.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
 }
 
-/// A bounded piece of evidence beside a run.
+/// A size-limited file attached to a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Attachment {
-    /// What it is, as a file name: `interaction.txt`, `judgeimage.png`.
+    /// The file name, such as `interaction.txt` or `judgeimage.png`.
     pub name: String,
     /// The bytes.
     #[serde(with = "crate::bytes")]
@@ -64,39 +66,40 @@ pub struct Attachment {
 pub struct Provenance {
     /// Name of the judgehost.
     pub judgehost: String,
-    /// The pool that ran it: `container`, `microvm`, `trusted`; empty in verdicts from before there were several.
+    /// The pool that ran it: `container`, `microvm` or `trusted`. Empty in verdicts from versions
+    /// without pools.
     pub pool: String,
-    /// Name of the back end: `native`, `trusted`, ...
+    /// The name of the sandbox backend, such as `native` or `trusted`.
     pub wall: String,
-    /// Why it is not the pool the submission should have gone to.
+    /// The reason why the submission did not run in its intended pool.
     pub fallback: Option<String>,
-    /// How many times as long as elsewhere programs take in that sandbox; the time limit was multiplied with it.
+    /// The slowdown of programs in this sandbox. The time limit was multiplied by it.
     pub time_factor: f64,
-    /// What the language's version command printed.
+    /// The output of the language's version command.
     pub language_version: String,
     /// Hash of the problem package.
     pub package: ContentHash,
     /// Hash of the output validator; `None` for the default one.
     pub validator: Option<ContentHash>,
-    /// 1 for the first attempt; more when ours failed before.
+    /// 1 for the first attempt, and higher after internal failures.
     pub attempt: u32,
 }
 
-/// The whole judgement, terminal.
+/// The final report of a judgement.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct VerdictReport {
-    /// Which judging of which submission.
+    /// The id of the judgement.
     pub judgement: JudgementId,
     /// The verdict.
     pub verdict: Verdict,
     /// The score for scoring problems.
     pub score: Option<f64>,
-    /// How compiling went; `None` when it never began.
+    /// The result of the compilation, or `None` if it never started.
     pub compile: Option<CompileReport>,
-    /// The runs that were made, in judging order.
+    /// The completed runs, in judging order.
     pub runs: Vec<RunReport>,
-    /// Testcases of the problem, made or not.
+    /// The number of testcases of the problem, including those that were not run.
     pub testcase_count: u32,
     /// The CPU limit that applied.
     pub time_limit: Duration,
@@ -104,7 +107,7 @@ pub struct VerdictReport {
     pub memory_limit_bytes: u64,
     /// One sentence for the contestant.
     pub message: String,
-    /// What only staff may read: the reason of a judge error.
+    /// A message for staff only, such as the reason for a judge error.
     pub staff_message: Option<String>,
     /// Where the verdict came from; `None` when no attempt got that far.
     pub provenance: Option<Provenance>,
@@ -114,15 +117,16 @@ pub struct VerdictReport {
     pub ended_at: Timestamp,
 }
 
-/// Who ended a judgement before it had a verdict, and when.
+/// The user who cancelled a judgement before it had a verdict, and the time.
 ///
-/// It is kept in the messages of a judge error and has no field of its own, which gateways of the first release would drop when they
-/// store a verdict, repair the stream or give a snapshot.
+/// It is encoded in the messages of a judge error instead of a separate field. Gateways of the
+/// first release would drop such a field when they store a verdict, repair the stream or send a
+/// snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cancellation {
-    /// Who.
+    /// The user who cancelled the judgement.
     pub by: UserId,
-    /// When.
+    /// The time of the cancellation.
     pub at: Timestamp,
 }
 
@@ -130,7 +134,7 @@ impl Cancellation {
     const MESSAGE: &str = "cancelled";
     const BY: &str = "cancelled by ";
 
-    /// The judge error that ends a judgement.
+    /// Returns the judge error that records this cancellation.
     #[must_use]
     pub fn verdict(&self, judgement: JudgementId) -> VerdictReport {
         let reason = format!("{}{}", Self::BY, self.by);
@@ -140,14 +144,14 @@ impl Cancellation {
         }
     }
 
-    /// Reads it from the message for staff of a judge error that ended `at`.
+    /// Parses a cancellation from the staff message of a judge error that ended at `at`.
     #[must_use]
     pub fn read(staff_message: &str, at: Timestamp) -> Option<Self> {
         let by = staff_message.strip_prefix(Self::BY)?.into();
         Some(Self { by, at })
     }
 
-    /// Whether a verdict with this message for the contestant is one.
+    /// Returns whether a verdict with this contestant message is a cancellation.
     #[must_use]
     pub fn is(verdict: Verdict, message: &[u8]) -> bool {
         verdict == Verdict::Je && message == Self::MESSAGE.as_bytes()
@@ -155,7 +159,7 @@ impl Cancellation {
 }
 
 impl VerdictReport {
-    /// Who cancelled the judgement, if somebody did.
+    /// Returns the cancellation, if the judgement was cancelled.
     #[must_use]
     pub fn cancellation(&self) -> Option<Cancellation> {
         let reason = self.staff_message.as_deref();
@@ -163,7 +167,7 @@ impl VerdictReport {
         Cancellation::read(reason?, self.ended_at)
     }
 
-    /// The judge error of a judgement that no attempt ended; `reason` is for staff.
+    /// Creates a judge error for a judgement that no attempt finished. `reason` is for staff.
     #[must_use]
     pub fn unjudged(judgement: JudgementId, reason: String, now: Timestamp) -> Self {
         Self {
@@ -175,7 +179,7 @@ impl VerdictReport {
             testcase_count: 0,
             time_limit: Duration::ZERO,
             memory_limit_bytes: 0,
-            message: "the judge failed; the jury has been told".to_owned(),
+            message: "the judge failed; the jury has been notified".to_owned(),
             staff_message: Some(reason),
             provenance: None,
             started_at: now,

@@ -1,7 +1,8 @@
-//! The rules of judging: vocabulary, problem packages, verdicts, contests and scoreboards.
+//! The rules of judging: core types, problem packages, verdicts, contests and scoreboards.
 //!
-//! Pure functions over data. This crate runs nothing, knows no clock and no actor: it says what to run
-//! and what the outcome means. It reads a problem package from a directory into values, and that is its only I/O.
+//! This crate consists of pure functions over data. It runs no programs and uses no clock or
+//! actors. It decides what to run and what the outcome means. Its only I/O is reading problem
+//! packages.
 
 #![forbid(unsafe_code)]
 

@@ -1,22 +1,24 @@
-//! Which addresses the server connects to on behalf of a stranger.
+//! Decides which IP addresses the server may connect to on behalf of untrusted users.
 
 use std::net::IpAddr;
 use std::sync::LazyLock;
 
 use ipnet::IpNet;
 
-/// What is not reached globally by IANA's registries, tunnels that carry such addresses, and Azure's host. Of IPv6 only 2000::/3 is public.
+/// The blocked networks: those that IANA's registries list as not globally reachable, tunnels that
+/// can carry such addresses, and Azure's host address. In IPv6, only 2000::/3 is public.
 const CLOSED: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
     192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
     ::/3 2001::/23 2001:db8::/32 2002::/16 3fff::/20 4000::/2 8000::/1";
 
-/// Reads an address or a network: `10.0.0.0/8`.
+/// Parses an IP address or a network such as `10.0.0.0/8`.
 pub fn network(text: &str) -> Option<IpNet> {
     let single = || text.parse::<IpAddr>().ok().map(IpNet::from);
     text.parse().ok().or_else(single)
 }
 
-/// Whether the address of `host` is public, or among the names and networks that are `allowed` all the same.
+/// Returns whether `address`, to which `host` resolves, is public or matches one of the host names
+/// and networks in `allowed`.
 pub fn admits(allowed: &[String], host: &str, address: IpAddr) -> bool {
     static NETWORKS: LazyLock<Vec<IpNet>> =
         LazyLock::new(|| CLOSED.split(' ').filter_map(network).collect());

@@ -1,4 +1,5 @@
-//! What a program wrote, kept among the attachments of its run under `out/STATE/NAME`. Gateways of every version store and pass on those.
+//! Program output, stored as attachments of its run under `out/STATE/NAME`. Gateways of every
+//! version store and forward attachments.
 
 use crate::judgements::{Attachment, RunReport};
 
@@ -7,7 +8,7 @@ pub const STDOUT: &str = "stdout";
 /// The name of standard error.
 pub const STDERR: &str = "stderr";
 
-/// The name of a file that the program left.
+/// Returns the output name of a file that the program created.
 #[must_use]
 pub fn file(path: &str) -> String {
     format!("file/{path}")
@@ -16,21 +17,21 @@ pub fn file(path: &str) -> String {
 /// How much of an output is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kept {
-    /// All of it.
+    /// The complete output.
     #[default]
     Whole,
-    /// Its beginning.
+    /// Only the beginning.
     Cut,
-    /// Nothing any more.
+    /// Nothing, because the output has expired.
     Expired,
 }
 
 /// One output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Output<'a> {
-    /// What is kept.
+    /// The stored content.
     pub content: &'a [u8],
-    /// How much that is.
+    /// Whether the content is complete, truncated or expired.
     pub kept: Kept,
 }
 
@@ -43,13 +44,14 @@ impl Kept {
         }
     }
 
-    /// The name of the attachment that keeps so much of an output.
+    /// Returns the attachment name for an output in this state.
     #[must_use]
     pub fn name(self, output: &str) -> String {
         [self.prefix(), output].concat()
     }
 
-    /// How much of which output an attachment of this name keeps, if it keeps one.
+    /// Parses an attachment name into the state and name of an output. Returns `None` for other
+    /// attachments.
     #[must_use]
     pub fn of(attachment: &str) -> Option<(Self, &str)> {
         [Self::Whole, Self::Cut, Self::Expired]
@@ -58,7 +60,8 @@ impl Kept {
     }
 }
 
-/// Keeps an output. A text that was cut stays a text: half a character at its end goes, too.
+/// Creates the attachment for an output. Truncated text stays valid UTF-8, because an incomplete
+/// last character is removed.
 #[must_use]
 pub fn attach(name: &str, mut content: Vec<u8>, is_cut: bool) -> Attachment {
     if is_cut
@@ -88,7 +91,8 @@ impl RunReport {
     }
 }
 
-/// Whether a run printed what was expected, but for white space at the ends of lines and at the end.
+/// Returns whether a run printed the expected output, ignoring white space at the end of each line
+/// and of the text.
 #[must_use]
 pub fn is_expected(output: &[u8], expected: &[u8]) -> bool {
     fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {

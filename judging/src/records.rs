@@ -1,45 +1,49 @@
-//! Records: every durable decision that is neither a submission nor a verdict, as a value under a kind and a key.
+//! Records hold all durable state other than submissions and verdicts. Each is a value identified
+//! by a kind and a key.
 //!
-//! **Invariant**: which of two writes counts depends on them alone, so a write that the log shows again (a repeated publish, a repair)
-//! undoes no later one. A writer that finds its write outdated in the log writes anew; so of the writes that were answered, the last one
-//! in the log counts.
+//! **Invariant**: Which of two writes wins depends only on the writes themselves. A write that
+//! reappears in the log, after a repeated publish or a repair, therefore never undoes a later one.
+//! A writer that finds its write outdated in the log writes again. So among acknowledged writes,
+//! the last one in the log wins.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ContentHash, Timestamp};
 
-/// Kind, key and value together, at most.
+/// The maximum total size of kind, key and value.
 pub const MAX_BYTES: usize = 64 << 10;
 
-/// What was done last to a version of an uploaded package, under `PROBLEM/HASH`.
+/// The last action on a version of an uploaded package. The key is `PROBLEM/HASH`.
 pub const PACKAGE: &str = "package";
-/// That there are accounts, and since when; one record.
+/// A single record that says that accounts are enabled, and since when.
 pub const SITE: &str = "site";
-/// A tenant, under its name.
+/// A tenant. The key is its name.
 pub const TENANT: &str = "tenant";
-/// The tenant of a user of the broker, under that user's name.
+/// The tenant of a broker user. The key is the user's name.
 pub const PRODUCER: &str = "producer";
-/// An account, under `NAME/TENANT`.
+/// An account. The key is `NAME/TENANT`.
 pub const ACCOUNT: &str = "account";
-/// The rights that an account was given later, under its id.
+/// The permissions of an account, if they changed after its creation. The key is the account id.
 pub const RIGHTS: &str = "rights";
-/// The hash of a password that an account was given later, under its id.
+/// The password hash of an account, if it changed after its creation. The key is the account id.
 pub const PASSWORD: &str = "password";
-/// An API key, under the hash of its token.
+/// An API key. The record's key is the hash of its token.
 pub const KEY: &str = "key";
-/// A session of a browser, under `NAME/TENANT/PLACE`.
+/// A browser session. The key is `NAME/TENANT/PLACE`.
 pub const SESSION: &str = "session";
-/// A tenant's webhook, under `TENANT/ID`; under the empty key, since when any webhook is in use.
+/// A tenant's webhook. The key is `TENANT/ID`. The record with the empty key says since when any
+/// webhook has been in use.
 pub const WEBHOOK: &str = "webhook";
-/// How far webhooks are delivered, and their dead letters. They change often, and nobody is told of it.
+/// The progress of webhook delivery, and dead letters. These records change often and trigger no
+/// notifications.
 pub const DELIVERY: &str = "delivery";
-/// That a run is shown no more, under its id.
+/// Marks a run as no longer visible. The key is its id.
 pub const WITHDRAWN: &str = "withdrawn";
 
-/// A workspace, under its id. They change often, and nobody is told of it.
+/// A workspace. The key is its id. These records change often and trigger no notifications.
 pub const WORKSPACE: &str = "workspace";
 
-/// The kinds that this version acts on. It keeps the others.
+/// The kinds that this version interprets. Records of other kinds are preserved.
 pub const KINDS: &[&str] = &[
     PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION, WEBHOOK, DELIVERY,
     WITHDRAWN, WORKSPACE,
@@ -48,38 +52,38 @@ pub const KINDS: &[&str] = &[
 /// One write of a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct RecordSet {
-    /// What it is about.
+    /// The kind of record.
     pub kind: String,
-    /// Which one, within its kind.
+    /// The key, which is unique within the kind.
     pub key: String,
-    /// JSON; empty deletes.
+    /// The value as JSON. An empty value deletes the record.
     pub value: String,
-    /// Above that of every write that its writer knew.
+    /// The revision, which is higher than that of every write that the writer had seen.
     pub revision: u64,
 }
 
 impl RecordSet {
-    /// The revision of a write after the `known` one. The time orders writes that knew nothing of each other, as on both sides of a lost
-    /// stream.
+    /// Returns the revision for a write that follows `known`. The timestamp orders writes that did
+    /// not see each other, such as those before and after the loss of a stream.
     #[must_use]
     pub fn revision_after(known: Option<&Self>, now: Timestamp) -> u64 {
         let next = known.map_or(1, |known| known.revision.saturating_add(1));
         next.max(u64::try_from(now.0).unwrap_or(0))
     }
 
-    /// Whether it takes the place of what is `known` under its kind and key.
+    /// Returns whether this write replaces `known`, the current record with the same kind and key.
     #[must_use]
     pub fn replaces(&self, known: Option<&Self>) -> bool {
         known.is_none_or(|known| (self.revision, &self.value) > (known.revision, &known.value))
     }
 
-    /// Its size, to be held against [`MAX_BYTES`].
+    /// Returns the size to compare with [`MAX_BYTES`].
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.kind.len() + self.key.len() + self.value.len()
     }
 
-    /// Names this write.
+    /// Returns a hash that identifies this write.
     #[must_use]
     pub fn hash(&self) -> ContentHash {
         let mut hasher = blake3::Hasher::new();

@@ -1,6 +1,6 @@
-//! What the counters of a run mean: the verdict of a run before its output is looked at.
+//! Derives the verdict of a run from its measurements, before its output is validated.
 //!
-//! The order of evidence is that of the design: memory, CPU time, idling, output, then how the program ended.
+//! The checks are made in this order: memory, CPU time, idle time, output size and exit status.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::evidence::{Evidence, Exit, Stop};
 use crate::verdicts::Verdict;
 
-/// The limits a verdict is held against.
+/// The limits that a run is checked against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunLimits {
     /// CPU time.
@@ -20,18 +20,18 @@ pub struct RunLimits {
     pub output_bytes: u64,
 }
 
-/// The verdict of a run that ended badly.
+/// The verdict of a failed run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunVerdict {
     /// MLE, TLE, OLE or RTE.
     pub verdict: Verdict,
-    /// What it rests on.
+    /// The cause of the verdict.
     pub cause: Cause,
     /// One sentence for the contestant.
     pub message: String,
 }
 
-/// What the verdict of a run rests on.
+/// The cause of a run's verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Cause {
@@ -39,20 +39,22 @@ pub enum Cause {
     Memory,
     /// CPU time above the limit.
     CpuTime,
-    /// It slept, waited or hung without using the CPU until it was stopped.
+    /// The program slept, waited or hung without using the CPU until it was stopped.
     Idle,
-    /// Output past its cap.
+    /// The output exceeded its limit.
     Output,
-    /// A signal ended it.
+    /// The program was killed by this signal.
     Signal(i32),
-    /// It returned a code other than 0.
+    /// The program exited with this non-zero code.
     ExitCode(i32),
 }
 
-/// The verdict of a run by its counters; `None` when it ended well and its output is to be judged.
+/// Returns the verdict of a run from its measurements, or `None` if it succeeded and its output
+/// must be validated.
 ///
-/// A program that ended before it could be stopped is held to the same limit: CPU time above it is TLE even after exit code 0.
-/// `SIGKILL` without an exhausted limit is the program's own doing, hence RTE.
+/// The limit also applies to a program that ended before it could be stopped: CPU time above it is
+/// TLE even with exit code 0. A `SIGKILL` without an exceeded limit was caused by the program
+/// itself, so it is RTE.
 #[must_use]
 pub fn run_verdict(evidence: &Evidence, limits: &RunLimits) -> Option<RunVerdict> {
     let cause = cause(evidence, limits)?;
@@ -113,19 +115,20 @@ fn cause(evidence: &Evidence, limits: &RunLimits) -> Option<Cause> {
     }
 }
 
-/// Whether `cpu` is within 10 % of `limit`: too close for a TLE to be believed before the run was repeated alone.
+/// Returns whether `cpu` is within 10 % of `limit`. Such a TLE is not trusted until the run has
+/// been repeated alone.
 #[must_use]
 pub fn is_borderline(cpu: Duration, limit: Duration) -> bool {
     cpu.abs_diff(limit) <= limit / 10
 }
 
-/// A signal by its name on Linux: `SIGSEGV`; `signal 40` for those without one.
+/// Displays a signal by its Linux name, such as `SIGSEGV`, or as `signal 40` if it has none.
 #[derive(Clone, Copy, Debug)]
 pub struct SignalName(pub i32);
 
 impl std::fmt::Display for SignalName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // signal(7), the numbers of x86 and ARM; all architectures we run on share them.
+        // The numbers for x86 and ARM in signal(7), which all supported architectures share.
         const NAMES: [&str; 31] = [
             "SIGHUP",
             "SIGINT",

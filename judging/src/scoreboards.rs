@@ -1,12 +1,20 @@
-//! The scoreboard of a contest by ICPC rules (CCS Requirements, "Scoring Data Generation"), kept up to date change by change.
+//! The scoreboard of a contest under ICPC rules (CCS Requirements, "Scoring Data Generation"),
+//! updated incrementally.
 //!
-//! There are two boards: the jury's shows everything; on the public one, submissions received after the freeze are pending
-//! until the thaw. [`Scoreboard::changes`] gives the rows that look different since it was asked last. **Invariant**: whatever the order of changes, the
-//! boards are those that the same submissions and final verdicts give from scratch.
+//! There are two boards. The jury's board shows everything. The public board shows submissions
+//! received after the freeze as pending until the thaw. [`Scoreboard::changes`] returns the rows
+//! that changed since its last call.
 //!
-//! Rules that are easily got wrong: time counts in whole minutes, rounded down; submissions after the first accepted one
-//! count for nothing; CE and JE never cost penalty; JE counts as pending; a rejudge that makes an earlier submission accepted
-//! moves the solve back and drops what came after it (DOMjudge issue 2883).
+//! **Invariant**: In whatever order changes arrive, the boards equal those computed from scratch
+//! from the same submissions and final verdicts.
+//!
+//! These rules are easy to get wrong:
+//!
+//! - Time is counted in whole minutes, rounded down.
+//! - Submissions after the first accepted one are ignored.
+//! - CE and JE never add penalty time, and JE counts as pending.
+//! - If a rejudge accepts an earlier submission, the solve time moves back and later submissions
+//!   are ignored (DOMjudge issue 2883).
 
 mod board;
 #[cfg(test)]
@@ -31,89 +39,91 @@ pub struct Scoreboard {
     thawed: bool,
 }
 
-/// Who looks.
+/// Selects the jury's or the public scoreboard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum View {
-    /// Everything.
+    /// The jury's scoreboard, which shows all results.
     Jury,
-    /// What is not hidden by the freeze.
+    /// The public scoreboard, which hides results during the freeze.
     Public,
 }
 
-/// One thing that happened, as far as a scoreboard is concerned.
+/// An event that affects a scoreboard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     /// A submission was received.
     Submitted {
-        /// Which.
+        /// The submission.
         submission: SubmissionId,
-        /// Of which team.
+        /// The team that submitted it.
         team: TeamId,
-        /// For which problem.
+        /// The problem.
         problem: ProblemId,
         /// When it was received.
         at: Timestamp,
     },
-    /// A judgement ended. It replaces the one before, unless that has a higher generation.
+    /// A judgement finished. It replaces the previous one, unless that has a higher generation.
     Judged {
-        /// Which judging.
+        /// The judgement.
         judgement: JudgementId,
-        /// What it ended in.
+        /// Its verdict.
         verdict: Verdict,
     },
-    /// A submission was cancelled: it is as if it had never come.
+    /// A submission was cancelled, and is removed as if it had never been received.
     Withdrawn {
-        /// Which.
+        /// The submission.
         submission: SubmissionId,
     },
-    /// The public may see everything.
+    /// The public scoreboard was unfrozen.
     Thawed,
 }
 
-/// A line of a scoreboard.
+/// One team's row on a scoreboard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
-    /// 1 for the best; teams that are equal share a rank and the ranks after it stay empty.
+    /// The rank, starting at 1. Tied teams share a rank, and the following ranks are skipped.
     pub rank: u32,
-    /// The team.
+    /// The id of the team.
     #[schema(value_type = String)]
     pub team_id: TeamId,
-    /// Its name.
+    /// The name of the team.
     pub team_name: String,
-    /// Its university.
+    /// The team's university or other organisation.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub organization: Option<String>,
-    /// Problems solved.
+    /// The number of problems solved.
     pub num_solved: u32,
-    /// Penalty time, minutes.
+    /// The total penalty time in minutes.
     pub total_time: u64,
-    /// A cell per problem, in the order of the contest.
+    /// One cell per problem, in contest order.
     pub problems: Vec<Cell>,
 }
 
-/// What a team did on a problem.
+/// A team's result on one problem.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Cell {
-    /// The problem.
+    /// The id of the problem.
     #[schema(value_type = String)]
     pub problem_id: ProblemId,
-    /// Its label.
+    /// The label of the problem.
     pub label: String,
-    /// Judged submissions up to and including the first accepted one, CE included (Contest API, `num_judged`).
+    /// The number of judged submissions up to and including the first accepted one. Compile errors
+    /// are included, as in `num_judged` of the Contest API.
     pub num_judged: u32,
-    /// Those of them that cost penalty time.
+    /// The number of judged submissions that add penalty time.
     pub num_penalised: u32,
-    /// Submissions that are not judged or hidden by the freeze, unless an earlier one is accepted.
+    /// The number of submissions that are not yet judged or are hidden by the freeze. Submissions
+    /// after an accepted one are not counted.
     pub num_pending: u32,
-    /// Whether it is solved.
+    /// Whether the team solved the problem.
     pub solved: bool,
-    /// Minute of the contest at which it was solved.
+    /// The contest minute in which the problem was solved.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub time: Option<u64>,
-    /// Whether nobody solved it earlier, with no earlier submission still pending.
+    /// Whether this team solved the problem first, and no earlier submission is still pending.
     pub first_to_solve: bool,
 }
 
@@ -135,13 +145,13 @@ impl Scoreboard {
         &self.contest
     }
 
-    /// Whether the public board shows everything although the contest froze.
+    /// Returns whether the public board has been thawed.
     #[must_use]
     pub fn is_thawed(&self) -> bool {
         self.thawed
     }
 
-    /// Applies what an event of the log means for this contest, which may be nothing.
+    /// Applies an event from the log. Events that do not concern this contest are ignored.
     pub fn apply_event(&mut self, event: &Event) {
         match event {
             Event::SubmissionAccepted(submission) => {
@@ -168,8 +178,8 @@ impl Scoreboard {
         }
     }
 
-    /// Applies a change. Submissions of other teams, for other problems or outside the contest's time, and judgements of
-    /// submissions it does not know, change nothing.
+    /// Applies a change. Submissions from unknown teams, for unknown problems or outside the
+    /// contest time are ignored, as are judgements of unknown submissions.
     pub fn apply(&mut self, change: &Change) {
         match change {
             Change::Submitted {
@@ -198,7 +208,8 @@ impl Scoreboard {
         }
     }
 
-    /// Whether a row of a board looks different since its changes were asked for last.
+    /// Returns whether any row of a board has changed since the last call to
+    /// [`Scoreboard::changes`].
     #[must_use]
     pub fn has_changed(&self, view: View) -> bool {
         match view {
@@ -207,8 +218,8 @@ impl Scoreboard {
         }
     }
 
-    /// The rows of a board that look different since this was asked last, ranks included, best first. It costs as much as there are
-    /// teams, a change does not.
+    /// Returns the rows whose content or rank changed since the last call, best first. Unlike
+    /// applying a change, this takes time linear in the number of teams.
     pub fn changes(&mut self, view: View) -> Vec<Row> {
         match view {
             View::Jury => self.jury.changes(),
@@ -216,7 +227,7 @@ impl Scoreboard {
         }
     }
 
-    /// All rows of a board, best first; equal teams in alphabetical order of their names.
+    /// Returns all rows of a board, best first. Tied teams are sorted by name.
     #[must_use]
     pub fn rows(&self, view: View) -> Vec<Row> {
         match view {
@@ -225,7 +236,8 @@ impl Scoreboard {
         }
     }
 
-    /// The sentence a frozen board must show (CCS Requirements, "Freezing the Scoreboard"); `None` when it is not frozen.
+    /// Returns the notice that a frozen board must show (CCS Requirements, "Freezing the
+    /// Scoreboard"), or `None` if it is not frozen.
     #[must_use]
     pub fn freeze_notice(&self, now: Timestamp) -> Option<String> {
         let freeze = self.contest.freeze?;

@@ -1,5 +1,7 @@
-//! A run without a problem: a program with its own inputs and limits. It is stored, and travels, as the one file of a submission, so that
-//! a thousand files cost one write and one message.
+//! Snippets: programs that run with their own inputs and limits instead of a problem.
+//!
+//! A snippet is stored and transferred as the only file of a submission, so that a thousand files
+//! need only one write and one message.
 
 mod checks;
 mod files;
@@ -15,25 +17,25 @@ pub use self::files::{File, MOST_FILE_BYTES, check_path, plain_path};
 use crate::submissions::SourceFile;
 use crate::verdicts::Verdict;
 
-/// All outputs of one snippet together. In base64 they still fit into one message of RabbitMQ.
+/// The maximum total output of one snippet. In base64 it still fits into one RabbitMQ message.
 pub const MOST_OUTPUT_BYTES: u64 = 8 << 20;
 
-/// What is known of a snippet without reading it.
+/// The properties of a snippet that are available without unpacking it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Head {
-    /// Its memory limit, if it names one.
+    /// The memory limit, if the snippet sets one.
     pub memory_bytes: Option<u64>,
-    /// Whether somebody waits in front of a screen.
+    /// Whether a user is waiting for the result interactively.
     pub awaited: bool,
-    /// Whether an output is expected.
+    /// Whether the snippet has an expected output.
     pub expects: bool,
-    /// Whether its inputs came as a list, so that results are shown as one.
+    /// Whether the inputs were given as a list, in which case the results are returned as a list.
     pub lists_inputs: bool,
 }
 
 impl Head {
-    /// The code of a verdict; `OK` for a program that ended well where no output was expected.
+    /// Returns the code of a verdict, or `OK` for a successful run without an expected output.
     #[must_use]
     pub fn outcome(self, verdict: Verdict) -> &'static str {
         if verdict == Verdict::Ac && !self.expects {
@@ -48,32 +50,33 @@ impl Head {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Snippet {
-    /// Its sources, and what lies beside them.
+    /// The source files and additional files.
     pub files: Vec<File>,
-    /// A zip archive of further files, or nothing. They are sources if none of `files` is one.
+    /// A zip archive of more files, or empty. They are sources if none of `files` is a source.
     #[serde(skip)]
     pub archive: Vec<u8>,
-    /// It is compiled once, and run on each.
+    /// The inputs. The program is compiled once and run on each.
     pub inputs: Vec<Input>,
-    /// Whether they came as a list.
+    /// Whether the inputs were given as a list.
     pub lists_inputs: bool,
-    /// How often each run is repeated, for the mean of its times.
+    /// How often each run is repeated to average its times.
     pub repeats: u32,
     /// Arguments of the program.
     pub args: Vec<String>,
     /// Further arguments of the compiler.
     pub compiler_options: Vec<String>,
-    /// Arguments of its interpreter or virtual machine, before all others. No client chooses them.
+    /// Arguments of the interpreter or virtual machine, which precede all others. Clients cannot
+    /// set them.
     pub runtime_options: Vec<String>,
     /// The limits of each run.
     pub limits: Limits,
-    /// Whether standard error goes into standard output.
+    /// Whether standard error is redirected to standard output.
     pub joins_errors: bool,
-    /// Whether a script with a mistake of syntax is a compile error, and not one at run time.
+    /// Whether a syntax error in a script is a compile error instead of a run-time error.
     pub checks_syntax: bool,
-    /// Files to be taken out of the working directory afterwards.
+    /// Files to fetch from the working directory after the run.
     pub fetch: Vec<String>,
-    /// What its interface has to say back to the client.
+    /// Data that the receiving API needs for its response to the client.
     pub notes: serde_json::Map<String, serde_json::Value>,
 }
 
@@ -83,7 +86,7 @@ pub struct Input {
     /// Standard input.
     #[serde(skip)]
     pub stdin: Vec<u8>,
-    /// What the program should print, if anything is expected.
+    /// The expected output, if any.
     pub expected: Option<Vec<u8>>,
 }
 
@@ -93,17 +96,17 @@ pub struct Input {
 pub struct Limits {
     /// CPU time.
     pub cpu: Duration,
-    /// CPU time beyond that before the program is stopped.
+    /// Additional CPU time before the program is stopped.
     pub grace: Duration,
-    /// Time by the clock; it may sleep for so long.
+    /// Wall-clock time. The program may sleep for all of it.
     pub wall: Duration,
-    /// Resident memory; `None` for what its pool gives.
+    /// Resident memory, or `None` for the pool's default.
     pub memory_bytes: Option<u64>,
-    /// Standard output, and what is kept of standard error.
+    /// The maximum size of standard output, and of the stored part of standard error.
     pub output_bytes: u64,
-    /// Any file that it writes.
+    /// The maximum size of any file that the program writes.
     pub file_bytes: u64,
-    /// Processes and threads, unless its language needs more.
+    /// The maximum number of processes and threads, unless the language needs more.
     pub processes: u32,
     /// CPU time of the compiler.
     pub compile: Duration,
@@ -125,7 +128,7 @@ impl Default for Limits {
 }
 
 impl Snippet {
-    /// What its submission says of it.
+    /// Returns the properties that are stored in its submission.
     #[must_use]
     pub fn head(&self, awaited: bool) -> Head {
         Head {
@@ -136,7 +139,8 @@ impl Snippet {
         }
     }
 
-    /// The files of its submission: a line of JSON with the lengths of all contents and everything else, then the contents.
+    /// Packs the snippet into the single file of its submission. The first line is JSON with the
+    /// lengths of all contents and the other fields. The contents follow.
     #[must_use]
     pub fn pack(mut self) -> Vec<SourceFile> {
         let contents: Vec<_> = self.contents().map(std::mem::take).collect();
@@ -151,7 +155,7 @@ impl Snippet {
         }]
     }
 
-    /// Reads what [`Snippet::pack`] has made; `None` for anything else.
+    /// Reverses [`Snippet::pack`]. Returns `None` for any other data.
     #[must_use]
     pub fn unpack(files: &[SourceFile]) -> Option<Self> {
         let mut parts = files.first()?.content.splitn(2, |byte| *byte == b'\n');

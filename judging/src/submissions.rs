@@ -1,4 +1,4 @@
-//! What a client hands in, after validation.
+//! Validated submissions.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,20 +11,22 @@ use crate::ids::{
 pub struct SourceFile {
     /// The name that its author gave it; see [`is_file_name`].
     pub name: String,
-    /// The bytes as handed in.
+    /// The content as submitted.
     #[serde(with = "crate::bytes")]
     pub content: Vec<u8>,
 }
 
-/// Whether `name` is a bare file name: 1 to 255 bytes in any script, without directories and control
-/// characters. It may not begin with a dot, because tools read their settings from such files.
+/// Whether `name` is a bare file name: 1 to 255 bytes in any script, without directories and
+/// control characters. It may not begin with a dot, because tools read their settings from such
+/// files.
 #[must_use]
 pub fn is_file_name(name: &str) -> bool {
     let is_refused = |letter: char| letter.is_control() || matches!(letter, '/' | '\\');
     (1..=255).contains(&name.len()) && !name.starts_with('.') && !name.contains(is_refused)
 }
 
-/// How urgent a submission is: served 6:3:1, so that low never starves.
+/// The priority of a submission. High, normal and low are served in the ratio 6:3:1, so low
+/// priority never starves.
 #[derive(
     Clone,
     Copy,
@@ -41,17 +43,17 @@ pub fn is_file_name(name: &str) -> bool {
 )]
 #[serde(rename_all = "lowercase")]
 pub enum Priority {
-    /// Rejudges and background work; the first to be shed.
+    /// Rejudges and background work. These are the first to be rejected under load.
     Low,
-    /// Everything unless said otherwise.
+    /// The default priority.
     #[default]
     Normal,
-    /// Contest submissions; never shed.
+    /// Contest submissions. These are never rejected by load shedding.
     High,
 }
 
 impl Priority {
-    /// That of a submission that names none: contests come first.
+    /// Returns the default priority, which is high for contest submissions.
     #[must_use]
     pub fn usual(in_contest: bool) -> Self {
         if in_contest { Self::High } else { Self::Normal }
@@ -78,46 +80,49 @@ pub struct Submission {
     pub problem: ProblemId,
     /// The language it is written in.
     pub language: LanguageId,
-    /// Main file or main class where the language needs one named; else found by rule.
+    /// The main file or main class, if the language needs one. If it is absent, it is detected
+    /// automatically.
     pub entry_point: Option<String>,
     /// One to 64 files.
     pub files: Vec<SourceFile>,
-    /// Whose quota it counts against.
+    /// The tenant whose quota it counts against.
     pub tenant: TenantId,
-    /// Who submitted it.
+    /// The user who submitted it.
     pub user: UserId,
     /// The contest it belongs to, if any; then `team` is set too.
     pub contest: Option<ContestId>,
     /// The team that submitted it.
     pub team: Option<TeamId>,
-    /// How urgent it is.
+    /// The scheduling priority.
     pub priority: Priority,
     /// When it was received; orders submissions within a contest.
     pub received_at: Timestamp,
-    /// What the client chose to make a repeated request harmless; unique within `tenant`.
+    /// A key chosen by the client so that a request can be retried safely. It is unique within
+    /// `tenant`.
     #[serde(default)]
     pub idempotency_key: Option<String>,
-    /// What few submissions have.
+    /// Rarely used fields.
     #[serde(default, skip_serializing_if = "Extras::is_empty")]
     pub extras: Extras,
 }
 
-/// What few submissions have; some kilobytes at most.
+/// The rarely used fields of a submission. They take a few kilobytes at most.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extras {
-    /// Set for a run: its problem is empty then, and its one file is a packed [`crate::snippets::Snippet`].
+    /// Set for a snippet. Its problem is then empty, and its only file is a packed
+    /// [`crate::snippets::Snippet`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snippet: Option<crate::snippets::Head>,
-    /// Whom its request wants to be told.
+    /// The webhook that the request asked to notify.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<Box<crate::webhooks::Webhook>>,
-    /// The dialect of its language that was asked for by name, such as `c++17`.
+    /// The language dialect that the request named, such as `c++17`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dialect: Option<String>,
 }
 
 impl Extras {
-    /// Whether there is nothing.
+    /// Returns whether no field is set.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.snippet.is_none() && self.webhook.is_none() && self.dialect.is_none()
@@ -125,19 +130,20 @@ impl Extras {
 }
 
 impl Submission {
-    /// Whether it is a run, which has its own input instead of a problem.
+    /// Returns whether it is a snippet, which has its own input instead of a problem.
     #[must_use]
     pub fn is_snippet(&self) -> bool {
         self.extras.snippet.is_some()
     }
 
-    /// Whether somebody waits for it in front of a screen.
+    /// Returns whether a user is waiting for the result interactively.
     #[must_use]
     pub fn is_awaited(&self) -> bool {
         self.extras.snippet.is_some_and(|head| head.awaited)
     }
 
-    /// The memory that it asks for in particular, by itself or by its problem's package; this chooses its pool.
+    /// Returns the memory limit that the snippet or the problem package sets explicitly. It
+    /// determines the pool.
     #[must_use]
     pub fn memory_asked(&self, package: Option<&crate::packages::ProblemPackage>) -> Option<u64> {
         match self.extras.snippet {
@@ -147,7 +153,7 @@ impl Submission {
     }
 }
 
-/// How names of users and tenants are spelled.
+/// Describes the valid names of users and tenants.
 pub const NAME_RULE: &str = "1 to 64 letters, digits, '.', '_', '-', '@' or ':'";
 
 /// Whether a name follows [`NAME_RULE`].

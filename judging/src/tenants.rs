@@ -1,7 +1,8 @@
-//! How submissions name the tenant that they belong to.
+//! How a submission records its tenant.
 //!
-//! **Invariant**: a tenant is stored as its name and a slash, which no name has. Without accounts clients choose the text in that place
-//! themselves; such a submission belongs to no tenant, whatever it says, and no clock is needed to tell.
+//! **Invariant**: A tenant is stored as its name followed by a slash, which no name contains.
+//! Without accounts, clients choose the text of that field themselves. Such a submission belongs to
+//! no tenant whatever the text is, and the two cases can be distinguished without a timestamp.
 
 use crate::ids::{TenantId, UserId};
 use crate::submissions::Submission;
@@ -10,13 +11,13 @@ use crate::submissions::Submission;
 pub const OPERATOR: &str = "operator";
 
 impl TenantId {
-    /// The tenant of this name.
+    /// Returns the id of the tenant with this name.
     #[must_use]
     pub fn named(name: &str) -> Self {
         Self(format!("{name}/"))
     }
 
-    /// The name of the tenant; `None` for what belongs to none.
+    /// Returns the name of the tenant, or `None` if the id does not refer to a tenant.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
         self.0.strip_suffix('/')

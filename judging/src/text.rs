@@ -1,21 +1,22 @@
-//! Text files as people save them: UTF-8, with a byte-order mark or without one, and UTF-16, which Windows calls "Unicode".
+//! Decodes text files in common encodings: UTF-8 with or without a byte-order mark, and UTF-16,
+//! which Windows calls "Unicode".
 
 use std::path::Path;
 use std::{fmt, fs, io};
 
-/// How the bytes of a text were to be read.
+/// The detected encoding of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
-    /// As everybody expects.
+    /// UTF-8, with or without a byte-order mark.
     Utf8,
-    /// With a byte-order mark, which is no part of the text.
+    /// UTF-16 with a byte-order mark, which is not part of the text.
     Utf16,
 }
 
-/// Bytes that are no text in an encoding that says so itself.
+/// The error for bytes that are neither UTF-8 nor UTF-16 with a byte-order mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoText {
-    /// Where the first of them is, counted from 1.
+    /// The line of the first invalid byte, starting at 1.
     pub line: usize,
 }
 
@@ -27,10 +28,10 @@ impl fmt::Display for NoText {
 
 impl std::error::Error for NoText {}
 
-/// Reads a file that people write; where it says in which encoding it is, that is heeded.
+/// Reads a text file. A byte-order mark, if present, selects the encoding.
 ///
 /// # Errors
-/// When it cannot be read, or [`NoText`] as the cause.
+/// Fails if the file cannot be read, or with [`NoText`] as the cause if it cannot be decoded.
 pub fn read(path: &Path) -> io::Result<String> {
     match decode(&fs::read(path)?) {
         Ok((text, _)) => Ok(text),
@@ -38,13 +39,14 @@ pub fn read(path: &Path) -> io::Result<String> {
     }
 }
 
-/// Bytes without the mark that editors on Windows put before UTF-8; JSON knows none.
+/// Removes the UTF-8 byte-order mark that Windows editors add. JSON does not allow one.
 #[must_use]
 pub fn without_mark(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }
 
-/// A source as compilers read it: many take a byte-order mark for a part of the program, and none reads UTF-16.
+/// Converts a source with a byte-order mark to plain UTF-8. Many compilers treat the mark as part
+/// of the program, and none reads UTF-16.
 #[must_use]
 pub fn for_compilers(source: Vec<u8>) -> Vec<u8> {
     let has_mark = [&b"\xef\xbb\xbf"[..], b"\xff\xfe", b"\xfe\xff"]
@@ -56,15 +58,15 @@ pub fn for_compilers(source: Vec<u8>) -> Vec<u8> {
     }
 }
 
-/// Reads a text and says how; a byte-order mark is left out.
+/// Decodes a text, removes its byte-order mark, and also returns the detected encoding.
 ///
 /// # Errors
-/// [`NoText`] for what is in another encoding.
+/// [`NoText`] if the text is in another encoding.
 pub fn decode(bytes: &[u8]) -> Result<(String, Encoding), NoText> {
     let units = |order: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes[2..].as_chunks();
         let units: Vec<u16> = pairs.iter().map(|pair| order(*pair)).collect();
-        // Half a character at the end is as wrong as a lone surrogate.
+        // An odd trailing byte is invalid, like a lone surrogate.
         let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
         text.map(|text| (text, Encoding::Utf16))
             .ok_or(NoText { line: 1 })

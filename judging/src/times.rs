@@ -1,4 +1,5 @@
-//! Times as the ICPC Contest API writes them: TIME (ISO 8601) and RELTIME (`h:mm:ss`). No clock is read here.
+//! Times as the ICPC Contest API writes them: TIME (ISO 8601) and RELTIME (`h:mm:ss`). No clock is
+//! read here.
 
 use std::time::Duration;
 
@@ -6,7 +7,7 @@ use crate::ids::Timestamp;
 
 const DAY_MS: i64 = 86_400_000;
 
-/// Writes a moment as TIME in UTC with milliseconds: `2026-11-20T08:52:00.000Z`.
+/// Formats a timestamp as TIME in UTC with milliseconds: `2026-11-20T08:52:00.000Z`.
 #[must_use]
 pub fn format_time(at: Timestamp) -> String {
     let (days, ms) = (at.0.div_euclid(DAY_MS), at.0.rem_euclid(DAY_MS));
@@ -18,7 +19,8 @@ pub fn format_time(at: Timestamp) -> String {
     )
 }
 
-/// Reads TIME: `yyyy-mm-ddThh:mm[:ss[.uuu]](Z|[+-]hh[[:]mm])`. The zone is required; a space may stand for the `T`.
+/// Parses TIME: `yyyy-mm-ddThh:mm[:ss[.uuu]](Z|[+-]hh[[:]mm])`. The zone is required. A space may
+/// replace the `T`.
 #[must_use]
 pub fn parse_time(text: &str) -> Option<Timestamp> {
     let (date, time) = text.split_once(['T', 't', ' '])?;
@@ -43,7 +45,7 @@ pub fn parse_time(text: &str) -> Option<Timestamp> {
     Some(Timestamp(days * DAY_MS + ms - offset))
 }
 
-/// Writes a length of time as RELTIME with milliseconds: `5:00:00.000`.
+/// Formats a duration as RELTIME with milliseconds: `5:00:00.000`.
 #[must_use]
 pub fn format_reltime(length: Duration) -> String {
     let seconds = length.as_secs();
@@ -113,7 +115,8 @@ fn digits(text: &str, count: usize) -> Option<i64> {
     valid.then(|| text.parse().ok()).flatten()
 }
 
-/// Days since 1970-01-01 of a date of the proleptic Gregorian calendar, counted in years that begin in March.
+/// Days since 1970-01-01 of a date of the proleptic Gregorian calendar, counted in years that begin
+/// in March.
 fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let era = year.div_euclid(400);

@@ -1,4 +1,5 @@
-//! Units a person writes in a configuration: `250ms`, `30s`, `7d`; `256KiB`, `1MiB`, plain bytes.
+//! Durations and sizes in configuration files, such as `250ms`, `30s`, `7d`, `256KiB`, `1MiB` or a
+//! plain number of bytes.
 
 use std::fmt;
 use std::time::Duration;
@@ -28,12 +29,12 @@ const SIZE_UNITS: [(&str, u64); 7] = [
 pub struct Span(pub Duration);
 
 impl Span {
-    /// So many milliseconds.
+    /// Creates a duration from milliseconds.
     pub const fn millis(millis: u64) -> Self {
         Self(Duration::from_millis(millis))
     }
 
-    /// So many seconds.
+    /// Creates a duration from seconds.
     pub const fn secs(secs: u64) -> Self {
         Self(Duration::from_secs(secs))
     }
@@ -56,7 +57,7 @@ impl fmt::Display for Span {
 pub struct Size(pub u64);
 
 impl Size {
-    /// As a length in memory.
+    /// Returns the size as a `usize`, saturating on overflow.
     pub fn bytes(self) -> usize {
         usize::try_from(self.0).unwrap_or(usize::MAX)
     }
@@ -74,7 +75,7 @@ impl fmt::Display for Size {
     }
 }
 
-/// Reads `250ms`; a duration without a unit is refused, since nobody agrees on the default.
+/// Parses a duration such as `250ms`. The unit is required, because there is no obvious default.
 pub fn parse_span(text: &str) -> Result<Span, String> {
     let hint = || format!("expected a duration such as 250ms, 30s, 5m, 12h or 7d, found {text:?}");
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();

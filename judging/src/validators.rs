@@ -1,5 +1,5 @@
-//! The contract with a custom output validator (legacy and 2025-09, "Output validator"): how it is called, what its exit
-//! code means, what it may leave behind.
+//! The protocol of a custom output validator (legacy and 2025-09, "Output validator"): its
+//! arguments, exit codes and feedback files.
 
 mod scores;
 
@@ -18,16 +18,16 @@ pub const REJECT_CODE: i32 = 43;
 pub struct FeedbackFile {
     /// Its name.
     pub name: &'static str,
-    /// Bytes kept of it.
+    /// The maximum number of bytes that are kept.
     pub cap_bytes: u64,
 }
 
-/// Shown to judges; never to contestants.
+/// The message for judges, which contestants never see.
 pub const JUDGE_MESSAGE: FeedbackFile = FeedbackFile {
     name: "judgemessage.txt",
     cap_bytes: 64 << 10,
 };
-/// Shown to the team.
+/// The message for the team.
 pub const TEAM_MESSAGE: FeedbackFile = FeedbackFile {
     name: "teammessage.txt",
     cap_bytes: 8 << 10,
@@ -37,17 +37,19 @@ pub const SCORE: FeedbackFile = FeedbackFile {
     name: "score.txt",
     cap_bytes: 1 << 10,
 };
-/// The part of the testcase's largest score: one number from 0 to 1 (2025-09).
+/// The fraction of the testcase's maximum score: one number from 0 to 1 (2025-09).
 pub const SCORE_MULTIPLIER: FeedbackFile = FeedbackFile {
     name: "score_multiplier.txt",
     cap_bytes: 1 << 10,
 };
-/// Where the first difference is, as the validator of problemtools and DOMjudge writes it; for staff.
+/// The position of the first difference, as written by the validator of problemtools and DOMjudge.
+/// Only staff see it.
 pub const DIFF_POSITION: FeedbackFile = FeedbackFile {
     name: "diffposition.txt",
     cap_bytes: 1 << 10,
 };
-/// The input of the next pass of a multi-pass problem. As large as a validator may write.
+/// The input of the next pass of a multi-pass problem. It is limited only by the validator's output
+/// limit.
 pub const NEXT_PASS: &str = "nextpass.in";
 
 const fn image(name: &'static str) -> FeedbackFile {
@@ -57,7 +59,7 @@ const fn image(name: &'static str) -> FeedbackFile {
     }
 }
 
-/// Pictures for judges and for the team (2025-09, "Reporting additional feedback").
+/// Images for judges and for the team (2025-09, "Reporting additional feedback").
 pub const IMAGES: [FeedbackFile; 8] = [
     image("judgeimage.png"),
     image("judgeimage.jpg"),
@@ -68,7 +70,7 @@ pub const IMAGES: [FeedbackFile; 8] = [
     image("teamimage.jpeg"),
     image("teamimage.svg"),
 ];
-/// All feedback files that mean something, but [`NEXT_PASS`].
+/// All recognised feedback files except [`NEXT_PASS`].
 pub const FEEDBACK_FILES: [FeedbackFile; 13] = {
     let [a, b, c, d, e, f, g, h] = IMAGES;
     [
@@ -88,14 +90,14 @@ pub const FEEDBACK_FILES: [FeedbackFile; 13] = {
     ]
 };
 
-/// What a validator decided.
+/// The decision of a validator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// The output is right.
     Accept,
-    /// It is not: WA.
+    /// The output is wrong (WA).
     Reject,
-    /// The validator did not do its work: JE, with the reason for staff.
+    /// The validator failed (JE). The reason is for staff.
     JudgeError(String),
 }
 
@@ -110,19 +112,19 @@ pub fn arguments(input: &str, answer: &str, feedback_dir: &str, flags: &[String]
         .collect()
 }
 
-/// What the end of a run of the validator `name` means: 42 accepts, 43 rejects, and everything else, 0 and signals and
-/// exhausted limits included, is a judge error.
+/// Interprets the exit status of the validator `name`. Code 42 accepts and 43 rejects. Everything
+/// else is a judge error, including code 0, signals and exceeded limits.
 #[must_use]
 pub fn decide(name: &str, evidence: &Evidence) -> Decision {
     decide_as(&format!("output validator {name}"), evidence)
 }
 
-/// The same for a program called `who`: `static validator check.py`, `output validator compare.cpp`.
+/// Like [`decide`], but messages call the program `who`, such as `static validator check.py`.
 #[must_use]
 pub fn decide_as(who: &str, evidence: &Evidence) -> Decision {
     let reason = match (evidence.stop, evidence.exit) {
-        _ if evidence.oom_kills > 0 => "used up its memory".to_owned(),
-        (Some(Stop::CpuLimit | Stop::WallLimit), _) => "used up its time".to_owned(),
+        _ if evidence.oom_kills > 0 => "exceeded its memory limit".to_owned(),
+        (Some(Stop::CpuLimit | Stop::WallLimit), _) => "exceeded its time limit".to_owned(),
         (Some(Stop::Idle), _) => "hung without using the CPU".to_owned(),
         (Some(Stop::OutputLimit), _) => "wrote too much output".to_owned(),
         (None, Exit::Code(ACCEPT_CODE)) => return Decision::Accept,
@@ -133,19 +135,20 @@ pub fn decide_as(who: &str, evidence: &Evidence) -> Decision {
     Decision::JudgeError(format!("the {who} {reason}"))
 }
 
-/// What follows a pass over a testcase (2025-09, "Multi-pass validation").
+/// The next step after one pass over a testcase (2025-09, "Multi-pass validation").
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AfterPass {
-    /// It was the last one.
+    /// That was the last pass.
     Done,
     /// Another pass with the new input.
     Again,
-    /// The validator did what it must not: a judge error.
+    /// The validator violated the protocol, which is a judge error.
     Fault(String),
 }
 
-/// What follows pass `number` (1 for the first) of `most`, when the validator left `nextpass.in` or not. Only acceptance goes
-/// with another pass. A problem that is not multi-pass has no use for the file, whatever is in it.
+/// Returns the next step after pass `number` (starting at 1) of at most `most`. `next_pass` says
+/// whether the validator wrote `nextpass.in`, which is allowed only if it accepted. The file is
+/// ignored if the problem is not multi-pass.
 #[must_use]
 pub fn after_pass(
     decision: &Decision,
@@ -159,16 +162,17 @@ pub fn after_pass(
     match decision {
         Decision::JudgeError(_) => AfterPass::Done,
         Decision::Reject => AfterPass::Fault(format!(
-            "rejected the output and wrote {NEXT_PASS}, which only goes with acceptance"
+            "rejected the output and wrote {NEXT_PASS}, which is only allowed when accepting"
         )),
         Decision::Accept if number >= most => AfterPass::Fault(format!(
-            "asked for another pass after {number}, the largest number of passes (validation_passes)"
+            "asked for another pass after {number}, the maximum number of passes (validation_passes)"
         )),
         Decision::Accept => AfterPass::Again,
     }
 }
 
-/// Joins what several validators decided: all must accept; a judge error is stronger than a rejection.
+/// Combines the decisions of several validators. All must accept, and a judge error takes
+/// precedence over a rejection.
 #[must_use]
 pub fn join(decisions: impl IntoIterator<Item = Decision>) -> Decision {
     let mut joined = Decision::Accept;
@@ -226,19 +230,19 @@ mod tests {
             Exit::Code(42),
             None,
             1,
-            "the output validator check used up its memory",
+            "the output validator check exceeded its memory limit",
         );
         check(
             Exit::Signal(9),
             Some(Stop::CpuLimit),
             0,
-            "the output validator check used up its time",
+            "the output validator check exceeded its time limit",
         );
         check(
             Exit::Code(43),
             Some(Stop::WallLimit),
             0,
-            "the output validator check used up its time",
+            "the output validator check exceeded its time limit",
         );
     }
 

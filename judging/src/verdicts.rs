@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What a run or a judgement ends in.
+/// The result of a run or a judgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Verdict {
@@ -22,7 +22,7 @@ pub enum Verdict {
     Rte,
     /// Compile error.
     Ce,
-    /// Judge error: ours, never the contestant's.
+    /// Judge error. It is never the contestant's fault.
     Je,
 }
 
@@ -42,7 +42,8 @@ impl Verdict {
         }
     }
 
-    /// Whether an earlier submission with this verdict costs penalty time (CCS Requirements, "Scoring Data Generation").
+    /// Whether an earlier submission with this verdict costs penalty time (CCS Requirements,
+    /// "Scoring Data Generation").
     #[must_use]
     pub fn is_penalised(self) -> bool {
         !matches!(self, Self::Ac | Self::Ce | Self::Je)

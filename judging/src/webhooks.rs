@@ -1,40 +1,40 @@
-//! Whom to tell of a submission, and what.
+//! The settings of webhooks, which notify a receiver about submissions.
 
 use serde::{Deserialize, Serialize};
 
-/// What a receiver can be told of, in the order in which it happens.
+/// The events that a webhook can subscribe to, in the order in which they occur.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Stage {
-    /// It is on disk.
+    /// The submission has been stored durably.
     Accepted,
-    /// It has its verdict or outcome.
+    /// The submission has its verdict or outcome.
     Finished,
 }
 
-/// What a receiver is sent.
+/// The payload format of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Form {
-    /// An event with what the submission's owner sees.
+    /// An event with the fields that the submission's owner can see.
     Owner,
-    /// An event with what staff see.
+    /// An event with the fields that staff can see.
     Staff,
-    /// A callback of Judge0.
+    /// A Judge0 callback.
     Judge0,
 }
 
-/// A receiver, as it is stored.
+/// The stored settings of a webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
-    /// Where it is.
+    /// The URL of the receiver.
     pub url: String,
-    /// What it is told of.
+    /// The events to deliver.
     pub events: Vec<Stage>,
-    /// The fields that it wants; all if there are none.
+    /// The fields to include. Empty means all.
     pub fields: Vec<String>,
-    /// What it is sent.
+    /// The payload format.
     pub form: Form,
-    /// Its signing secret, encrypted; `None` for that of the tenant.
+    /// The encrypted signing secret, or `None` to use the tenant's secret.
     pub sealed: Option<String>,
 }

@@ -1,7 +1,8 @@
-//! YAML files as maps of loosely typed values: what people write by hand is read generously.
+//! Parses handwritten YAML files leniently into maps of loosely typed values.
 //!
-//! **Invariant:** text stays as it was typed. YAML takes `0012`, `1.10`, `No` and `0x3f` for numbers and booleans; here these are numbers
-//! and booleans only to who asks for one (`number`, `whole`, `flag`).
+//! **Invariant:** Text keeps its original spelling. YAML treats `0012`, `1.10`, `No` and `0x3f` as
+//! numbers and booleans. Here they are converted only when the caller asks for that type (`number`,
+//! `whole`, `flag`).
 
 use std::fmt;
 
@@ -9,10 +10,11 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 use serde_saphyr::Spanned;
 
-/// Reads a YAML document whose top level is a map; an empty document is an empty map. Of a key given twice the last one counts.
+/// Parses a YAML document whose top level is a map. An empty document is an empty map. For
+/// duplicate keys, the last value wins.
 ///
 /// # Errors
-/// Where and why the text is no YAML, or no map.
+/// Returns the position and cause if the text is not valid YAML or not a map.
 pub(crate) fn parse(text: &str) -> Result<Map<String, Value>, String> {
     parse_with(text, options())
 }
@@ -36,16 +38,16 @@ fn parse_with(text: &str, options: serde_saphyr::Options) -> Result<Map<String, 
     map(as_typed(node, text))
 }
 
-/// The same with every value of the type that YAML takes it for.
+/// Like `parse`, but every value has the type that YAML assigns to it.
 pub(crate) fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
     let value = serde_saphyr::from_str_with_options(text, options());
     map(value.map_err(|error| error.to_string())?)
 }
 
-/// Reads a YAML document that is a list of maps.
+/// Parses a YAML document that is a list of maps.
 ///
 /// # Errors
-/// That it is none, and where; the text is not quoted.
+/// Fails if the text is not valid YAML or not a list of maps. The message does not quote the text.
 pub fn parse_list(text: &str) -> Result<Vec<Map<String, Value>>, String> {
     let node = serde_saphyr::from_str_with_options(text, options()).map_err(|error| {
         let line = error.location().map_or(1, |at| at.line());
@@ -62,7 +64,7 @@ fn map(value: Value) -> Result<Map<String, Value>, String> {
     }
 }
 
-/// A value of the type that YAML takes it for; the places of those inside are known.
+/// A value with its YAML type. Nested values carry their source positions.
 enum Node {
     Null,
     Flag(bool),
@@ -72,13 +74,14 @@ enum Node {
     Map(Vec<(String, Spanned<Self>)>),
 }
 
-/// A node as a value: what does not print as it was typed becomes text.
+/// Converts a node to a value. A scalar that would print differently from its source text becomes a
+/// string.
 fn as_typed(node: Spanned<Node>, source: &str) -> Value {
     let place = node.defined.span();
     let spelled = || {
         let begin = usize::try_from(place.byte_offset()?).ok()?;
         let end = begin.checked_add(usize::try_from(place.byte_len()?).ok()?)?;
-        // What has a tag says itself what it is.
+        // A value with an explicit tag keeps its type.
         let text = source.get(begin..end)?.trim();
         (!text.is_empty() && !text.starts_with('!')).then(|| text.to_owned())
     };
@@ -172,10 +175,10 @@ impl<'de> Deserialize<'de> for Node {
     }
 }
 
-/// Whether no key is given twice.
+/// Checks that there are no duplicate keys.
 ///
 /// # Errors
-/// Where one is, or why the text is no YAML.
+/// Returns the position of a duplicate key, or the reason why the text is not valid YAML.
 pub(crate) fn parse_strict(text: &str) -> Result<(), String> {
     let options = serde_saphyr::options! { with_snippet: false };
     match serde_saphyr::from_str_with_options::<Value>(text, options) {
@@ -200,7 +203,8 @@ pub(crate) fn shown(value: &Value) -> String {
     }
 }
 
-/// Words between white space, of which quotes keep some together: `-m "two words"`. `None` when a quote does not close.
+/// Splits text at white space, with quotes grouping words, as in `-m "two words"`. Returns `None`
+/// if a quote is not closed.
 pub(crate) fn quoted_words(text: &str) -> Option<Vec<String>> {
     let mut words: Vec<String> = Vec::new();
     let (mut word, mut quote): (Option<String>, Option<char>) = (None, None);
@@ -245,7 +249,7 @@ pub(crate) fn whole(value: &Value) -> Option<u64> {
     }
 }
 
-/// Yes or no, in any spelling that YAML has for them.
+/// A boolean in any spelling that YAML allows.
 pub(crate) fn flag(value: &Value) -> Option<bool> {
     match value {
         Value::Bool(flag) => Some(*flag),

@@ -1,4 +1,5 @@
-//! Packages with a fault (`testdata/bad-packages`): each is refused with a message that names the file and the rule.
+//! Tests that each invalid package in `testdata/bad-packages` is rejected with a message that names
+//! the file and the rule.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -21,7 +22,7 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "testcases-missing",
         "package_no_testcases",
-        "testcases-missing/data holds no testcase: a package needs at least one .in and .ans under data/secret",
+        "testcases-missing/data contains no testcase: a package needs at least one .in and .ans under data/secret",
     ),
     (
         "yaml-bomb",
@@ -56,12 +57,12 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "limit-huge",
         "package_invalid_value",
-        "limit-huge/problem.yaml: limits.memory must be a number above 0 and within reason, found \"1e300\"",
+        "limit-huge/problem.yaml: limits.memory must be a number above 0 and not excessively large, found \"1e300\"",
     ),
     (
         "limit-negative",
         "package_invalid_value",
-        "limit-negative/problem.yaml: limits.output must be a number above 0 and within reason, found -1",
+        "limit-negative/problem.yaml: limits.output must be a number above 0 and not excessively large, found -1",
     ),
     (
         "time-limit-words",
@@ -71,7 +72,7 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "types-conflict",
         "package_invalid_value",
-        "types-conflict/problem.yaml: type must be of kinds that go together",
+        "types-conflict/problem.yaml: type must be a valid combination",
     ),
     (
         "passes-one",
@@ -81,17 +82,17 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "validator-missing",
         "package_no_validator",
-        "validator-missing/output_validators holds no output validator although validation is custom",
+        "validator-missing/output_validators contains no output validator although validation is custom",
     ),
     (
         "validator-empty",
         "package_no_validator",
-        "validator-empty/output_validator holds no output validator",
+        "validator-empty/output_validator contains no output validator",
     ),
     (
         "interactor-missing",
         "package_no_validator",
-        "interactor-missing/output_validator holds no output validator",
+        "interactor-missing/output_validator contains no output validator",
     ),
     (
         "flag-unknown",
@@ -121,7 +122,7 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "groups-and-testcases",
         "package_rule",
-        "groups-and-testcases/data/secret: holds groups and testcases, of which it may have one kind",
+        "groups-and-testcases/data/secret: contains both groups and testcases, but may contain only one kind",
     ),
     (
         "groups-in-a-circle",
@@ -136,7 +137,7 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "group-unbounded",
         "package_rule",
-        "group-unbounded/data/secret/a: has no max_score, although that of secret is bounded",
+        "group-unbounded/data/secret/a: needs a max_score, because the max_score of secret is bounded",
     ),
     (
         "static-validator-missing",
@@ -156,7 +157,7 @@ const REFUSED: [(&str, &str, &str); 30] = [
     (
         "glob-open",
         "package_rule",
-        "glob-open/submissions/submissions.yaml: \"accepted/{echo,cat.py\" is no glob",
+        "glob-open/submissions/submissions.yaml: \"accepted/{echo,cat.py\" is not a valid glob",
     ),
 ];
 
@@ -164,7 +165,8 @@ fn bad_packages() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/bad-packages")
 }
 
-/// Refused by the loader with this code and message, and by the strict reading under the same code.
+/// Asserts that the loader rejects a package with this code and message, and that the linter
+/// reports the same code.
 #[cfg(test)]
 fn check(root: &Path, code: &str, message: &str) {
     let error = packages::load(root).unwrap_err();
@@ -191,7 +193,7 @@ fn each_is_refused_with_the_file_and_the_rule() {
     }
 }
 
-/// Nothing stands there that no test speaks of.
+/// Every package in the directory must be covered by a test.
 #[test]
 fn every_package_is_in_a_table() {
     let judged =
@@ -208,7 +210,7 @@ fn every_package_is_in_a_table() {
     }
 }
 
-/// What no repository can keep: links that lead in circles or out, devices.
+/// Tests cases that cannot be committed: link loops, links out of the package, and devices.
 #[test]
 fn links_and_devices() {
     let dir = tempfile::tempdir().unwrap();
@@ -259,8 +261,8 @@ fn links_and_devices() {
     }
 }
 
-/// What packages of `testdata/problems` deviate in on purpose, as real packages do: DOMjudge's files, names of drafts, keys of the
-/// other format, directories that promise nothing.
+/// The rules that packages in `testdata/problems` break on purpose, as real packages do: DOMjudge's
+/// files, draft names, keys of the other format, and directories without an expected verdict.
 const DIRT: [&str; 8] = [
     "deprecated",
     "format_version",
@@ -290,6 +292,6 @@ fn good_packages_deviate_only_on_purpose() {
     assert!(found.is_empty(), "{found:#?}");
     assert!(
         2 * clean > packages,
-        "{clean} of {packages} are to the letter"
+        "{clean} of {packages} conform exactly"
     );
 }

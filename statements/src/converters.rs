@@ -1,4 +1,4 @@
-//! Runs pandoc and pdftocairo within bounds of time and output.
+//! Runs pandoc and pdftocairo with limits on time and output.
 
 use std::io::{self, Read, Seek, Write};
 use std::process::{Child, Command, Stdio};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
-/// A statement takes some 40 ms; macros that call each other never end.
+/// A statement takes about 40 ms, but mutually recursive macros never finish.
 const PATIENCE: Duration = Duration::from_secs(10);
 const MOST_OUTPUT: u64 = 8 << 20;
 
@@ -16,13 +16,13 @@ pub(crate) enum ConverterError {
     Missing,
     #[error("could not be run: {0}")]
     Run(io::Error),
-    #[error("did not end in {PATIENCE:?}")]
+    #[error("timed out after {PATIENCE:?}")]
     Endless,
     #[error("failed: {0}")]
     Failed(String),
 }
 
-/// What a program makes of `input`.
+/// Runs a converter on `input` and returns its standard output.
 pub(crate) fn convert(command: &mut Command, input: &[u8]) -> Result<String, ConverterError> {
     let file = || tempfile::tempfile().map_err(ConverterError::Run);
     let mut files = [file()?, file()?, file()?];
@@ -68,7 +68,7 @@ pub(crate) fn convert(command: &mut Command, input: &[u8]) -> Result<String, Con
 
 fn wait(mut child: Child) -> Result<bool, ConverterError> {
     for (what, most) in [(Resource::Fsize, MOST_OUTPUT), (Resource::Data, 2 << 30)] {
-        // It fails where the program has ended already.
+        // This fails if the program has already exited.
         let _ = prlimit(
             Some(Pid::from_child(&child)),
             what,

@@ -1,4 +1,5 @@
-//! The directory of a statement: the texts and pictures that it may use, and what it asked for in vain.
+//! The directory of a statement. It provides the text files and images that the statement may use,
+//! and records those that are missing.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -10,13 +11,13 @@ use judging::ids::ContentHash;
 
 use crate::converters::convert;
 
-/// Real statements have 8 kB.
+/// The maximum size of a source. Real statements have about 8 kB.
 pub(crate) const MOST_SOURCE: usize = 256 << 10;
 const MOST_FILE: u64 = 32 << 20;
 const MOST_FILES: usize = 64;
 const PDF: &str = "application/pdf";
 const SVG: &str = "image/svg+xml";
-/// In the order in which they are tried for a name without an extension.
+/// The supported extensions, in the order in which they are tried for a name without one.
 const KINDS: [(&str, &str); 7] = [
     ("svg", SVG),
     ("png", "image/png"),
@@ -27,12 +28,12 @@ const KINDS: [(&str, &str); 7] = [
     ("pdf", PDF),
 ];
 
-/// A picture or a PDF that a statement links to.
+/// An image or PDF that a statement links to.
 #[derive(Debug)]
 pub struct Attachment {
     /// Its `Content-Type`.
     pub media_type: &'static str,
-    /// Where its bytes are.
+    /// The content or its location.
     pub content: Content,
 }
 
@@ -41,20 +42,20 @@ pub struct Attachment {
 pub enum Content {
     /// A file of the package.
     File(PathBuf),
-    /// The SVG that was made of one.
+    /// An SVG image converted from a PDF in the package.
     Made(String),
 }
 
 pub(crate) struct Directory<'a> {
     pub(crate) path: &'a Path,
-    /// The address below which attachments are served.
+    /// The base URL of attachments.
     pub(crate) url: &'a str,
     pub(crate) attachments: &'a mut BTreeMap<String, Attachment>,
     pub(crate) missing: Vec<String>,
 }
 
 impl Directory<'_> {
-    /// Notes in one short line why the statement is not whole.
+    /// Records one short line about content that is missing from the statement.
     pub(crate) fn misses(&mut self, what: &str) {
         let line = Vec::from_iter(what.split_whitespace()).join(" ");
         let line = line
@@ -72,7 +73,7 @@ impl Directory<'_> {
         (real.starts_with(self.path) && real.is_file()).then_some(real)
     }
 
-    /// The address of a picture. Its name may be written as in a URL.
+    /// Attaches an image and returns its URL. The name may be URL-encoded.
     pub(crate) fn picture(&mut self, name: &str) -> Option<String> {
         let decoded: String = url::form_urlencoded::parse(name.as_bytes())
             .map(|it| it.0)
@@ -106,14 +107,15 @@ impl Directory<'_> {
             .ok()
     }
 
-    /// The address of a whole statement.
+    /// Attaches the PDF version of a statement and returns its URL.
     pub(crate) fn pdf(&mut self, path: &Path) -> Option<String> {
         self.attach(path, ("pdf", PDF), kept)
             .map_err(|why| self.misses(&format!("the PDF {why}")))
             .ok()
     }
 
-    /// Named by its content, so that all gateways agree.
+    /// Attaches a file under a name derived from its content, so that all gateways use the same
+    /// name.
     fn attach(
         &mut self,
         path: &Path,
@@ -126,7 +128,7 @@ impl Directory<'_> {
         if !self.attachments.contains_key(&name) {
             if bytes.len() as u64 > MOST_FILE || self.attachments.len() >= MOST_FILES {
                 return Err(format!(
-                    "is beyond {MOST_FILES} files of {} MiB",
+                    "exceeds the limit of {MOST_FILES} files of {} MiB each",
                     MOST_FILE >> 20
                 ));
             }
@@ -161,7 +163,7 @@ pub(crate) fn beginning(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// A source as people save it; what is no Unicode is taken for Latin-1.
+/// Reads a source file. Text that is not UTF-8 or UTF-16 is decoded as Latin-1.
 pub(crate) fn text(path: &Path) -> io::Result<String> {
     let bytes = beginning(path, MOST_SOURCE as u64 + 1)?;
     if bytes.len() > MOST_SOURCE {

@@ -1,5 +1,5 @@
-//! Numbers the figures of a TeX source and resolves references to them. pandoc shows no numbers, and loses captions where a figure has
-//! several pictures.
+//! Numbers the figures of a TeX source and resolves references to them. pandoc shows no numbers,
+//! and loses captions where a figure has several pictures.
 
 use std::collections::HashMap;
 
@@ -9,16 +9,17 @@ use crate::patterns::in_tex;
 
 #[derive(Default)]
 struct Numbering {
-    /// Of the open environments, whether each is a part of a figure.
+    /// For each open environment, whether it is a subfigure.
     open: Vec<bool>,
     figures: u32,
     parts: u8,
-    /// What the last caption was given.
+    /// The number of the last caption.
     last: String,
     labels: HashMap<String, String>,
 }
 
-/// `source` with the environments and captions of `macros.tex`; `word` stands before a number.
+/// Rewrites `source` to use the environments and captions of `macros.tex`. `word` precedes each
+/// figure number.
 pub(crate) fn number(source: &str, word: &str) -> String {
     let mut state = Numbering::default();
     let commands = in_tex!(

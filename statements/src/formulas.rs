@@ -1,4 +1,5 @@
-//! The formulas of clean HTML as MathML; one that cannot be converted stays as code.
+//! Converts the formulas in sanitised HTML to MathML. A formula that cannot be converted is shown
+//! as code.
 
 use math_core::{LatexToMathML, MathCoreConfig, MathDisplay};
 use regex_lite::Captures;
@@ -7,7 +8,8 @@ use crate::directory::Directory;
 use crate::html::unescape;
 use crate::patterns::pattern;
 
-/// With [`STACK`] it bounds the recursion of the converter: an overflow would end the process.
+/// The maximum length of a formula. With [`STACK`], it prevents a stack overflow in the converter,
+/// which would abort the process.
 const LONGEST: usize = 2000;
 pub(crate) const STACK: usize = 256 << 20;
 
@@ -30,7 +32,7 @@ const MACROS: [(&str, &str); 13] = [
     ("nicefrac", "{#1}/{#2}"),
     ("allowbreak", "{}"),
 ];
-/// What is replaced in the text, because macros cannot say it.
+/// Plain text replacements for constructs that macros cannot express.
 const SPELLINGS: [(&str, &str); 15] = [
     ("&=&", "&="),
     ("{eqnarray", "{align"),

@@ -1,4 +1,5 @@
-//! From what a converter wrote to what is served: cleaned, with formulas and pictures, headings from `<h2>` down, classes for styles.
+//! Post-processes a converter's HTML. It sanitises the HTML, converts formulas, resolves images,
+//! starts headings at `<h2>` and replaces inline styles with classes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +9,7 @@ use crate::directory::Directory;
 use crate::formulas;
 use crate::patterns::pattern;
 
-/// Others could borrow the looks of the page around the statement.
+/// The allowed classes. Others could imitate the styles of the surrounding web UI.
 const CLASSES: [&str; 12] = [
     "math",
     "inline",
@@ -23,20 +24,20 @@ const CLASSES: [&str; 12] = [
     "sidefigure",
     "figurecaption",
 ];
-/// Before each id, for the same reason.
+/// The prefix of every id, so that ids cannot collide with those of the web UI.
 const PREFIX: &str = "statement-";
 
 type Attributes = BTreeMap<String, String>;
 
 pub(crate) fn finish(html: &str, directory: &mut Directory<'_>) -> String {
-    // pandoc embeds pictures that are PDF.
+    // pandoc uses `<embed>` for PDF images.
     let html = formulas::convert(&clean(&html.replace("<embed ", "<img ")), directory);
     let levels: BTreeSet<&str> = pattern!("<h[1-6]")
         .find_iter(&html)
         .map(|it| &it.as_str()[1..])
         .collect();
     let mut divisions = Vec::new();
-    // Clean HTML has `<` only where a tag begins, and every value in double quotes.
+    // In sanitised HTML, `<` only starts tags, and every attribute value is in double quotes.
     let tags = pattern!(r#"<(/?)(\w+)((?:\s+[\w-]+="[^"]*")*)\s*(/?)>"#);
     let rewritten = tags.replace_all(&html, |tag: &Captures<'_>| {
         let pairs = pattern!(r#"([\w-]+)="([^"]*)""#).captures_iter(&tag[3]);
@@ -103,7 +104,8 @@ fn picture(attributes: &mut Attributes, directory: &mut Directory<'_>) -> Option
     Some(())
 }
 
-/// Says what matters of a `style` in ways that a strict Content-Security-Policy lets through.
+/// Converts the relevant parts of a `style` into attributes and classes that a strict
+/// Content-Security-Policy allows.
 fn restyle(element: &str, attributes: &mut Attributes) {
     let style = attributes.remove("style").unwrap_or_default();
     let mut classes = Vec::from_iter(attributes.remove("class"));
@@ -130,7 +132,7 @@ fn restyle(element: &str, attributes: &mut Attributes) {
     }
 }
 
-/// A length of CSS in pixels or per cent.
+/// Converts a CSS length to pixels or a percentage.
 fn extent(length: &str) -> Option<String> {
     let units = [
         ("%", 1.0, "%"),
@@ -148,7 +150,7 @@ fn extent(length: &str) -> Option<String> {
     })
 }
 
-/// Undoes what the cleaner escapes.
+/// Reverses the sanitiser's escaping.
 pub(crate) fn unescape(text: &str) -> String {
     let entities = [
         ("&lt;", "<"),

@@ -1,7 +1,8 @@
-//! Problem statements as clean HTML with MathML, which a page shows without a script, and their samples.
+//! Converts problem statements to sanitised HTML with MathML, which browsers display without
+//! scripts, and collects their samples.
 //!
-//! **Invariants**: nothing is read outside of a statement's directory and the samples; the HTML has no script, no `style` and no foreign
-//! picture; what could not be converted is named.
+//! **Invariants**: Only the statement's directory and the samples are read. The HTML contains no
+//! scripts, no `style` and no external images. Everything that could not be converted is reported.
 
 #![forbid(unsafe_code)]
 

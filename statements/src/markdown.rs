@@ -1,4 +1,4 @@
-//! Markdown to HTML, with formulas left as they are. HTML in it is text.
+//! Converts Markdown to HTML and leaves formulas unchanged. Embedded HTML is treated as text.
 
 use pulldown_cmark::{CowStr, Event, Options, Parser, Tag, TagEnd};
 use regex_lite::Captures;
@@ -38,14 +38,15 @@ fn raw(html: CowStr<'_>) -> Event<'_> {
     }
 }
 
-/// Outside of code: drops comments, which may tell the solution, and makes `$ x $` the formula that authors mean by it.
+/// Outside code, removes comments, which may reveal the solution, and trims `$ x $` so that it is
+/// parsed as a formula.
 fn tighten(source: &str) -> String {
     let pieces = pattern!(
         r"(?s:```.*?```|~~~.*?~~~|\$\$.*?\$\$)|`[^`\n]*`|\\\$|(?s:(<!--.*?-->))|\$((?:[^$\n]|\n[^$\n])+)\$(\d?)"
     );
     let replace = |it: &Captures<'_>| match (it.get(1), it.get(2)) {
         (Some(_), _) => String::new(),
-        // With a digit after it, these are two prices.
+        // If a digit follows, the two dollar signs belong to prices.
         (_, Some(formula)) if it[3].is_empty() && !formula.as_str().trim().is_empty() => {
             format!("${}$", formula.as_str().trim())
         }

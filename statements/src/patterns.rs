@@ -8,7 +8,8 @@ macro_rules! pattern {
     }};
 }
 
-/// A pattern for TeX that first matches, without a group, what is to be left alone: escapes, comments, verbatim text.
+/// Builds a pattern for TeX that skips escapes, comments and verbatim text by matching them first,
+/// without a capture group.
 macro_rules! in_tex {
     ($text:literal) => {
         crate::patterns::pattern!(concat!(

@@ -1,4 +1,5 @@
-//! All statements of a package, each in the best form that can be had: HTML, else its PDF, else its source.
+//! Renders each statement of a package in the best available form: HTML, otherwise its PDF,
+//! otherwise its source.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,35 +12,36 @@ use crate::patterns::pattern;
 use crate::samples::{self, Sample};
 use crate::{formulas, html, markdown, tex};
 
-/// What contestants read of a package.
+/// The statements, attachments and samples that contestants see.
 #[derive(Debug, Default)]
 pub struct Statements {
-    /// By the code of their language.
+    /// The statements by language code.
     pub by_language: BTreeMap<String, Rendered>,
-    /// By the last part of their addresses.
+    /// The attachments by the last segment of their URL.
     pub attachments: BTreeMap<String, Attachment>,
-    /// In judging order.
+    /// The samples in judging order.
     pub samples: Vec<Sample>,
 }
 
 /// A statement in one language.
 #[derive(Clone, Debug, Default)]
 pub struct Rendered {
-    /// Without a title.
+    /// The HTML, without a title.
     pub html: Option<String>,
-    /// The address of its PDF.
+    /// The URL of the PDF.
     pub pdf: Option<String>,
-    /// Its source without comments, where there is neither.
+    /// The source without comments, if there is neither HTML nor a PDF.
     pub text: Option<String>,
-    /// Why it is not whole.
+    /// Descriptions of the content that could not be converted.
     pub missing: Vec<String>,
 }
 
 impl Statements {
-    /// Converts them; their attachments will be served below `url`. Blocks.
+    /// Converts the statements of a package. Attachments will be served below `url`. This call
+    /// blocks.
     ///
     /// # Errors
-    /// When its thread cannot be started, or panics.
+    /// Fails if the conversion thread cannot be started or panics.
     pub fn of(package: &ProblemPackage, url: &str) -> io::Result<Self> {
         let work = || {
             let mut all = Self {
@@ -62,7 +64,7 @@ impl Statements {
         })
     }
 
-    /// What is missing in any of them, for the jury.
+    /// Returns warnings for the jury about content that is missing from any statement.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         self.by_language.iter().flat_map(|(language, one)| {
             one.missing

@@ -1,4 +1,4 @@
-//! The samples that stand in a statement (2025-09, "Samples shown in the problem statement").
+//! Collects the samples that a statement shows (2025-09, "Samples shown in the problem statement").
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -11,18 +11,19 @@ use crate::directory::beginning;
 const MOST: usize = 32;
 const LONGEST: usize = 64 << 10;
 
-/// An example: input and output, or what two programs say to each other.
+/// A sample testcase: either input and output, or the log of an interaction.
 #[derive(Clone, Debug, Serialize, utoipa::ToSchema)]
 pub struct Sample {
-    /// The testcase: `sample/1`.
+    /// The name of the testcase, such as `sample/1`.
     pub name: String,
-    /// What a program reads.
+    /// The input that the program reads.
     pub input: Option<String>,
-    /// One right output.
+    /// One correct output.
     pub output: Option<String>,
-    /// Lines that the program reads begin with `<`, those that it writes with `>`; `---` ends a pass.
+    /// The interaction log. Lines that the program reads start with `<`, and lines that it writes
+    /// start with `>`. `---` ends a pass.
     pub interaction: Option<String>,
-    /// Whether one of these was cut at 64 KiB.
+    /// Whether any of these fields was truncated at 64 KiB.
     pub truncated: bool,
 }
 
@@ -63,7 +64,7 @@ pub(crate) fn of(package: &ProblemPackage) -> Vec<Sample> {
 }
 
 fn sample(name: String, files: &BTreeMap<&str, PathBuf>, is_interactive: bool) -> Sample {
-    // There `.in` and `.ans` are what the validator knows.
+    // In an interaction, `.in` and `.ans` are the validator's secret data.
     let is_secret = is_interactive || files.contains_key(".interaction");
     let mut truncated = false;
     let mut first = |endings: &[&str]| {

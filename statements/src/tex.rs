@@ -1,4 +1,5 @@
-//! TeX to HTML by pandoc, with formulas left as they are. pandoc reads no file: what a statement includes is put in here.
+//! Converts TeX to HTML with pandoc and leaves formulas unchanged. pandoc reads no files, so this
+//! module inlines the included ones.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -11,7 +12,7 @@ use crate::directory::{self, Directory, MOST_SOURCE};
 use crate::patterns::{in_tex, pattern};
 use crate::{figures, words};
 
-/// Commands that may vanish, since they only arrange paper.
+/// Commands that only affect page layout, and can be dropped without a warning.
 const LAYOUT: &str = "bgroup egroup begingroup endgroup noindent indent vspace hspace vskip hskip vfill hfill centering raggedright raggedleft smallskip medskip bigskip newpage clearpage \
     pagebreak nopagebreak linebreak nolinebreak nobreak allowbreak samepage enlargethispage setlength addtolength itemsep parskip parindent tabcolsep relax \
     protect sloppy tiny scriptsize footnotesize small normalsize large Large LARGE huge Huge quad qquad phantom hphantom vphantom strut rule hrule \
@@ -38,7 +39,8 @@ pub(crate) fn to_html(
     let source = pattern!(r"\\constant\{([\w.]+)\}")
         .replace_all(&String::from_utf8_lossy(&source), constant)
         .into_owned();
-    // The statement's own definitions stand above ours, and what is for plasTeX is for the web.
+    // The statement's own definitions override ours. The plasTeX branch is the one meant for the
+    // web.
     let source =
         in_tex!(r"\\new(command|environment)\b").replace_all(&source, |it: &Captures<'_>| {
             it.get(1)
@@ -48,7 +50,7 @@ pub(crate) fn to_html(
         pattern!(r"(?s)\\ifplastex\b(.*?)(?:\\else\b.*?)?\\fi\b").replace_all(&source, "$1");
 
     let [input, output, interaction, figure] = words::of(language);
-    // On one line, so that pandoc's numbers of lines are the statement's.
+    // Put the macros on one line, so that pandoc's line numbers match the statement's.
     let mut whole: String = include_str!("macros.tex").lines().skip(1).collect();
     for (name, word) in [
         ("Input", input),
@@ -82,7 +84,8 @@ pub(crate) fn to_html(
     Ok(html)
 }
 
-/// Of an unknown environment only the frame is skipped.
+/// Returns whether skipped content affects only layout. For an unknown environment, pandoc skips
+/// only `\begin` and `\end`.
 fn is_layout(skipped: &str) -> bool {
     let name = skipped
         .trim_start_matches('\\')
@@ -94,7 +97,7 @@ fn is_layout(skipped: &str) -> bool {
         || pattern!(r"^\\(begin|end)\{[^}]*\}(\[[^\]]*\])?\s*$").is_match(skipped)
 }
 
-/// Puts the files that `source` names in their places, as long as there is `room`.
+/// Inlines the files that `source` includes, while they fit into `room` bytes.
 fn include(source: &str, directory: &mut Directory<'_>, room: &mut usize) -> String {
     let commands = in_tex!(
         r"\\(input|include|lstinputlisting|[vV]erbatim[iI]nput)\s*(?:\[[^\]]*\])?\{([^}]*)\}"
@@ -106,7 +109,7 @@ fn include(source: &str, directory: &mut Directory<'_>, room: &mut usize) -> Str
         let path = directory
             .find(&format!("{name}.tex"))
             .or_else(|| directory.find(name));
-        // Each file counts as a kilobyte more, which ends one that includes itself.
+        // Each file costs an extra kilobyte, which stops a file that includes itself.
         let text = path
             .and_then(|path| directory::text(&path).ok())
             .filter(|text| text.len() + 1024 <= *room);

@@ -1,6 +1,6 @@
-//! The words that TeX statements leave to their document class.
+//! Translations of the headings that TeX statements expect from their document class.
 
-/// The language; then input, output, interaction, figure.
+/// Each language code with its words for input, output, interaction and figure.
 const WORDS: [(&str, [&str; 4]); 9] = [
     ("en", ["Input", "Output", "Interaction", "Figure"]),
     ("da", ["Indlæsning", "Udskrift", "Interaktion", "Figur"]),

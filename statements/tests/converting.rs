@@ -1,4 +1,5 @@
-//! Statements through the real converters. Their HTML is left in cargo's temporary directory, under `statements/`.
+//! Converts statements with the real converters. The HTML is saved under `statements/` in cargo's
+//! temporary directory.
 #![cfg(test)]
 
 use std::fs;
@@ -12,7 +13,8 @@ fn files(directory: &str) -> impl Iterator<Item = PathBuf> {
         .map(|it| it.unwrap().path())
 }
 
-/// With all of `tests/written` beside it, and a secret in the package.
+/// Converts a statement in a package that also contains all of `tests/written` and secret test
+/// data.
 fn convert(extension: &str, source: impl AsRef<[u8]>) -> Rendered {
     let scratch = tempfile::tempdir().unwrap();
     let root = scratch.path().join("kites");
@@ -41,7 +43,7 @@ fn of(root: &Path) -> Statements {
     Statements::of(&judging::packages::load(root).unwrap(), "/files").unwrap()
 }
 
-/// What is wrong with one that should be whole.
+/// Returns the defects of a statement that should have been converted completely.
 fn faults(name: &str, made: &Rendered, parts: &str) -> Option<String> {
     let (html, kept) = (
         made.html.clone().unwrap_or_default(),

@@ -1,7 +1,10 @@
-//! A brief run of every fuzz target without a nightly toolchain: the seed corpus, mutated by a small generator. It ends with 1 when
-//! a target panics or takes longer than [`SLOW`], and keeps the input in `fuzz/failures/`.
+//! Runs every fuzz target briefly, without a nightly toolchain, on random mutations of the seed
+//! corpus.
 //!
-//!   brief [SECONDS PER TARGET] [SEED]
+//! If a target panics or takes longer than [`SLOW`], the program saves the input in
+//! `fuzz/failures/` and exits with code 1.
+//!
+//! Usage: `brief [SECONDS PER TARGET] [SEED]`
 
 use std::fs;
 use std::panic::catch_unwind;
@@ -9,11 +12,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-/// Nothing of a few kilobytes may take that long.
+/// The time limit for one input. No input of a few kilobytes should take this long.
 const SLOW: Duration = Duration::from_secs(5);
-/// Bytes of an input.
+/// The maximum size of an input.
 const MAX_BYTES: usize = 8192;
-/// What files of packages are made of.
+/// Keywords and values from package files, which mutations insert.
 const WORDS: [&str; 40] = [
     "name",
     "type",
@@ -56,7 +59,7 @@ const WORDS: [&str; 40] = [
     "<<: *a",
     "\u{feff}",
 ];
-/// The punctuation of YAML, numbers at the edges.
+/// YAML punctuation and boundary numbers, which mutations insert.
 const BITS: [&str; 20] = [
     ": ",
     "\n",
@@ -80,7 +83,7 @@ const BITS: [&str; 20] = [
     "~",
 ];
 
-/// xorshift64*: the same inputs for the same seed on every machine.
+/// An xorshift64* generator, so that a seed produces the same inputs on every machine.
 struct Random(u64);
 
 impl Random {
@@ -131,7 +134,7 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The seeds of a target, in the order of their names.
+/// Reads the seeds of a target, sorted by file name.
 fn corpus(dir: &Path) -> Vec<Vec<u8>> {
     let entries = fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
@@ -144,7 +147,7 @@ fn corpus(dir: &Path) -> Vec<Vec<u8>> {
     seeds
 }
 
-/// One of the seeds, changed in a few places.
+/// Returns a random seed with a few mutations.
 fn mutated(corpus: &[Vec<u8>], random: &mut Random) -> Vec<u8> {
     let mut input = corpus[random.below(corpus.len())].clone();
     for _ in 0..=random.below(8) {
@@ -179,7 +182,7 @@ fn insert(input: &mut Vec<u8>, at: usize, piece: &[u8]) {
     input.splice(at..at, piece.iter().copied());
 }
 
-/// Writes down an input that a target failed on.
+/// Saves an input on which a target failed.
 fn keep(here: &Path, name: &str, input: &[u8]) -> PathBuf {
     let dir = here.join("failures");
     let sum = input.iter().fold(0xcbf2_9ce4_8422_2325u64, |sum, byte| {

@@ -8,7 +8,7 @@ use crate::validators::Decision;
 pub(super) fn read(code: i32, printed: Printed<'_>) -> Result<Checked, String> {
     if code != 0 {
         return Err(format!(
-            "exited with code {code}, and a CMS checker exits with 0"
+            "exited with code {code}, but a CMS checker must exit with 0"
         ));
     }
     let line = printed.stdout.lines().next().unwrap_or_default().trim();
@@ -16,7 +16,7 @@ pub(super) fn read(code: i32, printed: Printed<'_>) -> Result<Checked, String> {
     let Some(score) = score.filter(|score| (0.0..=1.0).contains(score)) else {
         let shown = format!("{line:.64}");
         return Err(format!(
-            "printed {shown:?}, and a CMS checker prints a score from 0 to 1"
+            "printed {shown:?}, but a CMS checker must print a score from 0 to 1"
         ));
     };
     Ok(Checked {

@@ -14,7 +14,7 @@
 use super::{Checked, Points, Printed, TestlibRole};
 use crate::validators::Decision;
 
-/// What staff can do about a checker that follows another convention.
+/// Advice for staff when a checker seems to follow another convention.
 const ADVICE: &str = "if it follows another convention, set validator_convention in problem.yaml";
 /// How Python and Java report an uncaught exception. They then exit with 1, as for a wrong answer.
 const CRASHES: [&str; 2] = [
@@ -22,7 +22,7 @@ const CRASHES: [&str; 2] = [
     "Exception in thread \"",
 ];
 
-/// What a status line says.
+/// A parsed status line.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Status {
     Ok,
@@ -46,8 +46,8 @@ pub(super) fn read(
         points: points.map(Points::Absolute),
         message: message.trim().to_owned(),
     };
-    // A message may quote the contestant's output, so no status line after the first that rejects
-    // or gives points is believed. Before it there may be the checker's own debugging output.
+    // A message may quote the contestant's output, so all status lines after the first one that
+    // rejects or gives points are ignored. The checker's own debugging output may precede it.
     let verdict = find(&|it| it != Status::Ok && (code == 7 || !matches!(it, Status::Points(_))));
     let has_code = |k: u32| {
         [k, k.wrapping_add(50)]
@@ -90,7 +90,7 @@ pub(super) fn read(
         }
         (1 | 2 | 4 | 8, None) => Err(disagreement(code)),
         _ => Err(format!(
-            "exited with code {code}, which testlib does not know"
+            "exited with code {code}, which testlib does not define"
         )),
     }
 }
@@ -99,14 +99,15 @@ fn disagreement(code: i32) -> String {
     format!("exited with code {code}, which does not agree with what it printed; {ADVICE}")
 }
 
-/// Whether it printed a score or a stock message of CMS. A score of 1 is no objection to `ok`.
+/// Returns whether the checker printed a CMS score or a standard CMS message. A score of 1 does not
+/// contradict `ok`.
 fn reports_as_cms(printed: Printed<'_>, says_ok: bool) -> bool {
     let score = printed.stdout.trim().parse::<f64>().ok();
     let is_score = |it: f64| (0.0..1.0).contains(&it) || (it == 1.0 && !says_ok);
     score.is_some_and(is_score) || printed.stderr.starts_with("translate:")
 }
 
-/// Every line that begins as a status line does, with the text from there to the end.
+/// Returns every line that starts like a status line, with the text from there to the end.
 fn statuses(stderr: &str) -> Vec<(Status, &str)> {
     let starts = stderr.match_indices('\n').map(|(at, _)| at + 1);
     let starts = std::iter::once(0).chain(starts);

@@ -1,4 +1,4 @@
-//! What each exit code and message means under each convention.
+//! Tests the meaning of each exit code and message under each convention.
 
 use std::time::Duration;
 
@@ -66,7 +66,7 @@ fn an_unchanged_testlib_is_understood() {
             "debug\npartially correct (0) no",
             "Accept Absolute(0.0) | no",
         ),
-        (5, "", "JE code 5, which testlib does not know"),
+        (5, "", "JE code 5, which testlib does not define"),
         (42, "", "JE code 42"),
     ] {
         check(GUESSED, code, "", stderr, expected);
@@ -150,7 +150,7 @@ fn one_that_was_stopped_decided_nothing() {
             ..exited(code)
         };
         let checked = convention.decide("check", &evidence, Printed { stdout, stderr });
-        let reason = "the checker check used up its time".to_owned();
+        let reason = "the checker check exceeded its time limit".to_owned();
         assert_eq!(checked.unwrap().decision, Decision::JudgeError(reason));
     }
 }

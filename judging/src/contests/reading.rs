@@ -1,4 +1,4 @@
-//! Reads the file of a contest, and names every mistake in it.
+//! Parses `contest.yaml` and reports every error in it.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use crate::times::{parse_reltime, parse_time};
 use crate::yaml;
 
 impl Contest {
-    /// Reads `contest.yaml`. `now` is what a start time relative to `now` is relative to.
+    /// Parses `contest.yaml`. A relative start time is resolved against `now`.
     ///
     /// # Errors
-    /// Every mistake in the file at once.
+    /// Returns all errors in the file, not only the first.
     pub fn parse(text: &str, now: Timestamp) -> Result<Self, ContestMistakes> {
         let map = yaml::parse(text)
             .map_err(|reason| ContestMistakes(vec![format!("not valid YAML: {reason}")]))?;
@@ -77,20 +77,20 @@ impl Contest {
         }
     }
 
-    /// What is odd about a file that [`Contest::parse`] reads all the same.
+    /// Returns a warning about a file that [`Contest::parse`] accepts, if there is one.
     #[must_use]
     pub fn remark(text: &str) -> Option<String> {
         let reason = yaml::parse_strict(text).err()?;
         Some(format!(
-            "a key is given twice, of which the last counts: {reason}"
+            "a key is given twice; the last value is used: {reason}"
         ))
     }
 }
 
-/// Reads keys of one map and remembers what is wrong with them.
+/// Reads the keys of one map and collects their errors.
 struct Reader<'a> {
     map: &'a Map<String, Value>,
-    /// Put before keys in messages: `problems[2].`.
+    /// The prefix of keys in messages, such as `problems[2].`.
     place: String,
     mistakes: Vec<String>,
 }
@@ -124,7 +124,7 @@ impl<'a> Reader<'a> {
         text
     }
 
-    /// An identifier of the Contest API: `[A-Za-z0-9_][A-Za-z0-9_.-]{0,35}` without a point at the end.
+    /// Reads a Contest API identifier: `[A-Za-z0-9_][A-Za-z0-9_.-]{0,35}`, not ending in a dot.
     fn id(&mut self, key: &str) -> String {
         let Some(value) = self.value(key) else {
             self.mistake(key, "is missing");
@@ -139,7 +139,7 @@ impl<'a> Reader<'a> {
             && !id.ends_with('.');
         if !valid {
             let what = format!(
-                "must be 1 to 36 of A-Z a-z 0-9 _ . -, found {}",
+                "must be 1 to 36 characters from A-Z a-z 0-9 _ . -, found {}",
                 yaml::shown(value)
             );
             self.mistake(key, &what);
@@ -181,7 +181,7 @@ impl<'a> Reader<'a> {
                 let what = format!("must be like 5:00:00, found {}", yaml::shown(value));
                 self.mistake(key, &what);
             }
-            Some(Duration::ZERO) if required => self.mistake(key, "must be longer than nothing"),
+            Some(Duration::ZERO) if required => self.mistake(key, "must be longer than zero"),
             Some(_) => {}
         }
         time
@@ -234,7 +234,7 @@ impl<'a> Reader<'a> {
         let entries = match self.value(key) {
             Some(Value::Array(entries)) if !entries.is_empty() => entries,
             _ => {
-                self.mistake(key, "must be a list of at least one");
+                self.mistake(key, "must be a non-empty list");
                 return Vec::new();
             }
         };
@@ -309,7 +309,7 @@ impl<'a> Reader<'a> {
         for value in values.filter(|value| !value.is_empty()) {
             if !seen.insert(value) {
                 self.mistakes
-                    .push(format!("{list}: {key} {value:?} stands there twice"));
+                    .push(format!("{list}: {key} {value:?} is used more than once"));
             }
         }
     }

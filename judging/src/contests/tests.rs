@@ -1,4 +1,4 @@
-//! Tests of reading contests and of what belongs to one.
+//! Tests the parsing of contests and which submissions a contest accepts.
 
 use super::reading::letters;
 use super::*;
@@ -36,20 +36,20 @@ fn all_mistakes_are_reported_at_once() {
                 problems:\n  - {id: hello, label: A, rgb: red}\n  - {id: hello, label: A, colour: x}\n  - 3\n\
                 teams: []\n";
     insta::assert_snapshot!(Contest::parse(text, NOW).unwrap_err().0.join("\n"), @r##"
-    id must be 1 to 36 of A-Z a-z 0-9 _ . -, found "a b"
+    id must be 1 to 36 characters from A-Z a-z 0-9 _ . -, found "a b"
     start_time must be like 2026-11-20T09:00:00+01:00 or now-1:00:00, found "tomorrow"
     duration must be like 5:00:00, found "5h"
     penalty_time must be whole minutes, found -1
     problems[0].rgb must be like "#ff0000", found "red"
     problems[1].colour is not a known key
     problems[2] must be a map, found 3
-    problems: id "hello" stands there twice
-    problems: label "A" stands there twice
-    teams must be a list of at least one
+    problems: id "hello" is used more than once
+    problems: label "A" is used more than once
+    teams must be a non-empty list
     length is not a known key
     scoreboard_freeze_duration is longer than the contest
     "##);
-    insta::assert_snapshot!(Contest::parse("", NOW).unwrap_err(), @"id is missing; start_time is missing; duration is missing; problems must be a list of at least one; teams must be a list of at least one");
+    insta::assert_snapshot!(Contest::parse("", NOW).unwrap_err(), @"id is missing; start_time is missing; duration is missing; problems must be a non-empty list; teams must be a non-empty list");
     assert!(
         Contest::parse("a: b: c", NOW)
             .unwrap_err()

@@ -1,6 +1,7 @@
-//! A draft as JSON, the same over HTTP and RabbitMQ: read field by field, so that a refusal says where the mistake is.
+//! Parses the JSON body of a draft, which is the same over HTTP and RabbitMQ. The body is read
+//! field by field, so that an error can name the invalid field.
 //!
-//! Unknown fields are no mistake and null is the same as absent: a client may be newer than its server.
+//! Unknown fields are allowed and null means absent, because a client may be newer than the server.
 
 mod snippet;
 
@@ -11,51 +12,52 @@ use super::{Code, FileDraft, Refusal, Source};
 use crate::ids::{ContestId, ProblemId, TeamId};
 use crate::submissions::Priority;
 
-/// How many unknown fields are named, and with how many characters each.
-const MOST_UNREAD: (usize, usize) = (16, 80);
-
-/// What a body hands in. Whether the things that it names exist is asked later.
+/// The parsed body of a submission. Whether the problem, language, contest and team exist is
+/// checked later.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// The problem.
     pub problem: ProblemId,
-    /// Id or alias of a language; answers need none.
+    /// The id or alias of a language. Submit-answer problems do not need one.
     pub language: Option<String>,
-    /// Main file or main class, where the language needs one named.
+    /// The main file or main class, if the language needs one.
     pub entry_point: Option<String>,
-    /// What is to be judged.
+    /// The source code.
     pub source: Source,
     /// The contest and the team.
     pub entry: Option<(ContestId, TeamId)>,
-    /// How urgent it is; else [`Priority::usual`].
+    /// The requested priority. The default is [`Priority::usual`].
     pub priority: Option<Priority>,
 }
 
-/// What becomes of names that are empty or very long. The released interfaces differ in this, and so do the codes of their refusals.
+/// How empty or very long names are handled. The released interfaces differ in this, and therefore
+/// return different error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Names {
-    /// They name nothing that exists: HTTP.
+    /// Used by HTTP: such names are passed on and match nothing.
     AsGiven,
-    /// An empty one is absent, one of more than 256 bytes is malformed: RabbitMQ.
+    /// Used by RabbitMQ: an empty name counts as absent, and one of more than 256 bytes is
+    /// malformed.
     Bounded,
 }
 
-/// The fields of an object that are not read yet.
+/// The fields of a JSON object that have not been read yet.
 pub struct Fields {
-    /// By their names. Most names that are asked for are not there, which a list tells sooner than a map.
+    /// The fields by name. Most lookups are for absent names, for which a list is faster than a
+    /// map.
     unread: Vec<(String, Value)>,
-    /// Where the object lies in the body, as a JSON pointer.
+    /// The JSON pointer to this object in the body.
     at: String,
     names: Names,
-    /// What was not read of its files.
+    /// The unread fields of the objects in `files`.
     unread_below: Vec<String>,
 }
 
 impl Fields {
-    /// The fields of a body.
+    /// Returns the fields of a body.
     ///
     /// # Errors
-    /// [`Code::InvalidRequest`] for what is no object.
+    /// [`Code::InvalidRequest`] if the body is not an object.
     pub fn of(body: Value, names: Names) -> Result<Self, Refusal> {
         Self::within(body, String::new(), names)
     }
@@ -72,7 +74,7 @@ impl Fields {
         }
     }
 
-    /// Reads all that every way in has.
+    /// Reads the fields that all interfaces share.
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], and as [`Source::read`].
@@ -105,22 +107,22 @@ impl Fields {
         }
     }
 
-    /// A text that may be absent.
+    /// Reads an optional string.
     ///
     /// # Errors
-    /// [`Code::InvalidRequest`] for another type.
+    /// [`Code::InvalidRequest`] if the field has another type.
     pub fn text(&mut self, field: &str) -> Result<Option<String>, Refusal> {
         match self.take(field) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text)),
-            Some(_) => Err(self.invalid(field, format!("{field} should be a text"))),
+            Some(_) => Err(self.invalid(field, format!("{field} should be a string"))),
         }
     }
 
-    /// Takes a field of any form, under the first of these spellings.
+    /// Reads a field of any type, using the first of `spellings` that is present.
     ///
     /// # Errors
-    /// When it has another form than what it `should` be.
+    /// Fails if the field has the wrong type. `should` describes the expected type in the message.
     pub fn value<T: serde::de::DeserializeOwned>(
         &mut self,
         spellings: &[&str],
@@ -145,7 +147,7 @@ impl Fields {
         Refusal::new(Code::InvalidRequest, sentence).at(format!("{}/{field}", self.at))
     }
 
-    /// A name, under the first of these spellings of its field.
+    /// Reads a name, using the first of `spellings` that is present.
     fn name(&mut self, spellings: &[&str]) -> Result<Option<String>, Refusal> {
         for field in spellings {
             let Some(name) = self.text(field)? else {
@@ -174,7 +176,7 @@ impl Fields {
             (Some(contest), Some(team)) => Ok(Some((ContestId(contest), TeamId(team)))),
             (contest, _) => {
                 let missing = if contest.is_some() { "team" } else { "contest" };
-                Err(self.invalid(missing, "contest and team come together"))
+                Err(self.invalid(missing, "contest and team must be given together"))
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Holding a judgement against what was promised.
+//! Checks a judgement against an expectation.
 
 use std::collections::HashMap;
 
@@ -8,10 +8,10 @@ use crate::judgements::{RunReport, VerdictReport};
 use crate::packages::ProblemPackage;
 use crate::verdicts::Verdict;
 
-/// Scores this near are the same: people write thirds with two or more decimals.
+/// Scores within this distance are equal, because authors write thirds as rounded decimals.
 const SCORE_TOLERANCE: f64 = 1e-6;
 
-/// A judgement beside its package.
+/// A judgement together with its package.
 struct Judged<'a> {
     package: &'a ProblemPackage,
     report: &'a VerdictReport,
@@ -19,7 +19,7 @@ struct Judged<'a> {
 }
 
 impl Expectation {
-    /// Whether `report`, a judgement of the submission that promised this, keeps it.
+    /// Returns whether `report`, a judgement of the jury submission, matches this expectation.
     #[must_use]
     pub fn judge(&self, package: &ProblemPackage, report: &VerdictReport) -> Kept {
         let judged = Judged {
@@ -51,7 +51,7 @@ impl Expectation {
             match judged.requirement(rule) {
                 Kept::Yes => {}
                 Kept::Open(missing) => open = open.or(Some(missing)),
-                // What the final verdict says is the shorter story.
+                // Prefer the message about the final verdict, which is shorter.
                 Kept::No(reason) => return by_verdict.unwrap_or(Kept::No(reason)),
             }
         }
@@ -61,9 +61,11 @@ impl Expectation {
         }
     }
 
-    /// What a person should look at although the promise is kept: the best score where only a part of it is promised, for the machine
-    /// may just be faster than the jury's, or less than that where nothing but being accepted is. The reference implementation warns
-    /// of both.
+    /// Returns a warning about the score of a judgement that matches the expectation.
+    ///
+    /// It warns if a partial solution gets the best score, which may only mean that this machine is
+    /// faster than the jury's. It also warns if an accepted solution gets less than the best score.
+    /// The reference implementation warns about both.
     #[must_use]
     pub fn doubt(&self, package: &ProblemPackage, report: &VerdictReport) -> Option<String> {
         let (least, most) = package.groups.first()?.config.range;
@@ -77,20 +79,20 @@ impl Expectation {
         let is_best = short.abs() <= SCORE_TOLERANCE;
         match self.score {
             ScorePromise::NotBest if is_best => Some(format!(
-                "got the best score, {score}, although only a part is promised"
+                "got the best score, {score}, although a partial score is expected"
             )),
             ScorePromise::Any
                 if short > SCORE_TOLERANCE && best.is_finite() && self.is_of_a_solution() =>
             {
                 Some(format!(
-                    "got the score {score}, although the best one is {best}: it solves a part"
+                    "got the score {score}, although the best score is {best}: it is only a partial solution"
                 ))
             }
             _ => None,
         }
     }
 
-    /// Whether it promises to be accepted and nothing of scores.
+    /// Returns whether it expects AC and says nothing about scores.
     fn is_of_a_solution(&self) -> bool {
         let says_nothing = |rule: &Requirement| rule.score.is_none();
         self.verdicts() == [Verdict::Ac] && self.requirements.iter().all(says_nothing)
@@ -143,7 +145,7 @@ impl Judged<'_> {
             Some(missing) => Kept::Open(format!("{reason}, but {missing} was not judged")),
             None => Kept::No(reason),
         };
-        // Of no testcase at all nothing can be required.
+        // A requirement that matches no testcase cannot require a verdict.
         let nothing = names.is_empty();
         if !nothing
             && !required.is_empty()
@@ -191,13 +193,13 @@ impl Judged<'_> {
             match score {
                 Some(score) if within(score) => {}
                 Some(score) => return wrong(score, &format!(" in {}", group.name)),
-                None => return Kept::Open(format!("{} was not judged to its end", group.name)),
+                None => return Kept::Open(format!("{} was not judged completely", group.name)),
             }
         }
         Kept::Yes
     }
 
-    /// The score of each group, from the runs of the judgement.
+    /// Computes the score of each group from the runs of the judgement.
     fn group_scores(&self) -> Vec<Option<f64>> {
         let mut grading = Grading::new(self.package);
         for (index, testcase) in self.package.testcases.iter().enumerate() {

@@ -1,6 +1,8 @@
-//! Glob patterns of `submissions.yaml` (2025-09, "Glob patterns"): `*` within a name, `{a,b}` for alternatives, nothing else.
+//! Glob patterns of `submissions.yaml` (2025-09, "Glob patterns"). Only `*` within a name and
+//! `{a,b}` for alternatives are supported.
 
-/// Alternatives one pattern may stand for; more is no pattern anybody wrote by hand.
+/// The maximum number of alternatives that a pattern may expand to. No handwritten pattern has
+/// more.
 const MAX_ALTERNATIVES: usize = 256;
 
 /// A pattern for paths. It matches a path itself and everything below a directory it matches.
@@ -11,7 +13,8 @@ pub struct Glob {
 }
 
 impl Glob {
-    /// Reads a pattern; `None` when its braces do not close or stand for too many alternatives.
+    /// Parses a pattern. Returns `None` if a brace is not closed or there are too many
+    /// alternatives.
     #[must_use]
     pub fn new(text: &str) -> Option<Self> {
         let trimmed = text.trim_matches('/');
@@ -29,7 +32,7 @@ impl Glob {
         &self.text
     }
 
-    /// Whether it is the plain name of one thing, without any pattern in it.
+    /// Returns whether the pattern is a literal name without wildcards or braces.
     #[must_use]
     pub fn is_plain(&self) -> bool {
         !self.text.contains(['*', '{'])
@@ -63,7 +66,7 @@ impl Glob {
     }
 }
 
-/// Puts every alternative of `text` after `done`.
+/// Appends every expansion of `text`, prefixed with `done`, to `found`.
 fn expand(text: &str, done: String, found: &mut Vec<String>) -> Option<()> {
     let Some(open) = text.find('{') else {
         found.push(done + text);
@@ -77,7 +80,7 @@ fn expand(text: &str, done: String, found: &mut Vec<String>) -> Option<()> {
     Some(())
 }
 
-/// The alternatives up to the brace that closes, and what follows it.
+/// Returns the alternatives up to the closing brace, and the text after it.
 fn closing(text: &str) -> Option<(Vec<&str>, &str)> {
     let (mut depth, mut begin, mut alternatives) = (0, 0, Vec::new());
     for (at, letter) in text.char_indices() {
@@ -99,7 +102,8 @@ fn closing(text: &str) -> Option<(Vec<&str>, &str)> {
     None
 }
 
-/// `*` stands for any letters; linear in the name for each star.
+/// Matches one path component, where `*` matches any characters. Each star takes time linear in the
+/// name.
 fn matches_name(pattern: &str, name: &str) -> bool {
     let mut parts = pattern.split('*');
     let first = parts.next().unwrap_or_default();

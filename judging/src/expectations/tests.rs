@@ -1,4 +1,4 @@
-//! Promises against judgements: by testcase, by final verdict, stopped early or not.
+//! Tests expectations by testcase and by final verdict, against complete and partial judgements.
 
 use std::fs;
 use std::time::Duration;
@@ -14,8 +14,8 @@ use crate::packages::{self, ProblemPackage};
 const LEGACY: &str = "name: x\n";
 const NEWER: &str = "problem_format_version: 2025-09\nname: x\nuuid: 1\n";
 
-/// A package with the testcases `sample/1`, `secret/1` to `secret/3` (or `secret/a/1`, `secret/b/1` with groups), and one
-/// submission.
+/// A package with the testcases `sample/1`, `secret/1` to `secret/3` (or `secret/a/1`, `secret/b/1`
+/// with groups), and one submission.
 fn package(yaml: &str, groups: bool, submission: &str, files: &[(&str, &str)]) -> ProblemPackage {
     let dir = TempDir::new().unwrap();
     let root = dir.path().join("x");
@@ -38,7 +38,8 @@ fn package(yaml: &str, groups: bool, submission: &str, files: &[(&str, &str)]) -
     packages::load(&root).unwrap()
 }
 
-/// `AAW` and so on: one letter a testcase, `.` for one that was not judged; the final verdict is the first that is not AC.
+/// Builds a report from a string such as `AAW`, with one letter per testcase and `.` for one that
+/// was not judged. The final verdict is the first that is not AC.
 fn report(package: &ProblemPackage, letters: &str, score: Option<f64>) -> VerdictReport {
     let verdict = |letter| match letter {
         'A' => Verdict::Ac,
@@ -98,7 +99,7 @@ fn report(package: &ProblemPackage, letters: &str, score: Option<f64>) -> Verdic
     }
 }
 
-/// `kept`, `broken` or `open` for each of the judgements.
+/// Asserts `kept`, `broken` or `open` for each judgement.
 fn check(package: &ProblemPackage, cases: &[(&str, &str)]) {
     let submission = &package.submissions[0];
     let promise = submission.expectation.as_ref().unwrap();
@@ -255,7 +256,7 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
             ("W...", "broken"),
         ],
     );
-    // While the time limit is being found nothing is too slow, and the rest must be as it should.
+    // While the time limit is being inferred, no run is too slow, but the other rules still apply.
     let promised = groups.submissions[0].expectation.as_ref().unwrap();
     let measured = promised.while_measuring();
     let keeps = |letters| measured.judge(&groups, &report(&groups, letters, None)) == Kept::Yes;

@@ -1,4 +1,4 @@
-//! Grading against the naive second implementation: any tree of groups, any results, any settings.
+//! Compares grading with the naive reference implementation on random groups, results and settings.
 
 use proptest::prelude::*;
 
@@ -18,7 +18,8 @@ fn verdicts() -> impl Strategy<Value = Verdict> {
     ]
 }
 
-/// A setting of a legacy group. Averages at one level only, so that a 5040th divides them.
+/// Generates the settings of a legacy group. Averages are used at only one level, so that every
+/// score is a multiple of 1/5040.
 fn legacy_config(averages: bool) -> impl Strategy<Value = GroupConfig> {
     let verdict = prop::sample::select(vec![
         VerdictMode::WorstError,
@@ -81,7 +82,8 @@ fn newer_config() -> impl Strategy<Value = GroupConfig> {
     })
 }
 
-/// The root, `sample`, `secret`, and groups in `secret`: the settings of each, and its testcases.
+/// Builds the root, `sample`, `secret` and the groups in `secret` from their settings and testcase
+/// counts.
 fn tree(
     configs: [GroupConfig; 3],
     samples: usize,
@@ -119,7 +121,7 @@ fn tree(
     (tree, testcases)
 }
 
-/// Both grade the same.
+/// Asserts that both implementations give the same grade.
 fn compare(
     tree: &(Vec<TestGroup>, usize),
     results: &[(Verdict, i128)],

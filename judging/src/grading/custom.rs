@@ -1,4 +1,5 @@
-//! The contract with a custom grader (legacy, "Graders"): what goes to its standard input, and how its answer is read.
+//! The protocol of a custom grader (legacy, "Graders"): its standard input, and how its output is
+//! parsed.
 
 use std::fmt::Write as _;
 
@@ -15,11 +16,12 @@ pub struct GraderCall {
     pub name: String,
     /// Arguments of the grader: `grader_flags`.
     pub arguments: Vec<String>,
-    /// What goes to its standard input: a line `VERDICT score` for each item of the group that was judged, in order.
+    /// The grader's standard input: one line `VERDICT score` for each judged item of the group, in
+    /// order.
     pub input: String,
 }
 
-/// What a grader answered.
+/// The parsed output of a grader.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct GraderReply {
     /// The verdict of the group.
@@ -29,30 +31,31 @@ pub struct GraderReply {
 }
 
 impl GraderReply {
-    /// Reads what a grader wrote to standard output: one line in the form of its input.
+    /// Parses a grader's standard output, which is one line in the same format as its input.
     ///
     /// # Errors
-    /// What is wrong with it, for staff: it is a judge error then. So is any exit code but 0, which the caller looks at.
+    /// Returns a message for staff if the output is malformed, which is a judge error. So is a
+    /// non-zero exit code, which the caller must check.
     pub fn read(output: &[u8]) -> Result<Self, String> {
         let text = String::from_utf8_lossy(output);
         let shown: String = text.chars().take(80).collect();
         let wrong = |why: &str| Err(format!("the grader wrote {shown:?}, {why}"));
         let mut words = text.split_ascii_whitespace();
         let (Some(code), Some(score), None) = (words.next(), words.next(), words.next()) else {
-            return wrong("where one verdict and one score are expected");
+            return wrong("but one verdict and one score are expected");
         };
         let Some(verdict) = verdict(code) else {
-            return wrong("whose verdict does not exist");
+            return wrong("which has an unknown verdict");
         };
         match score.parse::<f64>() {
             Ok(score) if score.is_finite() => Ok(Self { verdict, score }),
-            _ => wrong("whose score is no number"),
+            _ => wrong("whose score is not a number"),
         }
     }
 }
 
-/// The lines for a grader. It knows AC, WA, RTE and TLE only (legacy, "Input"), so the others are written as those they are
-/// a kind of; as problemtools writes them, a score of 1 is `1` and not `1.0`.
+/// Formats a grader's input. Graders understand only AC, WA, RTE and TLE (legacy, "Input"), so MLE
+/// is written as RTE and OLE as WA. As in problemtools, a score of 1 is written as `1`, not `1.0`.
 pub(super) fn input(subs: &[Sub]) -> String {
     let mut lines = String::new();
     for sub in subs {
@@ -94,15 +97,15 @@ mod tests {
         assert_eq!(read("AC 12.5\n"), reply(Verdict::Ac, 12.5));
         assert_eq!(read("  WA\t0"), reply(Verdict::Wa, 0.0));
         for (text, expected) in [
-            ("", "where one verdict and one score are expected"),
-            ("AC", "where one verdict and one score are expected"),
+            ("", "but one verdict and one score are expected"),
+            ("AC", "but one verdict and one score are expected"),
             (
                 "AC 1\nAC 2\n",
-                "where one verdict and one score are expected",
+                "but one verdict and one score are expected",
             ),
-            ("OK 1", "whose verdict does not exist"),
-            ("AC one", "whose score is no number"),
-            ("AC inf", "whose score is no number"),
+            ("OK 1", "which has an unknown verdict"),
+            ("AC one", "whose score is not a number"),
+            ("AC inf", "whose score is not a number"),
         ] {
             let found = read(text).unwrap_err();
             assert!(found.contains(expected), "{text}: {found}");

@@ -1,5 +1,8 @@
-//! Scores as exact numbers: a score is the decimal it was written as, sums and parts of it are fractions, and only what leaves
-//! this module is rounded, once, to the nearest `f64`. So 0.1 ten times is 1, and three thirds of 100 are 100.
+//! Exact arithmetic for scores.
+//!
+//! A score is the decimal number that was written, and sums and shares are rational numbers. Only
+//! the final result is rounded to the nearest `f64`. So ten times 0.1 is 1, and three thirds of 100
+//! are 100.
 
 use num_bigint::BigInt;
 use num_rational::BigRational;
@@ -8,12 +11,12 @@ use num_traits::{One, ToPrimitive, Zero, pow};
 /// An exact score.
 pub(super) type Exact = BigRational;
 
-/// The decimal that prints as `number` does; 0 for what is no finite number.
+/// Returns the decimal number that `number` prints as, or 0 if it is not finite.
 pub(super) fn exact(number: f64) -> Exact {
     if !number.is_finite() {
         return Exact::zero();
     }
-    // The shortest decimal that reads back as the same number is what was written, up to 15 digits of it.
+    // The shortest decimal that round-trips equals the written number, for up to 15 digits.
     let printed = number.to_string();
     let (negative, digits) = match printed.strip_prefix('-') {
         Some(rest) => (true, rest),
@@ -27,7 +30,7 @@ pub(super) fn exact(number: f64) -> Exact {
 
 /// The nearest `f64`.
 pub(super) fn nearest(score: &Exact) -> f64 {
-    // Whole numbers first: they are most scores, and they are exact up to 2^53 whatever the division does.
+    // Most scores are integers, which convert exactly up to 2^53 without a division.
     if score.denom().is_one() {
         return score.numer().to_f64().unwrap_or(f64::MAX);
     }

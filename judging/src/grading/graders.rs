@@ -1,4 +1,4 @@
-//! How the results of the items of a group become the result of the group.
+//! Combines the results of a group's items into the result of the group.
 
 use num_traits::Zero;
 
@@ -9,11 +9,13 @@ use crate::packages::{
 };
 use crate::verdicts::Verdict;
 
-/// The default grader (legacy, "Default Grader Specification"). A judge error below is one above, whatever the mode.
+/// The default grader (legacy, "Default Grader Specification"). A judge error in an item makes the
+/// group a judge error in every mode.
 ///
-/// Nothing to grade is accepted with a score of 0, as problemtools has it.
+/// As in problemtools, a group without results is accepted with a score of 0.
 pub(super) fn default_grader(grader: DefaultGrader, is_root: bool, subs: &[Sub]) -> Tally {
-    // What problemtools ignores is all but the last result: when judging ended with a rejected sample, that is the sample's.
+    // problemtools ignores all results except the last. If judging stopped at a rejected sample,
+    // that is the sample's result.
     let counted = match subs {
         [.., last] if grader.ignore_sample && is_root => std::slice::from_ref(last),
         all => all,
@@ -61,8 +63,8 @@ fn badness(verdict: Verdict) -> u8 {
     }
 }
 
-/// A group of a scoring problem in 2025-09 ("Scoring test data groups"). Every item it has counts: one that was not judged,
-/// because the group was lost before, has no score.
+/// Grades a group of a 2025-09 scoring problem ("Scoring test data groups"). All items count. An
+/// item that was skipped because the group had already failed scores nothing.
 pub(super) fn aggregate(
     aggregation: ScoreAggregation,
     name: &str,
@@ -80,7 +82,8 @@ pub(super) fn aggregate(
         ScoreAggregation::Sum => scores().sum(),
     };
     if largest.is_finite() && score > exact(largest) {
-        // Validators write thirds with finitely many digits: a hair above the largest score is the largest score.
+        // Validators round thirds to finitely many digits, so a score slightly above the maximum
+        // counts as the maximum.
         if nearest(&score) <= largest * (1.0 + 1e-9) {
             return Tally::of(verdict, exact(largest));
         }
@@ -96,8 +99,9 @@ pub(super) fn aggregate(
     Tally::of(verdict, score)
 }
 
-/// The root of a scoring problem in 2025-09: what `secret` got. The format gives a score in place of a verdict; a
-/// submission that scores anything counts as accepted, and otherwise its first failure is the verdict.
+/// Grades the root of a 2025-09 scoring problem, whose score is that of `secret`. The format
+/// defines a score but no verdict. A submission with a positive score is accepted; otherwise its
+/// first failure is the verdict.
 pub(super) fn secret_only(subs: &[Sub]) -> Tally {
     let verdict = first_error(subs);
     let score: Exact = subs
@@ -112,8 +116,9 @@ pub(super) fn secret_only(subs: &[Sub]) -> Tally {
     }
 }
 
-/// The largest score of a testcase in a group that adds scores up (2025-09, "Scoring problems"); `None` when there is no
-/// bound. `is_static`: of its static validation test case; `testcases`: how many others the group has.
+/// Returns the maximum score of a testcase in a scored group (2025-09, "Scoring problems"), or
+/// `None` if it is unbounded. `is_static` selects the group's static validation test case, and
+/// `testcases` is the number of other testcases.
 pub(super) fn largest_of_testcase(
     config: &GroupConfig,
     is_static: bool,
@@ -133,7 +138,7 @@ pub(super) fn largest_of_testcase(
     }
 }
 
-/// The first verdict that is not AC; a judge error before any other.
+/// Returns the first verdict that is not AC. A judge error takes precedence.
 fn first_error(subs: &[Sub]) -> Verdict {
     let mut errors = subs
         .iter()
@@ -145,7 +150,8 @@ fn first_error(subs: &[Sub]) -> Verdict {
     errors.next().unwrap_or(Verdict::Ac)
 }
 
-/// Whether a score lies outside the range its legacy group promises ("range of possible scores").
+/// Returns whether a score is outside the declared range of its legacy group ("range of possible
+/// scores").
 pub(super) fn out_of_range(kind: ProblemKind, config: &GroupConfig, score: &Exact) -> bool {
     let (least, most) = config.range;
     kind.scoring

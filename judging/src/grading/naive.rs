@@ -1,12 +1,13 @@
-//! Grading once more, written only to be compared with: all testcases are there, one group after the other, with rational numbers
-//! over 64 bits in place of big ones and nothing lazy. Follows the text of the formats line by line.
+//! A naive reference implementation of grading for tests, which follows the specifications line by
+//! line. It needs all results in advance, evaluates groups eagerly in order, and uses fixed-point
+//! integers instead of big rationals.
 
 use crate::packages::{
     Grader, GroupItem, OnReject, ScoreAggregation, ScoreMode, TestGroup, VerdictMode,
 };
 use crate::verdicts::Verdict;
 
-/// A fraction whose denominator is the same for all: multiples of a 5040th are enough for small tests.
+/// The common denominator of all scores. Multiples of 1/5040 are enough for small tests.
 pub(super) const UNIT: i128 = 5040;
 
 /// The result of a group: verdict and score in [`UNIT`]s; `None` for an empty one.
@@ -60,7 +61,7 @@ fn required(groups: &[TestGroup], group: usize, results: &[(Verdict, i128)]) -> 
 fn case_score(group: &TestGroup, (verdict, score): (Verdict, i128)) -> i128 {
     let largest = group.config.range.1;
     match group.config.aggregation {
-        // `score` stands for score.txt where it is not negative.
+        // A non-negative `score` represents score.txt.
         None if score >= 0 => score,
         None if verdict == Verdict::Ac => (group.config.accept_score * UNIT as f64) as i128,
         None => (group.config.reject_score * UNIT as f64) as i128,
@@ -143,7 +144,7 @@ fn legacy(group: &TestGroup, is_root: bool, subs: &[(bool, Verdict, i128)]) -> (
     let score = match grader.score {
         _ if scores.is_empty() => 0,
         ScoreMode::Sum => scores.iter().sum(),
-        // Exact, as each score is a multiple of what a group of a few is divided by.
+        // The division is exact, because every score is a multiple of all small group sizes.
         ScoreMode::Avg => scores.iter().sum::<i128>() / scores.len() as i128,
         ScoreMode::Min => *scores.iter().min().unwrap(),
         ScoreMode::Max => *scores.iter().max().unwrap(),

@@ -1,4 +1,4 @@
-//! Tests of grading: small trees with their rules, and all orders of arrival against one after the other.
+//! Tests grading on small trees, and compares every order of arrival with sequential judging.
 
 use proptest::prelude::*;
 
@@ -18,7 +18,7 @@ const SCORING: ProblemKind = ProblemKind {
     ..PASS_FAIL
 };
 
-/// A tree as `(name, parent, testcases in it)`: the root, `sample` and `secret`, then groups below `secret`.
+/// Builds a tree of the root, `sample`, `secret` and the groups below `secret`.
 fn tree(
     configs: [GroupConfig; 3],
     samples: usize,
@@ -67,7 +67,7 @@ fn verdict(letter: char) -> Verdict {
     }
 }
 
-/// Judges one after the other; gives `verdict score deciding runs`.
+/// Judges sequentially and returns `verdict score deciding runs`.
 fn judge(tree: &(Vec<TestGroup>, usize), kind: ProblemKind, results: &str) -> String {
     let results: Vec<char> = results.chars().collect();
     assert_eq!(results.len(), tree.1);
@@ -367,8 +367,8 @@ fn any_config() -> impl Strategy<Value = GroupConfig> {
 }
 
 proptest! {
-    /// Any number of slots, any order of arrival: the grade is that of judging one after the other, and every testcase
-    /// that judging in order asks for is asked for.
+    /// For any number of slots and any order of arrival, the grade equals that of sequential
+    /// judging, and every testcase that sequential judging needs is run.
     #[test]
     fn the_order_of_arrival_does_not_matter(
         configs in (any_config(), any_config(), any_config(), prop::collection::vec((any_config(), 1usize..4), 0..3)),
@@ -401,7 +401,8 @@ proptest! {
                 break;
             }
             let testcase = running.swap_remove(picks.next().unwrap().index(running.len()));
-            // A run that cannot change the grade as things stand is given back: what arrives later may ask for it again.
+            // A run that currently cannot change the grade is requeued, because a later result may
+            // make it necessary again.
             if judge_all || grading.still_needs(testcase) {
                 grading.record(testcase, results[testcase]);
             } else {

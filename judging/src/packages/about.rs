@@ -1,4 +1,5 @@
-//! What `problem.yaml` says about the problem that nothing is judged by (legacy and 2025-09, "Problem metadata").
+//! Descriptive metadata in `problem.yaml` that does not affect judging (legacy and 2025-09,
+//! "Problem metadata").
 
 use serde_json::Value;
 
@@ -8,7 +9,7 @@ use super::package::{About, Format};
 use super::submissions_yaml::people;
 use crate::yaml;
 
-/// Reads it all. What cannot be understood is warned about: it changes no verdict.
+/// Reads the metadata. Invalid values cause warnings, because they cannot change a verdict.
 pub(super) fn read(fields: &Fields<'_>, format: Format) -> Result<About, PackageError> {
     let text = |key| fields.value(key).and_then(yaml::text);
     let mut about = About {
@@ -33,8 +34,8 @@ pub(super) fn read(fields: &Fields<'_>, format: Format) -> Result<About, Package
     Ok(about)
 }
 
-/// `author` (legacy): names with commas or "and" between them; also a list, as drafts had it. `credits` (2025-09): text, or a
-/// map whose `authors` count.
+/// Reads the authors. `author` (legacy) has names separated by commas or "and", or a list as in the
+/// drafts. `credits` (2025-09) is text or a map with `authors`.
 fn authors(fields: &Fields<'_>) -> Vec<String> {
     let credits = match fields.value("credits") {
         Some(Value::Object(map)) => people(map.get("authors")),
@@ -60,7 +61,7 @@ fn sources(fields: &Fields<'_>) -> Vec<String> {
     people(fields.value("source"))
 }
 
-/// A date, or a date and a time of day in UTC.
+/// Returns whether `text` is a date, or a date and time in UTC.
 fn is_moment(text: &str) -> bool {
     let shape: String = text
         .chars()

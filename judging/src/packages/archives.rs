@@ -1,9 +1,11 @@
-//! Packages as `.zip` and `.kpp` (legacy and 2025-09, "General requirements"): unpacked into a directory, from which they are read
-//! like any other. An archive comes from anywhere, so everything about it is bounded before it costs anything.
+//! Unpacks `.zip` and `.kpp` packages (legacy and 2025-09, "General requirements") into a
+//! directory, which is then loaded like any other. Archives are untrusted, so limits are checked
+//! before resources are used.
 //!
-//! **Invariants**: nothing is written outside the directory that was given; files are written before any link is made, so no
-//! write goes through one; sizes are counted while they are unpacked, whatever the archive claims. What the format says is as
-//! if absent (names with a leading point or dash) is not written, `.timelimit` excepted.
+//! **Invariants**: Nothing is written outside the given directory. All files are written before any
+//! link is created, so no write follows a link. Sizes are counted during unpacking instead of taken
+//! from the archive. Names that the format ignores (those starting with a dot or dash) are not
+//! written, except `.timelimit`.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions, Permissions};
@@ -17,17 +19,17 @@ use zip::read::{ZipArchive, ZipFile};
 use super::hash::DOT_TIMELIMIT;
 use crate::zips::{self, OpenError};
 
-/// What an archive may hold.
+/// Size limits for an archive.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Files, directories and links.
+    /// The maximum number of files, directories and links.
     pub entries: usize,
-    /// All files together, unpacked.
+    /// The maximum total size of the unpacked files.
     pub bytes: u64,
-    /// Unpacked bytes for each byte of the archive, once they are more than [`Bounds::free_bytes`]. Tests of one letter over
-    /// and over do compress a thousand times, so small packages are not held to it.
+    /// The maximum number of unpacked bytes per byte of the archive, beyond [`Bounds::free_bytes`].
+    /// Testcases that repeat one character compress a thousandfold, so small packages are exempt.
     pub ratio: u64,
-    /// Unpacked bytes that any archive may have.
+    /// The number of unpacked bytes that is allowed regardless of the ratio.
     pub free_bytes: u64,
 }
 
@@ -42,15 +44,15 @@ impl Default for Bounds {
     }
 }
 
-/// Levels of directories, as many as a package may have.
+/// The maximum directory depth, which is the same as for an unpacked package.
 const MAX_DEPTH: usize = 32;
-/// Bytes of the target of a link.
+/// The maximum length of a link target in bytes.
 const MAX_TARGET: u64 = 4096;
 
-/// Why an archive is not unpacked. `entry` is a name in the archive.
+/// The reason why an archive cannot be unpacked. `entry` is a name in the archive.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
-    /// It is no zip archive, or a broken one.
+    /// The file is not a zip archive, or is damaged.
     #[error("the archive is not a valid zip file: {0}")]
     Invalid(zip::result::ZipError),
     /// An entry that breaks a rule.
@@ -61,23 +63,23 @@ pub enum ArchiveError {
         /// The rule.
         rule: &'static str,
     },
-    /// More of something than [`Bounds`] allows.
+    /// The archive exceeds one of the [`Bounds`].
     #[error("the archive has more than {limit} {what}")]
     TooMuch {
-        /// Of what: `entries`, `unpacked bytes`.
+        /// The quantity that is exceeded: `entries` or `unpacked bytes`.
         what: &'static str,
         /// How many are allowed.
         limit: u64,
     },
-    /// Two entries of one name, or entries that share bytes: only made to deceive.
+    /// The archive has duplicate names or overlapping entries, which only malicious archives have.
     #[error("the archive has {0}")]
     Deceitful(&'static str),
     /// The archive or the directory cannot be read or written.
     #[error("failed to unpack {path}", path = .path.display())]
     Disk {
-        /// What was read or written.
+        /// The path that was being read or written.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
@@ -97,7 +99,7 @@ impl ArchiveError {
     }
 }
 
-/// Whether a path is called like an archive of a package.
+/// Returns whether a path has the extension of a package archive.
 #[must_use]
 pub fn is_archive(path: &Path) -> bool {
     let extension = path.extension().and_then(|extension| extension.to_str());
@@ -105,10 +107,11 @@ pub fn is_archive(path: &Path) -> bool {
         .is_some_and(|extension| ["zip", "kpp"].contains(&extension.to_ascii_lowercase().as_str()))
 }
 
-/// Unpacks the archive in the file `path` into a directory of its base name below `above`, and gives that directory. Blocks.
+/// Unpacks the archive at `path` into a directory with its base name below `above`, and returns
+/// that directory. This call blocks.
 ///
 /// # Errors
-/// [`ArchiveError`]; what was written until then stays.
+/// [`ArchiveError`]. Files that were already written are not removed.
 pub fn unpack_file(path: &Path, above: &Path, bounds: Bounds) -> Result<PathBuf, ArchiveError> {
     let failed = |source| ArchiveError::Disk {
         path: path.to_owned(),
@@ -120,12 +123,14 @@ pub fn unpack_file(path: &Path, above: &Path, bounds: Bounds) -> Result<PathBuf,
     Ok(into)
 }
 
-/// Unpacks an archive into the directory `into`, which is made and must not have anything in it. The directory in which the package
-/// lies, where there is one, is left out, and so is what lies beside it: the package itself is in `into`. Gives that directory's
-/// name. Blocks.
+/// Unpacks an archive into the directory `into`, which is created if necessary and must be empty.
+/// This call blocks.
+///
+/// If the package is in a subdirectory of the archive, only the contents of that subdirectory are
+/// unpacked, directly into `into`, and its name is returned.
 ///
 /// # Errors
-/// [`ArchiveError`]; what was written until then stays, for the caller to remove.
+/// [`ArchiveError`]. The caller must remove the files that were already written.
 pub fn unpack(
     mut archive: impl Read + Seek,
     into: &Path,
@@ -145,13 +150,13 @@ pub fn unpack(
         OpenError::Invalid(error) => ArchiveError::Invalid(error),
     })?;
     if archive.has_duplicate_names() {
-        return Err(ArchiveError::Deceitful("two entries of one name"));
+        return Err(ArchiveError::Deceitful("two entries with the same name"));
     }
     if archive
         .has_overlapping_files()
         .map_err(ArchiveError::Invalid)?
     {
-        return Err(ArchiveError::Deceitful("entries that share their bytes"));
+        return Err(ArchiveError::Deceitful("overlapping entries"));
     }
     let names = names(&mut archive)?;
     let top = place(&names)?;
@@ -180,8 +185,9 @@ pub fn unpack(
     Ok(own.map(str::to_owned))
 }
 
-/// The names of all entries, each proved to lead nowhere but down. Some programs on Windows write `\` between directories, and names in
-/// the encoding of DOS, which is what an archive has when it says nothing else (APPNOTE, appendix D).
+/// Returns the names of all entries, after checking that none escapes the target directory. Some
+/// Windows programs separate directories with `\` and use the DOS encoding, which is the zip
+/// default (APPNOTE, appendix D).
 fn names<R: Read + Seek>(archive: &mut ZipArchive<R>) -> Result<Vec<String>, ArchiveError> {
     let mut names = Vec::with_capacity(archive.len());
     for index in 0..archive.len() {
@@ -201,7 +207,7 @@ fn names<R: Read + Seek>(archive: &mut ZipArchive<R>) -> Result<Vec<String>, Arc
             || name.contains('\0')
             || name.contains(':') && name.len() > 1 && name.as_bytes()[1] == b':'
         {
-            return broken("its name is an absolute path, or one of another system");
+            return broken("its name is an absolute path, or contains a drive letter or NUL byte");
         }
         if name.split('/').any(|part| part == "..") {
             return broken("its name leads out of the package");
@@ -214,7 +220,7 @@ fn names<R: Read + Seek>(archive: &mut ZipArchive<R>) -> Result<Vec<String>, Arc
     Ok(names)
 }
 
-/// The directory of the package in the archive; `None` where it lies at the top.
+/// Returns the directory of the package in the archive, or `None` if it is at the top level.
 fn place(names: &[String]) -> Result<Option<String>, ArchiveError> {
     let plain = || {
         let names = names.iter().filter(|name| !is_absent(name));
@@ -244,20 +250,20 @@ fn place(names: &[String]) -> Result<Option<String>, ArchiveError> {
         if !is_at_top && plain().any(|name| name == polygon) {
             return refused(
                 polygon,
-                "is of a package for Polygon, which has to be converted to this format first",
+                "belongs to a Polygon package; convert it to the ICPC problem package format first",
             );
         }
         return Ok(top);
     };
     match marked.iter().nth(1) {
         Some((other, second)) if other == depth => {
-            refused(second.clone(), "is a second package: an archive has one")
+            refused(second.clone(), "is a second package; an archive must contain only one")
         }
         _ => Ok(Some(first.clone()).filter(|first| !first.is_empty())),
     }
 }
 
-/// The one directory that everything is in, unless `problem.yaml` stands beside it.
+/// Returns the single directory that contains everything, unless `problem.yaml` is next to it.
 fn top(names: &[String]) -> Option<String> {
     let mut tops = names
         .iter()
@@ -269,7 +275,7 @@ fn top(names: &[String]) -> Option<String> {
     (!known && tops.all(|top| top == Some(first))).then(|| first.to_owned())
 }
 
-/// Whether the first part of a name is one the format takes for absent, or what other systems add.
+/// Returns whether an entry is ignored, either by the format or because it is macOS metadata.
 fn is_absent(name: &str) -> bool {
     let mut parts = name
         .split('/')
@@ -278,7 +284,7 @@ fn is_absent(name: &str) -> bool {
         || parts.any(|part| part.starts_with(['.', '-']) && part != DOT_TIMELIMIT)
 }
 
-/// The name below the package; `None` for what is not unpacked.
+/// Returns the name relative to the package, or `None` for an entry that is not unpacked.
 fn inside(name: &str, top: Option<&str>) -> Option<String> {
     let parts: Vec<&str> = name
         .split('/')
@@ -293,7 +299,7 @@ fn inside(name: &str, top: Option<&str>) -> Option<String> {
 /// An archive being unpacked.
 struct Unpacking<'a> {
     into: &'a Path,
-    /// Bytes that may still be written, and how many there were.
+    /// The number of bytes that may still be written. `most` is its initial value.
     left: u64,
     most: u64,
     links: Vec<(String, String)>,
@@ -315,13 +321,13 @@ impl Unpacking<'_> {
             entry.compression(),
             CompressionMethod::Stored | CompressionMethod::Deflated
         ) {
-            return broken("is compressed by another method than deflate");
+            return broken("uses an unsupported compression method; use deflate");
         }
         if !self.written.insert(name.to_owned()) && !entry.is_dir() {
-            return broken("is there twice");
+            return broken("appears more than once");
         }
         let mode = entry.unix_mode().unwrap_or(0o644);
-        // The type of the file: directory, link, plain, or one that has no place in a package.
+        // The file type: directory, link, regular file, or a type that packages must not contain.
         match mode & 0o170_000 {
             _ if entry.is_dir() => self.directory(name),
             0o120_000 => self.link(entry, name),
@@ -355,7 +361,7 @@ impl Unpacking<'_> {
             .mode(mode)
             .open(self.into.join(name))
             .map_err(|source| self.failed(name, source))?;
-        // Whatever the umask is: submissions, which are other users, open inputs once more.
+        // Override the umask, because submissions run as other users and may reopen their input.
         file.set_permissions(Permissions::from_mode(mode))
             .map_err(|source| self.failed(name, source))?;
         let mut bounded = (&mut entry).take(self.left.saturating_add(1));
@@ -368,7 +374,7 @@ impl Unpacking<'_> {
         Ok(())
     }
 
-    /// Remembers a link, if it leads to a place inside the package.
+    /// Records a link for later creation, if its target is inside the package.
     fn link<R: Read>(&mut self, entry: ZipFile<'_, R>, name: &str) -> Result<(), ArchiveError> {
         let mut target = String::new();
         let read = entry.take(MAX_TARGET).read_to_string(&mut target);

@@ -1,15 +1,11 @@
-//! Constants (2025-09, "Constants"): `{{name}}` in validators, included files, jury submissions and group settings stands for
-//! the value that `problem.yaml` gives to `name`.
+//! Constants (2025-09, "Constants"). In validators, included files, jury submissions and group
+//! settings, `{{name}}` is replaced by the value of `name` in `problem.yaml`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// How much longer constants may make a text. References beyond that stay as they are: a long value
-/// that is used very often would otherwise take gigabytes.
-const MOST_GROWTH: usize = 8 << 20;
-
-/// `text` with every `{{name}}` of a known constant replaced; what names no constant stays as it is, and so does text that
-/// is not UTF-8. Values are put in as they are: a constant in a value is not replaced again.
+/// Replaces every `{{name}}` in `text` that names a known constant. Unknown names and bytes that
+/// are not UTF-8 are left unchanged. Substitution is not recursive.
 #[must_use]
 pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> Cow<'t, [u8]> {
     let mut replaced = Vec::new();
@@ -45,7 +41,7 @@ pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> C
     Cow::Owned(replaced)
 }
 
-/// Whether a constant may be called that: `[a-zA-Z_][a-zA-Z0-9_]*`.
+/// Returns whether `name` is a valid constant name: `[a-zA-Z_][a-zA-Z0-9_]*`.
 #[must_use]
 pub fn is_name(name: &str) -> bool {
     name.bytes().all(is_word)

@@ -51,8 +51,8 @@ impl Declared {
                 None if validator.name.starts_with("check") => TestlibRole::Checker,
                 None => {
                     return Err(
-                        "validator_convention is testlib, and it is not clear which \
-                                output validator talks: call them interactor and checker",
+                        "validator_convention is testlib, but it is not clear which \
+                                output validator is the interactor: name them interactor and checker",
                     );
                 }
             };

@@ -5,7 +5,8 @@ use std::path::Path;
 use super::fields::Fields;
 use super::groups::{DefaultGrader, ScoreMode, VerdictMode};
 
-/// Reads them. Of modes in conflict the last one counts; unknown words, which the reference ignores, are warned about.
+/// Parses the flags. If modes conflict, the last one wins. Unknown flags, which the reference
+/// implementation ignores, cause a warning.
 pub(super) fn read(fields: &Fields<'_>, flags: &[String], dir: &Path) -> DefaultGrader {
     let mut grader = DefaultGrader::default();
     for flag in flags {
@@ -21,7 +22,7 @@ pub(super) fn read(fields: &Fields<'_>, flags: &[String], dir: &Path) -> Default
                 grader.ignore_sample = true;
                 if dir != Path::new("data") {
                     fields.warn(
-                        "grader_flags has ignore_sample below the root, where it means nothing",
+                        "grader_flags has ignore_sample below the root, where it has no effect",
                     );
                 }
             }

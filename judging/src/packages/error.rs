@@ -1,4 +1,4 @@
-//! Why a problem package cannot be used, and what is odd about one that can.
+//! Errors and warnings about problem packages.
 
 use std::fmt;
 use std::io;
@@ -6,41 +6,42 @@ use std::path::{Path, PathBuf};
 
 use super::lint::rule_of;
 
-/// A problem package that cannot be judged with. Paths begin with the name of the package: `hello/data/secret/01.in`.
+/// An error that makes a problem package unusable. Paths start with the package name, as in
+/// `hello/data/secret/01.in`.
 #[derive(Debug, thiserror::Error)]
 pub enum PackageError {
     /// The package, or a part of it, cannot be read.
     #[error("failed to {step} {path}", path = .path.display())]
     Read {
-        /// What was being done: `read`, `list`, `resolve the symbolic link`.
+        /// The operation that failed, such as `read`, `list` or `resolve the symbolic link`.
         step: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
-    /// A YAML file that is no YAML, or whose top level is not a map.
+    /// A YAML file is malformed, or its top level is not a map.
     #[error("{path} is not valid YAML: {reason}", path = .path.display())]
     Yaml {
         /// The file.
         path: PathBuf,
-        /// Where and why.
+        /// The position and cause of the error.
         reason: String,
     },
-    /// A value that changes what is judged and cannot be understood.
+    /// A value that affects judging is invalid.
     #[error("{path}: {key} must be {expected}, found {found}", path = .path.display())]
     Value {
         /// The file.
         path: PathBuf,
         /// The key, with its parents: `limits.memory`.
         key: String,
-        /// What the format asks for.
+        /// A description of the valid values.
         expected: &'static str,
-        /// What stands there, cut short.
+        /// The actual value, truncated.
         found: String,
     },
-    /// A `problem_format_version` nobody defined.
+    /// The `problem_format_version` is unknown.
     #[error("{path}: unknown problem_format_version {version:?}", path = .path.display())]
     UnknownFormat {
         /// The file.
@@ -60,16 +61,16 @@ pub enum PackageError {
         /// The answer file.
         path: PathBuf,
     },
-    /// Not a single testcase under `data/secret` or `data/sample`.
-    #[error("{path} holds no testcase: a package needs at least one .in and .ans under data/secret{}", misnamed_note(.misnamed.as_deref()), path = .path.display())]
+    /// There is no testcase under `data/secret` or `data/sample`.
+    #[error("{path} contains no testcase: a package needs at least one .in and .ans under data/secret{}", misnamed_note(.misnamed.as_deref()), path = .path.display())]
     NoTestcases {
         /// The data directory.
         path: PathBuf,
-        /// Something in it that is ignored for its name.
+        /// A file or directory in it that is ignored because of its name.
         misnamed: Option<PathBuf>,
     },
     /// A symbolic link that leads out of the package.
-    #[error("{path} is a symbolic link out of the package; where it may be followed, name the directory that it leads to: --linked DIR, or paths.linked for a server", path = .path.display())]
+    #[error("{path} is a symbolic link out of the package; to allow it, pass its target directory with --linked DIR, or add it to paths.linked on a server", path = .path.display())]
     EscapingLink {
         /// The link.
         path: PathBuf,
@@ -83,15 +84,15 @@ pub enum PackageError {
     /// A device, socket or pipe.
     #[error("{path} is neither a file nor a directory", path = .path.display())]
     SpecialFile {
-        /// What it is called.
+        /// The path of the file.
         path: PathBuf,
     },
-    /// More of something than any real package has.
+    /// The package exceeds a limit that no real package reaches.
     #[error("{path} has more than {limit} {what}", path = .path.display())]
     TooMany {
-        /// Where.
+        /// The path at which the limit was exceeded.
         path: PathBuf,
-        /// Of what: `files`, `bytes`.
+        /// The quantity that is exceeded, such as `files` or `bytes`.
         what: &'static str,
         /// How many are allowed.
         limit: u64,
@@ -101,16 +102,16 @@ pub enum PackageError {
     ValidatorFlags {
         /// The file that names the flags.
         path: PathBuf,
-        /// What is wrong with them.
+        /// The error in the flags.
         cause: crate::validation::FlagError,
     },
-    /// `validation: custom`, but no program to do it.
-    #[error("{path} holds no output validator although validation is custom", path = .path.display())]
+    /// The package needs a custom output validator but has none.
+    #[error("{path} contains no output validator although validation is custom", path = .path.display())]
     NoValidator {
         /// The directory where one should be.
         path: PathBuf,
     },
-    /// Two things the format forbids together, or one it demands.
+    /// The package combines settings that the format forbids, or lacks one that it requires.
     #[error("{path}: {rule}", path = .path.display())]
     Rule {
         /// The file or directory.
@@ -166,21 +167,23 @@ impl PackageError {
 
 fn misnamed_note(misnamed: Option<&Path>) -> String {
     misnamed.map_or_else(String::new, |path| {
-        format!("; {} is ignored for its name", path.display())
+        format!("; {} is ignored because of its name", path.display())
     })
 }
 
-/// Something a package does against the letter of its format that does not change what is judged.
+/// A deviation from the package format that does not prevent judging.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PackageWarning {
     /// The file or directory, beginning with the name of the package.
     pub path: PathBuf,
-    /// What is odd: `unknown key "langs"`.
+    /// The description, such as `unknown key "langs"`. `rule_of` in `lint.rs` classifies a warning
+    /// by this text.
     pub message: String,
 }
 
 impl PackageWarning {
-    /// Whether it may change what is judged; the others are about the letter of the format.
+    /// Returns whether the deviation may affect verdicts. Other warnings are only about conformance
+    /// to the format.
     #[must_use]
     pub fn may_change_verdicts(&self) -> bool {
         let rules = [
@@ -195,8 +198,8 @@ impl PackageWarning {
         rules.contains(&rule_of(&self.message))
     }
 
-    /// Whether the package's author has written something that has no effect, such as a misspelt
-    /// key or a promise about a program that is not there.
+    /// Returns whether the package's author wrote something that has no effect, such as a misspelt
+    /// key or an expectation for a program that does not exist.
     #[must_use]
     pub fn is_about_ignored_text(&self) -> bool {
         let rules = [

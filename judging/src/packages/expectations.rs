@@ -1,4 +1,5 @@
-//! What a jury submission promises: by its directory, by `submissions.yaml`, or by an annotation in its source.
+//! Determines the expected result of a jury submission from its directory, `submissions.yaml` or an
+//! annotation in its source.
 
 use std::io::Read;
 
@@ -12,7 +13,7 @@ use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
 /// Bytes of a source that are searched for an annotation.
 const SEARCHED: u64 = 256 << 10;
 
-/// Where a submission stands.
+/// The location of a submission in its package.
 pub(super) struct Place<'a> {
     pub(super) directory: &'a str,
     pub(super) format: Format,
@@ -20,8 +21,9 @@ pub(super) struct Place<'a> {
     pub(super) entries: &'a Entries,
 }
 
-/// What the submission `name` promises. In the official directories an annotation is ignored, as DOMjudge does; elsewhere it
-/// is stronger than what the name of the directory suggests. `submissions.yaml` adds to both.
+/// Returns the expectation for the submission `name`. As in DOMjudge, annotations are ignored in
+/// the official directories. Elsewhere they override the directory name. `submissions.yaml` adds to
+/// both.
 pub(super) fn of(
     tree: &Tree,
     place: &Place<'_>,
@@ -62,8 +64,8 @@ pub(super) fn of(
     }
     if !listed.is_empty() {
         let expectation = expectation.get_or_insert_with(Expectation::default);
-        // What is listed must hold, whatever the final verdict is, and is stronger than the name of a directory that the
-        // format does not know.
+        // The listed requirements must hold whatever the final verdict is. They also override a
+        // directory name that the format does not define.
         expectation.final_verdicts.clear();
         if expectation.requirements.is_empty() {
             expectation.score = ScorePromise::Any;
@@ -73,7 +75,8 @@ pub(super) fn of(
     expectation
 }
 
-/// The default requirements of a directory (2025-09, "Default directories"; legacy, "Example Submissions").
+/// The default requirements of a directory (2025-09, "Default directories"; legacy, "Example
+/// Submissions").
 fn default_requirement(directory: &str, format: Format) -> Option<Requirement> {
     let legacy = format.is_legacy();
     let (permitted, required): (&[Verdict], &[Verdict]) = match directory {
@@ -87,7 +90,7 @@ fn default_requirement(directory: &str, format: Format) -> Option<Requirement> {
         "brute_force" if !legacy => (&[Ac, Rte, Tle], &[Rte, Tle]),
         _ => return None,
     };
-    // Legacy: only accepted submissions take part in finding the time limit.
+    // In legacy packages, only accepted submissions are used to infer the time limit.
     let time_limit = match (legacy, directory) {
         (false, _) | (true, "accepted") => TimeLimitUse::ByVerdicts,
         (true, _) => TimeLimitUse::No,
@@ -101,7 +104,8 @@ fn default_requirement(directory: &str, format: Format) -> Option<Requirement> {
     })
 }
 
-/// The promise of a directory. Those that no format names are read as the juries that use them mean them.
+/// Returns the expectation that a directory name implies. Names that no format defines get the
+/// meaning that juries commonly give them.
 pub(super) fn of_directory(
     directory: &str,
     format: Format,
@@ -125,7 +129,7 @@ pub(super) fn of_directory(
     let partial = name.starts_with("partial");
     Some(Expectation {
         final_verdicts: match &requirement {
-            // 2025-09 speaks of testcases only.
+            // 2025-09 defines expectations only for testcases.
             Some(_) if !format.is_legacy() => Vec::new(),
             _ => last.to_vec(),
         },
@@ -138,16 +142,18 @@ pub(super) fn of_directory(
     })
 }
 
-/// What an annotation says.
+/// A parsed annotation.
 #[derive(Clone, Debug, PartialEq)]
 enum Annotated {
     Promise(Expectation),
-    /// Nothing that a verdict could keep or break: a person looks at it, or it cannot even be handed in.
+    /// No verdict is expected, because the submission is checked manually or cannot be submitted at
+    /// all.
     Nothing,
 }
 
-/// DOMjudge's annotations in the source: `@EXPECTED_RESULTS@: CORRECT, TIMELIMIT` names final verdicts, of which one must
-/// come out; `@EXPECTED_SCORE@: 40` a score. The first file that has one counts; one that is given twice counts for nothing.
+/// Reads DOMjudge's annotations in the source. `@EXPECTED_RESULTS@: CORRECT, TIMELIMIT` lists the
+/// acceptable final verdicts, and `@EXPECTED_SCORE@: 40` gives a score. The first annotated file is
+/// used. A repeated annotation is ignored.
 fn annotation(tree: &Tree, name: &str, program: &ProgramSource) -> Option<Annotated> {
     for file in &program.files {
         let mut text = Vec::new();
@@ -170,7 +176,8 @@ fn annotation(tree: &Tree, name: &str, program: &ProgramSource) -> Option<Annota
     None
 }
 
-/// What a file is annotated with; mentions of a tag that name no result, in the sentence of a comment, are none.
+/// Parses the annotation in one file. A tag that is only mentioned in prose, without a result, does
+/// not count.
 fn annotation_in(text: &str) -> Result<Option<Annotated>, String> {
     let upper = text.to_ascii_uppercase();
     let lines = |tag| tagged(&upper, tag);
@@ -188,7 +195,7 @@ fn annotation_in(text: &str) -> Result<Option<Annotated>, String> {
         }
     }
     if results.len() > 1 || scores.len() > 1 {
-        return Err("is annotated twice; none counts".to_owned());
+        return Err("is annotated twice; both annotations are ignored".to_owned());
     }
     let score = scores.first().copied();
     let Some(line) = results.first() else {
@@ -212,7 +219,7 @@ fn annotation_in(text: &str) -> Result<Option<Annotated>, String> {
     })
 }
 
-/// What stands behind each mention of a tag.
+/// Returns the rest of the line after each occurrence of a tag.
 fn tagged<'a>(text: &'a str, tag: &'static str) -> impl Iterator<Item = &'a str> {
     text.match_indices(tag).map(move |(at, _)| {
         let rest = text[at + tag.len()..].lines().next();
@@ -235,8 +242,8 @@ fn without_comment(line: &str) -> &str {
     line[..end.unwrap_or(line.len())].trim()
 }
 
-/// The words of DOMjudge, in upper case; those nobody can check (`CHECK-MANUALLY`) and those about handing in
-/// (`NONE-SUBMIT-FAILS`) stand for no verdict.
+/// Maps an upper-case DOMjudge result to verdicts. `CHECK-MANUALLY` and `NONE-SUBMIT-FAILS` map to
+/// no verdict, because judging cannot check them.
 fn expected(word: &str) -> Option<&'static [Verdict]> {
     Some(match word.trim().replace('_', "-").as_str() {
         "CORRECT" | "ACCEPTED" => &[Ac],

@@ -1,4 +1,5 @@
-//! The keys of one YAML map of a package: read with its defaults, unknown ones warned about, wrong ones refused by name.
+//! Reads the keys of one YAML map in a package. Unknown keys cause warnings, and invalid values
+//! cause errors that name the key.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -17,19 +18,19 @@ use crate::yaml;
 pub(super) struct Fields<'a> {
     tree: &'a Tree,
     path: PathBuf,
-    /// Keys above this map: `limits.`; empty at the top.
+    /// The path of this map as a key prefix, such as `limits.`. Empty at the top level.
     above: String,
     map: Map<String, Value>,
     read: RefCell<BTreeSet<&'static str>>,
 }
 
 impl<'a> Fields<'a> {
-    /// Reads a YAML file whose top level is a map; gives its text too.
+    /// Reads a YAML file whose top level is a map, and also returns its text.
     pub(super) fn read(tree: &'a Tree, file: &File) -> Result<(Self, String), PackageError> {
         Self::read_with(tree, file, &BTreeMap::new())
     }
 
-    /// The same, with the values of constants put in first.
+    /// Like `read`, but substitutes constants first.
     pub(super) fn read_with(
         tree: &'a Tree,
         file: &File,
@@ -45,13 +46,13 @@ impl<'a> Fields<'a> {
             reason,
         })?;
         if let Err(reason) = yaml::parse_strict(&text) {
-            let message = format!("gives a key twice, of which the last counts: {reason}");
+            let message = format!("gives a key twice; the last value is used: {reason}");
             tree.warn(&file.path, &message);
         }
         Ok((Self::of(tree, file.path.clone(), map), text))
     }
 
-    /// The same of a map that is there already; `path` relative to the package.
+    /// Wraps a map that is already parsed. `path` is relative to the package.
     pub(super) fn of(tree: &'a Tree, path: PathBuf, map: Map<String, Value>) -> Self {
         Self {
             tree,
@@ -62,7 +63,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The value of a key; `None` also for one that is empty.
+    /// Returns the value of a key, or `None` if it is absent or null.
     pub(super) fn value(&self, key: &'static str) -> Option<&Value> {
         self.read.borrow_mut().insert(key);
         self.map.get(key).filter(|value| !value.is_null())
@@ -73,7 +74,7 @@ impl<'a> Fields<'a> {
         self.map.keys().cloned().collect()
     }
 
-    /// The map below a key that no list of keys names; `None` when nothing stands there.
+    /// Returns the map under a user-defined key, or `None` if the key is absent or null.
     pub(super) fn entry(&self, key: &str) -> Result<Option<Fields<'a>>, PackageError> {
         match self.map.get(key) {
             None | Some(Value::Null) => Ok(None),
@@ -92,12 +93,12 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The value of a key that no list of keys names.
+    /// Returns the value of a user-defined key.
     pub(super) fn any(&self, key: &str) -> Option<&Value> {
         self.map.get(key)
     }
 
-    /// Marks keys as known that mean nothing for judging.
+    /// Marks keys that do not affect judging as known, so that they cause no warning.
     pub(super) fn know(&self, keys: &[&'static str]) {
         self.read.borrow_mut().extend(keys);
     }
@@ -126,7 +127,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A rule between several values that is broken.
+    /// Creates the error for a violated rule that involves several values.
     pub(super) fn rule(&self, rule: String) -> PackageError {
         PackageError::Rule {
             path: self.tree.shown(&self.path),
@@ -150,7 +151,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Text; a number or a boolean as it prints.
+    /// Reads a string. Numbers and booleans are converted to text.
     pub(super) fn text(&self, key: &'static str) -> Result<Option<String>, PackageError> {
         match self.value(key) {
             None => Ok(None),
@@ -160,20 +161,20 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// One of the words that the format has for a key, in small letters however it is typed.
+    /// Reads a keyword and converts it to lower case.
     pub(super) fn choice(&self, key: &'static str) -> Result<Option<String>, PackageError> {
         let text = self.text(key)?;
         Ok(text.map(|text| text.trim().to_ascii_lowercase()))
     }
 
-    /// Some of the words that the format has for a key, as [`Fields::choice`].
+    /// Reads several keywords, like [`Fields::choice`].
     pub(super) fn choices(&self, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
         let words = self.words(key)?;
         let lower = |word: String| word.to_ascii_lowercase();
         Ok(words.map(|words| words.into_iter().map(lower).collect()))
     }
 
-    /// Words: a string split at white space, or a list of strings as it is.
+    /// Reads a list of strings, or a string that is split at white space.
     pub(super) fn words(&self, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
         match self.value(key) {
             None => Ok(None),
@@ -181,17 +182,18 @@ impl<'a> Fields<'a> {
                 let words: Option<Vec<String>> = values.iter().map(yaml::text).collect();
                 words
                     .map(Some)
-                    .ok_or_else(|| self.wrong(key, "text or a list of texts"))
+                    .ok_or_else(|| self.wrong(key, "a string or a list of strings"))
             }
             Some(value) => match yaml::text(value) {
                 Some(text) => Ok(Some(text.split_whitespace().map(str::to_owned).collect())),
-                None => Err(self.wrong(key, "text or a list of texts")),
+                None => Err(self.wrong(key, "a string or a list of strings")),
             },
         }
     }
 
-    /// Arguments of a program: a list as it is, or text split at white space. Quotes keep words together, as DOMjudge has it and
-    /// its own example package needs; text whose quotes do not close is split without looking at them.
+    /// Reads program arguments: a list, or text that is split at white space. Quotes group words,
+    /// as in DOMjudge, whose example package relies on it. If a quote is not closed, quotes get no
+    /// special treatment.
     pub(super) fn arguments(&self, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
         let words = self.words(key)?;
         Ok(match self.value(key) {
@@ -218,7 +220,7 @@ impl<'a> Fields<'a> {
     ) -> Result<Option<f64>, PackageError> {
         match self.number(key)? {
             Some(number) if number > 0.0 && number <= most => Ok(Some(number)),
-            Some(_) => Err(self.wrong(key, "a number above 0 and within reason")),
+            Some(_) => Err(self.wrong(key, "a number above 0 and not excessively large")),
             None => Ok(None),
         }
     }

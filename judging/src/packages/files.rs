@@ -1,4 +1,5 @@
-//! What a package consists of, for who carries it to another machine: exactly what its hash covers, and its directories.
+//! Lists the contents of a package for transfer to another machine: exactly the files that its hash
+//! covers, and its directories.
 
 use std::path::{Path, PathBuf};
 
@@ -12,18 +13,18 @@ use crate::ids::ContentHash;
 pub struct Member {
     /// Path relative to the package, of UTF-8 parts.
     pub path: PathBuf,
-    /// What it is.
+    /// Whether it is a file or a directory.
     pub kind: MemberKind,
 }
 
-/// What a [`Member`] is. Links are given as what they lead to.
+/// The type of a [`Member`]. A link is reported as its target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberKind {
     /// A directory.
     Directory,
     /// A file.
     File {
-        /// Where it lies: inside the package, with no link on the way.
+        /// The resolved path, which is inside the package and contains no links.
         real: PathBuf,
         /// Its size.
         bytes: u64,
@@ -32,10 +33,11 @@ pub enum MemberKind {
     },
 }
 
-/// Everything in the package `root` that counts when it is read like this, each directory before what is in it, always in the same order.
+/// Lists the members of the package in `root` as it is read with `leniency`. The order is
+/// deterministic, and each directory precedes its contents.
 ///
 /// # Errors
-/// [`PackageError`] when it cannot be listed, or is no tree that may be a package.
+/// [`PackageError`] if the directory cannot be listed or is not a valid package tree.
 pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageError> {
     let tree = Tree::open(root, leniency)?;
     let top = tree.top();
@@ -47,10 +49,11 @@ pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageE
     Ok(found)
 }
 
-/// The hash of any tree: of a package that was sent here, the one that loading it gave where it came from. Reads every byte.
+/// Computes the content hash of a directory tree, reading every byte. For a transferred package,
+/// this equals the hash from loading the original.
 ///
 /// # Errors
-/// [`PackageError`] when it cannot be read, or is no tree that may be a package.
+/// [`PackageError`] if the directory cannot be read or is not a valid package tree.
 pub fn content_hash(root: &Path) -> Result<ContentHash, PackageError> {
     hash::package(&Tree::open(root, &Leniency::kept())?)
 }

@@ -1,11 +1,14 @@
-//! `testdata.yaml` and `test_group.yaml`: the settings of a group.
+//! Reads the settings of a group from `testdata.yaml` or `test_group.yaml`.
 //!
-//! Legacy: inherited key by key from the group above. The text says that a group without a file uses that of its closest
-//! ancestor; `problemtools`, which juries check their packages with, inherits each key by itself. The second is what real
-//! packages rely on, and the first follows from it.
+//! In legacy packages, each key is inherited separately from the parent group. The specification
+//! only says that a group without a file uses that of its closest ancestor. But `problemtools`,
+//! which juries use to check their packages, inherits each key, and real packages rely on that. It
+//! also implies the specified behaviour.
 //!
-//! 2025-09: scores are each group's own. Arguments and feedback, which the text gives defaults of their own too, are inherited
-//! from `secret`: there they could mean nothing else, as `secret` holds groups or testcases, and BAPCtools reads them so.
+//! In 2025-09, score settings are not inherited. Arguments and feedback are inherited from
+//! `secret`, although the specification gives them their own defaults. `secret` contains either
+//! groups or testcases, so these keys could have no other meaning there, and BAPCtools does the
+//! same.
 
 use serde_json::Value;
 
@@ -19,13 +22,13 @@ use super::package::InputValidatorArgs;
 use super::testdata::Context;
 use super::tree::{Dir, File};
 
-/// The settings in force in a group.
+/// The effective settings of a group.
 #[derive(Clone, Debug)]
 pub(super) struct Settings {
     pub(super) config: GroupConfig,
     /// Flags of the group for its output validators, without those of the package.
     flags: Vec<String>,
-    /// Words for the grader, whichever it is.
+    /// The arguments of the default or custom grader.
     grader_flags: Vec<String>,
     pub(super) validator: Option<String>,
     pub(super) input_validator_args: InputValidatorArgs,
@@ -34,7 +37,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    /// Those of `data` itself.
+    /// Reads the settings of `data` itself.
     pub(super) fn root(context: &Context<'_>, data: &Dir) -> Result<Self, PackageError> {
         let mut config = GroupConfig::default();
         if !context.legacy_groups && context.metadata.kind.scoring {
@@ -59,7 +62,7 @@ impl Settings {
         Ok(root)
     }
 
-    /// Those of a group below this one.
+    /// Reads the settings of a child group.
     pub(super) fn below(
         &self,
         context: &Context<'_>,
@@ -116,7 +119,7 @@ impl Settings {
             fields.warn_unknown();
         } else if context.tree.find_file(dir, "test_group.yaml")?.is_some() {
             let path = dir.path.join("test_group.yaml");
-            context.tree.warn(&path, "came with 2025-09; it is ignored");
+            context.tree.warn(&path, "requires format 2025-09; it is ignored");
         }
         let overrides = &context.metadata.overrides;
         let config = &mut self.config;
@@ -163,8 +166,9 @@ impl Settings {
         Ok(())
     }
 
-    /// Flags as text, or as a map of the one validator to run and its flags. The legacy text calls plain text the name of a
-    /// validator, and gives the validator's flags as its default; it is a name only where a validator is called that.
+    /// Reads flags as text, or as a map with the name of the only validator to run and its flags.
+    /// The legacy specification describes plain text as a validator name, but gives the validator's
+    /// flags as its default. Text is therefore treated as a name only if such a validator exists.
     fn read_validator_flags(
         &mut self,
         context: &Context<'_>,
@@ -204,8 +208,9 @@ impl Settings {
         Ok(())
     }
 
-    /// Arguments of input validators: text or a list for each of them; a map `name`, `flags` for one (legacy); a map of
-    /// names to arguments (2025-09).
+    /// Reads the arguments of input validators. Text or a list applies to all of them. A map with
+    /// `name` and `flags` applies to one (legacy). Any other map assigns arguments by validator
+    /// name (2025-09).
     fn read_input_args(
         &mut self,
         fields: &Fields<'_>,
@@ -282,7 +287,7 @@ impl Settings {
     }
 }
 
-/// `test_group.yaml`, or `testdata.yaml`, as drafts called it; constants are put in.
+/// Reads `test_group.yaml`, or `testdata.yaml` as the drafts named it, and substitutes constants.
 fn newer_file<'t>(context: &Context<'t>, dir: &Dir) -> Result<Option<Fields<'t>>, PackageError> {
     let tree = context.tree;
     let found = match tree.find_file(dir, "test_group.yaml")? {
@@ -293,7 +298,7 @@ fn newer_file<'t>(context: &Context<'t>, dir: &Dir) -> Result<Option<Fields<'t>>
         return Ok(None);
     };
     if file.path.ends_with("testdata.yaml") {
-        tree.warn(&file.path, "is called test_group.yaml in this format");
+        tree.warn(&file.path, "should be named test_group.yaml in this format");
     }
     let (fields, _) = Fields::read_with(tree, &file, &context.metadata.constants)?;
     Ok(Some(fields))

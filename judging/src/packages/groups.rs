@@ -1,4 +1,4 @@
-//! The tree of test groups and how each adds up the results of what is in it.
+//! The tree of test groups, and how each group combines the results of its items.
 
 use serde::Serialize;
 
@@ -7,11 +7,11 @@ use serde::Serialize;
 pub struct TestGroup {
     /// Path below `data/`: empty for the root, `secret/group1`.
     pub name: String,
-    /// Index of the group that holds it; `None` for the root.
+    /// The index of the parent group, or `None` for the root.
     pub parent: Option<usize>,
-    /// What is in it, in judging order.
+    /// The testcases and subgroups, in judging order.
     pub items: Vec<GroupItem>,
-    /// How it is judged, inherited settings filled in.
+    /// The settings, including inherited ones.
     pub config: GroupConfig,
 }
 
@@ -29,7 +29,7 @@ pub enum GroupItem {
 pub struct GroupConfig {
     /// What happens after the first item that is not accepted.
     pub on_reject: OnReject,
-    /// Who adds the results up.
+    /// The grader that combines the results.
     pub grader: Grader,
     /// Score of an accepted testcase without a score of its own.
     pub accept_score: f64,
@@ -37,7 +37,8 @@ pub struct GroupConfig {
     pub reject_score: f64,
     /// Lowest and highest score of the group.
     pub range: (f64, f64),
-    /// How scores add up in 2025-09; `None` in legacy, where [`GroupConfig::grader`] says it.
+    /// How scores are aggregated in 2025-09. `None` in legacy packages, which use
+    /// [`GroupConfig::grader`].
     pub aggregation: Option<ScoreAggregation>,
     /// Names of groups that must be accepted first (2025-09 `require_pass`).
     pub require_pass: Vec<String>,
@@ -63,12 +64,12 @@ impl Default for GroupConfig {
     }
 }
 
-/// What the static validator is asked about a group (2025-09, "Static validation test cases").
+/// The static validation settings of a group (2025-09, "Static validation test cases").
 #[derive(Clone, Debug, PartialEq)]
 pub struct StaticValidation {
-    /// Its largest score; `None` for `pass-fail`.
+    /// The maximum score, or `None` for `pass-fail`.
     pub max_score: Option<f64>,
-    /// Arguments after its own three.
+    /// Extra arguments that follow the validator's three standard ones.
     pub args: Vec<String>,
 }
 
@@ -83,7 +84,7 @@ pub enum OnReject {
     Continue,
 }
 
-/// Who adds up the results of a group.
+/// The grader that combines the results of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Grader {
     /// The default grader of the legacy format.
@@ -137,7 +138,7 @@ pub enum ScoreMode {
 /// How the scores of a group add up in 2025-09.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ScoreAggregation {
-    /// All of `max_score` when everything is accepted, else nothing.
+    /// The full `max_score` if everything is accepted, and 0 otherwise.
     PassFail,
     /// The sum.
     Sum,

@@ -1,7 +1,8 @@
-//! Content hashes: of a file, and of a whole package.
+//! Content hashes of files and whole packages.
 //!
-//! The hash of a package covers the path and the content of every file in it, in sorted order, nothing else: no times, no
-//! owners, no permissions. Links count as what they lead to, so a package hashes the same before and after it was zipped.
+//! The hash of a package covers only the path and content of every file, in sorted order. It
+//! excludes timestamps, owners and permissions. Links are hashed as their targets, so zipping a
+//! package does not change its hash.
 
 use std::fs;
 use std::path::Path;
@@ -10,9 +11,9 @@ use super::error::PackageError;
 use super::tree::{Dir, Entry, File, Tree};
 use crate::ids::ContentHash;
 
-/// More than this in one package is refused; the largest real ones are about 1 GB.
+/// The maximum size of a package. The largest real ones are about 1 GB.
 const MAX_BYTES: u64 = 16 << 30;
-/// The one ignored name that is judged by.
+/// The only dotfile that affects judging.
 pub(super) const DOT_TIMELIMIT: &str = ".timelimit";
 
 /// Hashes one file, reading it in small pieces.
@@ -39,7 +40,7 @@ pub(super) fn package(tree: &Tree) -> Result<ContentHash, PackageError> {
     Ok(walk.hasher.finish())
 }
 
-/// Adds up paths and the hashes of their contents; the order of calls matters.
+/// Hashes a sequence of paths and content hashes. The order of calls matters.
 pub(super) struct Paths(blake3::Hasher);
 
 impl Paths {

@@ -1,5 +1,5 @@
-//! `domjudge-problem.ini`: DOMjudge's own metadata (DOMjudge manual, "Problem format"). Only the name and the time limit say
-//! something about judging.
+//! Reads `domjudge-problem.ini` (DOMjudge manual, "Problem format"). Only the name and the time
+//! limit are used.
 
 use std::time::Duration;
 
@@ -7,7 +7,8 @@ use super::error::PackageError;
 use super::time_limits::parse_seconds;
 use super::tree::Tree;
 
-/// Keys that mean nothing for judging: those of DOMjudge now and before, and of tools that write the file.
+/// Keys that do not affect judging. They come from current and older versions of DOMjudge, and from
+/// tools that write the file.
 const KNOWN: [&str; 14] = [
     "allow_judge",
     "allow_submit",
@@ -60,7 +61,7 @@ impl Ini {
                 }
                 key @ ("special_run" | "special_compare") if !value.is_empty() => tree.warn(
                     &file.path,
-                    format!("{key} names a program of a DOMjudge server; the package's own validators judge"),
+                    format!("{key} names a program of a DOMjudge server; the package's own validators are used instead"),
                 ),
                 key if KNOWN.contains(&key) => {}
                 key => tree.warn(&file.path, format!("unknown key \"{key}\"")),

@@ -1,4 +1,4 @@
-//! `submissions/`: the jury's submissions, each with what it promises.
+//! Reads the jury's submissions and their expected results from `submissions/`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -12,28 +12,29 @@ use super::tree::{Entry, Tree};
 use super::{Format, submissions_json};
 use crate::expectations::Expectation;
 
-/// A submission of the jury with its promise.
+/// A jury submission with its expected result.
 #[derive(Clone, Debug)]
 pub struct JurySubmission {
     /// Path below `submissions/`: `accepted/joe.cpp`.
     pub name: String,
-    /// The directory it stands in: `accepted`.
+    /// The directory that contains it, such as `accepted`.
     pub directory: String,
     /// Its files.
     pub program: ProgramSource,
-    /// What must come of it; `None` where nothing is promised.
+    /// The expected result, if the package specifies one.
     pub expectation: Option<Expectation>,
-    /// Its language, where the package names it (`submissions.yaml`, `submissions.json`) and files do not tell.
+    /// The language, if `submissions.yaml` or `submissions.json` specifies it instead of leaving it
+    /// to the file names.
     pub language: Option<String>,
     /// Its main file or class, where the package names it.
     pub entry_point: Option<String>,
-    /// Who wrote it.
+    /// The names of the authors.
     pub authors: Vec<String>,
-    /// Whether it is fit to be shown as the solution.
+    /// Whether it may be shown as the model solution.
     pub model_solution: bool,
 }
 
-/// Extensions of files that lie beside submissions and are none.
+/// Extensions of files that may appear next to submissions but are not submissions.
 const NO_SUBMISSIONS: &str =
     "md txt yaml yml json pdf log out class o exe orig bak in ans h hh hpp hxx pyc html toml lock ";
 
@@ -55,7 +56,7 @@ pub(super) fn read(
             if !matches!(entry.name(), "submissions.yaml" | "submissions.json") {
                 tree.warn(
                     &dir.path.join(entry.name()),
-                    "promises no verdict; it is ignored",
+                    "is not in a verdict directory such as accepted; it is ignored",
                 );
             }
             continue;
@@ -106,7 +107,7 @@ pub(super) fn read(
     Ok(submissions)
 }
 
-/// Warns about promises for testcases that the package does not have: no submission can break them.
+/// Warns about expectations for testcases that do not exist, since no submission can violate them.
 pub(super) fn warn_of_unused_scopes(tree: &Tree, package: &ProblemPackage) {
     let promises = package.submissions.iter().flat_map(|it| &it.expectation);
     let scopes = promises
@@ -121,8 +122,9 @@ pub(super) fn warn_of_unused_scopes(tree: &Tree, package: &ProblemPackage) {
     }
 }
 
-/// "Every file or directory in these directories represents a separate solution"; what is plainly none is left out.
-/// Submissions to submit-answer problems are answers, whatever their files are called.
+/// Reads one submission: "Every file or directory in these directories represents a separate
+/// solution". Files that are clearly not solutions are skipped. In submit-answer problems every
+/// file is a submission, whatever its name.
 fn program(
     tree: &Tree,
     entry: Entry,

@@ -1,4 +1,5 @@
-//! `limits` of `problem.yaml` (legacy and 2025-09, "Limits"), the typical system defaults filled in.
+//! Reads `limits` in `problem.yaml` (legacy and 2025-09, "Limits") and applies the typical system
+//! defaults.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ const MIB: f64 = 1_048_576.0;
 
 type Limits = (PackageLimits, Option<Duration>, Inference);
 
-/// Reads them. A tebibyte and a day are beyond reason; below them nothing overflows.
+/// Reads the limits. Sizes are capped at one tebibyte and times at one day, so that nothing
+/// overflows.
 pub(super) fn read(
     tree: &Tree,
     fields: Option<&Fields<'_>>,
@@ -50,12 +52,12 @@ pub(super) fn read(
     Ok((package_limits, time_limit, inference))
 }
 
-/// `validation_passes`: at least 2, and only of multi-pass problems.
+/// Reads `validation_passes`, which must be at least 2 and applies only to multi-pass problems.
 fn passes(fields: &Fields<'_>, kind: ProblemKind) -> Result<u32, PackageError> {
     match fields.number("validation_passes")? {
         None => Ok(2),
         Some(_) if !kind.multi_pass => {
-            fields.warn("validation_passes means nothing, as the problem is not multi-pass");
+            fields.warn("validation_passes has no effect, as the problem is not multi-pass");
             Ok(2)
         }
         Some(passes) if passes.fract() == 0.0 && (2.0..=10_000.0).contains(&passes) => {
@@ -65,8 +67,9 @@ fn passes(fields: &Fields<'_>, kind: ProblemKind) -> Result<u32, PackageError> {
     }
 }
 
-/// How the time limit is found where none is given. `time_multipliers` is a map (2025-09); drafts called it `time_multiplier`,
-/// which in the legacy formats is a number beside `time_safety_margin`. Each is read in every format.
+/// Reads the settings for inferring the time limit. `time_multipliers` is a map (2025-09), which
+/// the drafts named `time_multiplier`. In the legacy formats, `time_multiplier` and
+/// `time_safety_margin` are numbers. All of these are accepted in every format.
 fn inference(
     fields: &Fields<'_>,
     format: Format,

@@ -1,7 +1,7 @@
-//! The strict reading of a package: everything that deviates from the letter of its format, each with a stable code.
+//! Checks a package strictly against its format, and reports each deviation with a stable code.
 //!
-//! Loading is lenient, as real packages are dirty; this is what their authors can be told. What loading warns about or
-//! refuses is part of it.
+//! The loader is lenient, because real packages often deviate from the format. The linter gives
+//! their authors the complete list, which includes the loader's warnings and errors.
 
 mod layout;
 mod metadata;
@@ -21,16 +21,16 @@ use super::{Format, ProblemPackage};
 pub struct Deviation {
     /// The file or directory, beginning with the name of the package.
     pub file: PathBuf,
-    /// The rule, stable: `file_name`, `unknown_key`, ...
+    /// The stable code of the rule, such as `file_name` or `unknown_key`.
     pub rule: &'static str,
-    /// What is wrong with it.
+    /// The description of the deviation.
     pub message: String,
 }
 
-/// Everything about the package in `root` that deviates from its format and `leniency`, in the order of its files.
+/// Returns all deviations of the package in `root` from its format and `leniency`, sorted by file.
 ///
 /// # Errors
-/// Only when the directory cannot be read at all.
+/// Fails only if the directory cannot be read at all.
 pub fn lint(root: &Path, leniency: &Leniency) -> Result<Vec<Deviation>, PackageError> {
     let tree = Tree::open(root, leniency)?;
     let package = match load_with(root, leniency) {
@@ -59,7 +59,7 @@ pub fn lint(root: &Path, leniency: &Leniency) -> Result<Vec<Deviation>, PackageE
     Ok(found)
 }
 
-/// The strict reading of one package.
+/// The state of linting one package.
 struct Lint<'a> {
     tree: &'a Tree,
     package: &'a ProblemPackage,
@@ -79,12 +79,12 @@ impl Lint<'_> {
         self.package.format.is_legacy()
     }
 
-    /// Names of all files and directories, and the texts among the files.
+    /// Checks the names of all files and directories, and the contents of text files.
     fn walk(&mut self, dir: &Dir) -> Result<(), PackageError> {
         for entry in self.tree.list(dir)? {
             let path = dir.path.join(entry.name());
             if self.package.format == Format::LegacyIcpc && !is_icpc_name(entry.name()) {
-                self.add(&path, "file_name", "has a name that does not begin and end with a letter or digit, or is of one character");
+                self.add(&path, "file_name", "must have a name of at least two characters that begins and ends with a letter or digit");
             }
             match entry {
                 Entry::File(_, file) => texts::check(self, &file)?,
@@ -95,7 +95,7 @@ impl Lint<'_> {
     }
 }
 
-/// What `legacy-icpc` asks of a name beyond the other formats.
+/// Checks the additional rules for names in `legacy-icpc`.
 fn is_icpc_name(name: &str) -> bool {
     name.len() >= 2
         && !name.starts_with('_')
@@ -110,47 +110,48 @@ fn of_warning(warning: &PackageWarning) -> Deviation {
     }
 }
 
-/// The rule behind a warning of the loader, by its words.
+/// Returns the rule code for a loader warning by matching its text. Keep this table in sync with
+/// the messages.
 pub(super) fn rule_of(message: &str) -> &'static str {
     const RULES: [(&str, &str); 42] = [
-        ("line ends of Windows", "line_endings"),
-        ("is ignored for its name", "file_name"),
+        ("Windows line endings", "line_endings"),
+        ("is ignored because of its name", "file_name"),
         ("gives a key twice", "duplicate_key"),
         ("is UTF-16", "encoding"),
         ("byte-order mark", "byte_order_mark"),
-        ("grades as the legacy format does", "other_format"),
-        ("of which scoring counts", "type"),
-        ("where the format has a value", "other_format"),
-        ("can stand nowhere", "constant_name"),
+        ("uses legacy grading", "other_format"),
+        ("both pass-fail and scoring", "type"),
+        ("the format expects a single value", "other_format"),
+        ("is not a valid constant name", "constant_name"),
         ("is not below sample or secret", "other_format"),
         ("unknown key", "unknown_key"),
         ("unknown word", "unknown_word"),
-        ("symbolic link to nothing", "dangling_link"),
+        ("dangling symbolic link", "dangling_link"),
         ("is not UTF-8", "encoding"),
         ("a name that is not UTF-8", "file_name"),
         ("has no input file", "missing_input"),
         ("is missing", "missing"),
-        ("holds no statement", "missing_statement"),
-        ("came with 2025-09", "other_format"),
+        ("contains no statement", "missing_statement"),
+        ("requires format 2025-09", "other_format"),
         ("is not a key of this format", "other_format"),
-        ("is called", "other_format"),
-        ("are called", "other_format"),
+        ("should be named", "other_format"),
+        ("should be written as", "other_format"),
         ("validation is a map", "other_format"),
         ("names a program of a DOMjudge server", "foreign_program"),
         ("is not a program", "no_program"),
-        ("promises no verdict", "no_program"),
-        ("in no language's directory", "include"),
+        ("is not in a verdict directory", "no_program"),
+        ("is not in a language directory", "include"),
         ("is neither data/sample nor data/secret", "unknown_entry"),
-        ("another time limit", "time_limit"),
-        ("names no time limit", "time_limit"),
+        ("a different time limit", "time_limit"),
+        ("sets no time limit", "time_limit"),
         ("is not used, as validation is default", "unused_validator"),
         ("there is no output validator", "unknown_validator"),
         ("no submission matches", "unused_glob"),
         ("no testcase matches", "unused_glob"),
-        ("holds groups and testcases", "mixed_group"),
+        ("contains both groups and testcases", "mixed_group"),
         ("ignore_sample below the root", "ignore_sample"),
-        ("is no setting of", "unused_key"),
-        ("means nothing", "unused_key"),
+        ("does not apply to", "unused_key"),
+        ("has no effect", "unused_key"),
         ("is not a whole number", "value"),
         ("is less than 1", "value"),
         ("not valid JSON", "submissions_json"),
@@ -160,7 +161,7 @@ pub(super) fn rule_of(message: &str) -> &'static str {
     found.map_or("value", |(_, rule)| rule)
 }
 
-/// The message without the path it begins with, which stands beside it.
+/// Removes the leading path from a message, because a deviation reports it separately.
 fn without_path(message: &str, path: &Path) -> String {
     let rest = message.strip_prefix(&path.display().to_string());
     rest.map_or(message, |rest| rest.trim_start_matches([':', ' ']))

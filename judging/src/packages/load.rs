@@ -1,4 +1,4 @@
-//! Reading a package: one step after the other, each in its own module.
+//! Loads a package by calling the module for each of its parts in turn.
 
 use std::fs::File;
 use std::io::Read;
@@ -16,8 +16,8 @@ use super::tree::{Dir, Entry, Leniency, Tree};
 use super::{hash, jury, score_rules, statements};
 use crate::ids::ProblemId;
 
-/// Reads the problem package in the directory `root`. Data stays on disk: memory does not grow with it, but every byte is
-/// read once for [`ProblemPackage::hash`].
+/// Loads the problem package in the directory `root`. Test data stays on disk, so memory use does
+/// not grow with it, but every byte is read once for [`ProblemPackage::hash`].
 ///
 /// # Errors
 /// [`PackageError`] naming the file and the rule it breaks.
@@ -25,7 +25,7 @@ pub fn load(root: &Path) -> Result<ProblemPackage, PackageError> {
     load_with(root, &Leniency::default())
 }
 
-/// Reads the problem package in the directory `root` as [`load`] does, and more than its format allows.
+/// Like [`load`], but also accepts the deviations that `leniency` allows.
 ///
 /// # Errors
 /// [`PackageError`] naming the file and the rule it breaks.
@@ -104,7 +104,7 @@ fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
     jury::warn_of_unused_scopes(&tree, &package);
     if package.lacks_time_limit() {
         let message =
-            "names no time limit, and there is no accepted submission to measure one from";
+            "sets no time limit, and there is no accepted submission to measure one from";
         tree.warn(Path::new("problem.yaml"), message);
     }
     let (warnings, misnamed) = tree.into_findings();
@@ -113,8 +113,8 @@ fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
     package
 }
 
-/// Programs read data as they are, so the mark that an editor put before them is a part of the first word, and what Windows has before
-/// line feeds a part of each line.
+/// Warns about byte-order marks and Windows line endings in test data. Programs read the data
+/// unchanged, so a mark becomes part of the first word, and a carriage return part of each line.
 fn warn_of_marks(tree: &Tree, testcases: &[Testcase]) {
     let mut from_windows = Vec::new();
     let files = testcases
@@ -123,7 +123,7 @@ fn warn_of_marks(tree: &Tree, testcases: &[Testcase]) {
     for (path, is_input) in files {
         let mut first = [0; 4096];
         let read = File::open(path).and_then(|mut file| file.read(&mut first));
-        // A device, or one that cannot be read: that is said elsewhere.
+        // Devices and unreadable files are reported elsewhere.
         let first = &first[..read.unwrap_or(0)];
         let shown = path.strip_prefix(tree.root()).unwrap_or(path);
         match first {
@@ -143,22 +143,23 @@ fn warn_of_marks(tree: &Tree, testcases: &[Testcase]) {
     if let Some((first, others)) = from_windows.split_first() {
         let others = match others.len() {
             0 => String::new(),
-            many => format!("; so have {many} other inputs"),
+            many => format!("; other inputs affected: {many}"),
         };
-        let what = "has the line ends of Windows, which programs read as a part of each line";
+        let what = "has Windows line endings, which programs read as a part of each line";
         tree.warn(first, format!("{what}{others}"));
     }
 }
 
-/// Whether a directory says that it is a problem package, rather than holds some: by `problem.yaml`, or by what DOMjudge has beside or
-/// instead of it.
+/// Returns whether a directory is a problem package rather than a directory of packages. A package
+/// has `problem.yaml` or `domjudge-problem.ini`.
 #[must_use]
 pub fn is_package(dir: &Path) -> bool {
     let mut metadata = ["problem.yaml", "domjudge-problem.ini"].iter();
     metadata.any(|name| dir.join(name).is_file())
 }
 
-/// How output is judged: by the programs of the package or by the default output validator with its flags.
+/// Determines whether output is judged by the package's validators or by the default output
+/// validator.
 fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageError> {
     let legacy = metadata.format.is_legacy();
     let (directory, other) = match legacy {
@@ -170,7 +171,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
         None => tree.find_dir(&top, other)?,
         found => found,
     };
-    // Packages whose `type` is that of the later format name no validation.
+    // Packages that use the newer format's `type` values do not set `validation`.
     let needs_one = metadata.kind.interactive || metadata.kind.multi_pass;
     let custom = if legacy {
         metadata.custom_validation || (needs_one && found.is_some())
@@ -205,7 +206,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
         tree.warn(&dir.path, "is not used, as validation is default");
     }
     if metadata.convention.is_some() {
-        let message = "validator_convention means nothing, as validation is default";
+        let message = "validator_convention has no effect, as validation is default";
         tree.warn(Path::new("problem.yaml"), message);
     }
     let flags = parse_flags(metadata.format, &metadata.validator_flags);
@@ -217,8 +218,10 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
         })
 }
 
-/// Legacy: each file or directory is a validator. 2025-09: the directory itself is one, unless it holds a single program.
-/// A legacy directory that is itself built by scripts is one validator too: DOMjudge takes it so, and juries rely on it.
+/// Finds the validators in a directory. In legacy packages, each file or subdirectory is a
+/// validator. In 2025-09, the directory itself is one, unless it contains a single program. A
+/// legacy directory with its own `build` or `run` script is also one validator, because DOMjudge
+/// treats it so and juries rely on that.
 fn validators(
     tree: &Tree,
     dir: Option<&Dir>,
@@ -243,7 +246,8 @@ fn validators(
     }
 }
 
-/// The static validator (2025-09, "Static validator"): one program, as the output validator is.
+/// Finds the static validator (2025-09, "Static validator"), which is one program with the same
+/// layout as an output validator.
 fn static_validator(
     tree: &Tree,
     metadata: &Metadata,
@@ -252,7 +256,7 @@ fn static_validator(
         return Ok(None);
     };
     if metadata.format.is_legacy() {
-        tree.warn(&dir.path, "came with 2025-09; it is ignored");
+        tree.warn(&dir.path, "requires format 2025-09; it is ignored");
         return Ok(None);
     }
     let rule = |rule: &str| PackageError::Rule {
@@ -265,13 +269,14 @@ fn static_validator(
     let mut programs = validators(tree, Some(&dir), false)?.into_iter();
     match (programs.next(), programs.next()) {
         (Some(program), None) => Ok(Some(program)),
-        (None, _) => Err(rule("holds no program")),
-        (Some(_), Some(_)) => Err(rule("holds more than one program")),
+        (None, _) => Err(rule("contains no program")),
+        (Some(_), Some(_)) => Err(rule("contains more than one program")),
     }
 }
 
-/// The time limit from the first place that gives one: `problem.yaml`, then `domjudge-problem.ini`, then `.timelimit`. That is
-/// the order of DOMjudge, which brought the last two; that they agree is asked by it too.
+/// Returns the time limit from the first of `problem.yaml`, `domjudge-problem.ini` and `.timelimit`
+/// that sets one. This is the order in DOMjudge, which introduced the last two files and also
+/// expects them to agree.
 fn time_limit(tree: &Tree, metadata: &Metadata, ini: &Ini) -> Result<TimeLimit, PackageError> {
     let mut found = Vec::new();
     if let Some(limit) = metadata.time_limit {
@@ -298,7 +303,7 @@ fn time_limit(tree: &Tree, metadata: &Metadata, ini: &Ini) -> Result<TimeLimit, 
             let (file, first) = (elsewhere.file(), source.file());
             tree.warn(
                 file.as_ref(),
-                format!("names another time limit than {first}, which counts"),
+                format!("sets a different time limit from {first}, which takes precedence"),
             );
         }
     }

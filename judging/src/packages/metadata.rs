@@ -1,4 +1,4 @@
-//! `problem.yaml`: which format, what kind of problem, its limits, how it is validated.
+//! Reads `problem.yaml`: the format version, problem type, limits and validation settings.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use super::time_limits::Inference;
 use super::tree::{File, Tree};
 use crate::yaml;
 
-/// What `problem.yaml` says, defaults filled in.
+/// The contents of `problem.yaml`, with defaults applied.
 #[derive(Debug)]
 pub(super) struct Metadata {
     pub(super) format: Format,
@@ -35,12 +35,13 @@ pub(super) struct Metadata {
     pub(super) languages: Option<Vec<String>>,
     pub(super) constants: BTreeMap<String, String>,
     pub(super) allow_file_writing: bool,
-    /// The version is a draft's, whose packages may keep to the legacy way of grading.
+    /// Whether the version is a draft. Such packages may still use legacy grading.
     pub(super) is_draft: bool,
     pub(super) about: About,
 }
 
-/// Settings of groups that packages older than `legacy` keep in `problem.yaml` under `grading`; they apply everywhere.
+/// Group settings that packages older than `legacy` keep under `grading` in `problem.yaml`. They
+/// apply to all groups.
 #[derive(Debug, Default)]
 pub(super) struct GradingOverrides {
     pub(super) on_reject: Option<OnReject>,
@@ -56,7 +57,7 @@ pub(super) fn read(tree: &Tree, file: Option<&File>) -> Result<Metadata, Package
         None => {
             tree.warn(
                 "problem.yaml".as_ref(),
-                "is missing; everything in it has its default",
+                "is missing; all settings use their defaults",
             );
             Fields::of(tree, "problem.yaml".into(), serde_json::Map::new())
         }
@@ -121,7 +122,8 @@ fn format(fields: &Fields<'_>) -> Result<Format, PackageError> {
     }
 }
 
-/// The one name and the names by language. A map of names is accepted in every format: real legacy packages have one.
+/// Returns the display name and the names by language. A map of names is accepted in every format,
+/// because real legacy packages use one.
 fn names(fields: &Fields<'_>) -> (Option<String>, BTreeMap<String, String>) {
     let mut names = BTreeMap::new();
     let name = match fields.value("name") {
@@ -138,7 +140,7 @@ fn names(fields: &Fields<'_>) -> (Option<String>, BTreeMap<String, String>) {
         .map(|name| name.trim().to_owned())
         .filter(|name| !name.is_empty());
     if fields.value("name").is_some() && name.is_none() {
-        fields.warn("name is neither text nor a map of texts");
+        fields.warn("name is neither a string nor a map of strings");
     }
     (name, names)
 }
@@ -147,7 +149,7 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
     let mut kind = ProblemKind::default();
     let types = fields.choices("type")?.unwrap_or_default();
     if format.is_legacy() && types.len() > 1 {
-        fields.warn("type has more than one word, which came with 2025-09");
+        fields.warn("type has more than one word, which requires format 2025-09");
     }
     for word in &types {
         match word.as_str() {
@@ -159,21 +161,22 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
             _ => {
                 return Err(fields.wrong(
                     "type",
-                    "of pass-fail, scoring, multi-pass, interactive, submit-answer",
+                    "one or more of pass-fail, scoring, multi-pass, interactive, submit-answer",
                 ));
             }
         }
     }
     if kind.submit_answer && (kind.multi_pass || kind.interactive) {
-        return Err(fields.wrong("type", "of kinds that go together"));
+        return Err(fields.wrong("type", "a valid combination (submit-answer excludes interactive and multi-pass)"));
     }
     if kind.scoring && types.iter().any(|word| word == "pass-fail") {
-        fields.warn("type says pass-fail and scoring, of which scoring counts");
+        fields.warn("type has both pass-fail and scoring; scoring is used");
     }
     Ok(kind)
 }
 
-/// Whether validation is custom, and what it says about the kind of problem (legacy, "Validation"; DOMjudge adds `multi-pass`).
+/// Returns whether validation is custom, and updates `kind` from it (legacy, "Validation").
+/// DOMjudge adds `multi-pass`.
 fn validation(
     fields: &Fields<'_>,
     format: Format,
@@ -207,9 +210,9 @@ fn validation(
     Ok(custom)
 }
 
-/// A map in place of the words, as some converters and early drafts write it.
+/// Reads `validation` as a map, which some converters and early drafts use instead of words.
 fn validation_map(fields: &Fields<'_>, kind: &mut ProblemKind) -> Result<bool, PackageError> {
-    fields.warn("validation is a map where the format has words");
+    fields.warn("validation is a map, but the format expects a string");
     let Some(map) = fields.map("validation")? else {
         return Ok(false);
     };
@@ -232,7 +235,8 @@ fn validation_map(fields: &Fields<'_>, kind: &mut ProblemKind) -> Result<bool, P
     Ok(custom)
 }
 
-/// What a word after `custom` says; `false` for one that nobody defined. `multi-pass` is DOMjudge's, the others are of drafts.
+/// Applies a word that follows `custom`, and returns `false` if it is unknown. `multi-pass` comes
+/// from DOMjudge, and the alternative spellings from the drafts.
 fn custom_word(word: &str, kind: &mut ProblemKind) -> bool {
     match word {
         "interactive" => kind.interactive = true,
@@ -243,7 +247,8 @@ fn custom_word(word: &str, kind: &mut ProblemKind) -> bool {
     true
 }
 
-/// Flags for every output validator: at the top, or where [`validation_map`] has them.
+/// Reads the flags for all output validators, from the top level or from the map that
+/// [`validation_map`] reads.
 fn validator_flags(fields: &Fields<'_>) -> Result<Vec<String>, PackageError> {
     let below = match fields.value("validation") {
         Some(Value::Object(_)) => fields.map("validation")?,
@@ -301,9 +306,10 @@ pub(super) fn range(fields: &Fields<'_>) -> Result<(f64, f64), PackageError> {
     }
 }
 
-/// Names and their values. BAPCtools knows variants of a constant too, `{value: 5, WORD: five}`, which stand as `{{n.WORD}}`.
+/// Reads the constants. BAPCtools also allows variants, as in `{value: 5, WORD: five}`, which are
+/// referenced as `{{n.WORD}}`.
 fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageError> {
-    let wrong = || fields.wrong("constants", "a map of texts and numbers");
+    let wrong = || fields.wrong("constants", "a map of strings and numbers");
     let mut constants = BTreeMap::new();
     let map = match fields.value("constants") {
         None => return Ok(constants),
@@ -313,13 +319,13 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
     for (name, value) in map {
         if !is_name(name) {
             fields.warn(&format!(
-                "constants has the name \"{name}\", which can stand nowhere"
+                "constants has the name \"{name}\", which is not a valid constant name"
             ));
         }
         match value {
             Value::Object(variants) => {
                 fields.warn(&format!(
-                    "the constant \"{name}\" is a map where the format has a value"
+                    "the constant \"{name}\" is a map, but the format expects a single value"
                 ));
                 for (variant, value) in variants {
                     let value = yaml::text(value).ok_or_else(wrong)?;

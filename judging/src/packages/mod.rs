@@ -1,8 +1,9 @@
-//! Problem packages: a directory read into values. The only I/O of this crate.
+//! Loads problem packages from directories. This is the crate's only I/O.
 //!
-//! Formats: `legacy`, `legacy-icpc`, `2025-09` and its drafts, as the Kattis/ICPC problem package format specifies them, read
-//! leniently: what a real jury gets wrong without changing what is judged becomes a [`PackageWarning`]; what would change a
-//! verdict is a [`PackageError`] that names the file and the rule.
+//! The supported versions of the Kattis/ICPC problem package format are `legacy`, `legacy-icpc`,
+//! `2025-09` and its drafts. Loading is lenient. A deviation that does not affect judging becomes a
+//! [`PackageWarning`]. One that would change a verdict is a [`PackageError`] that names the file
+//! and the rule.
 
 mod about;
 pub mod archives;

@@ -1,4 +1,4 @@
-//! What a group of 2025-09 says about scores ("Test data configuration").
+//! Reads the score settings of a 2025-09 group ("Test data configuration").
 
 use serde_json::Value;
 
@@ -26,8 +26,9 @@ pub(super) fn defaults(context: &Context<'_>, name: &str) -> GroupConfig {
     config
 }
 
-/// What cannot change the score any more is not judged: a failed testcase of a group that is all or nothing. Samples are judged
-/// to the end: nothing stops there for a scoring problem. So is a `secret` that has its worst group's points: those may be some.
+/// Skips testcases that cannot change the score, which are those after a failure in an
+/// all-or-nothing group. In a scoring problem, samples never stop judging. Neither does a `secret`
+/// that takes the minimum of its groups, because that minimum may be positive.
 fn on_reject(aggregation: ScoreAggregation, name: &str) -> OnReject {
     match aggregation {
         _ if name == "sample" => OnReject::Continue,
@@ -37,7 +38,7 @@ fn on_reject(aggregation: ScoreAggregation, name: &str) -> OnReject {
     }
 }
 
-/// Reads what `fields` say about the group `name` into `config`, which holds the defaults.
+/// Applies `fields` to `config`, which initially holds the defaults of the group `name`.
 pub(super) fn read(
     context: &Context<'_>,
     fields: &Fields<'_>,
@@ -48,11 +49,11 @@ pub(super) fn read(
     for key in SCORING_KEYS {
         if fields.value(key).is_some() && (!scoring || name == "sample") {
             let whose = if scoring {
-                "of samples"
+                "samples"
             } else {
-                "of pass-fail problems"
+                "pass-fail problems"
             };
-            fields.warn(&format!("{key} is no setting {whose}; it is ignored"));
+            fields.warn(&format!("{key} does not apply to {whose}; it is ignored"));
         }
     }
     if scoring && name != "sample" {
@@ -67,7 +68,7 @@ fn read_scores(
     name: &str,
     config: &mut GroupConfig,
 ) -> Result<(), PackageError> {
-    // Drafts kept them in a map: `grading: {max_score: 30, aggregation: min}`.
+    // The drafts used a map: `grading: {max_score: 30, aggregation: min}`.
     let key = if fields.value("scoring").is_some() {
         "scoring"
     } else {
@@ -97,7 +98,7 @@ fn read_scores(
         Some(_) => return Err(fields.wrong("score_aggregation", "pass-fail, sum or min")),
     };
     if let Some(draft) = &draft {
-        fields.warn("its scores are called max_score and score_aggregation in this format");
+        fields.warn("its score settings should be named max_score and score_aggregation in this format");
         draft.warn_unknown();
     }
     if let Some(aggregation) = aggregation {
@@ -135,7 +136,7 @@ fn static_validation(
     let args = fields.words("static_validator_args")?;
     let Some(value) = fields.value(KEY) else {
         if args.is_some() {
-            fields.warn("static_validator_args means nothing without static_validation_score");
+            fields.warn("static_validator_args has no effect without static_validation_score");
         }
         return Ok(None);
     };
@@ -150,7 +151,7 @@ fn static_validation(
     );
     let max_score = match value {
         Value::String(text) if text == "pass-fail" && scored => {
-            return Err(fields.rule(format!("{KEY} is pass-fail in a group that adds scores up")));
+            return Err(fields.rule(format!("{KEY} is pass-fail in a group with sum or min aggregation")));
         }
         Value::String(text) if text == "pass-fail" => None,
         value => {

@@ -1,4 +1,4 @@
-//! What a problem package is, once it is read: plain values, paths to data that stays on disk.
+//! The types of a loaded problem package. Test data stays on disk and is referenced by path.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,7 +17,8 @@ use crate::expectations::Expectation;
 use crate::ids::{ContentHash, ProblemId};
 use crate::validation::Flags;
 
-/// Most bytes that a package may let contestants hand in: what travels through a cluster, whose broker takes messages of 16 MiB.
+/// The largest submission size that a package may allow, in bytes. A submission must fit into one
+/// broker message of 16 MiB.
 pub const MOST_HANDED_IN: u64 = 12 << 20;
 
 /// A problem package read from a directory.
@@ -31,17 +32,18 @@ pub struct ProblemPackage {
     pub names: BTreeMap<String, String>,
     /// Hash of every path and content in it.
     pub hash: ContentHash,
-    /// Where it lies, absolute.
+    /// The absolute path of its directory.
     pub root: PathBuf,
-    /// Which version of the format it speaks.
+    /// The version of the package format.
     pub format: Format,
-    /// What kind of problem it is.
+    /// The problem type.
     pub kind: ProblemKind,
     /// Limits, defaults filled in.
     pub limits: PackageLimits,
-    /// The CPU limit of one run, or how to find it.
+    /// The CPU limit of one run, or how to infer it.
     pub time_limit: TimeLimit,
-    /// Every testcase in judging order: samples first, then lexicographic by base name at each level.
+    /// Every testcase in judging order: samples first, then lexicographic by base name at each
+    /// level.
     pub testcases: Vec<Testcase>,
     /// The tree of groups; the first one is the root, which holds `sample` and `secret`.
     pub groups: Vec<TestGroup>,
@@ -49,9 +51,11 @@ pub struct ProblemPackage {
     pub validation: Validation,
     /// The custom grader, where there is one.
     pub grader: Option<ProgramSource>,
-    /// The one static validator (2025-09, "Static validator"): judges the sources of a submission, not its output.
+    /// The one static validator (2025-09, "Static validator"): judges the sources of a submission,
+    /// not its output.
     pub static_validator: Option<ProgramSource>,
-    /// Programs that check the inputs, each of which every input must pass; `.viva` and `.ctd` files are not among them.
+    /// Programs that check the inputs, each of which every input must pass; `.viva` and `.ctd`
+    /// files are not among them.
     pub input_validators: Vec<ProgramSource>,
     /// Names of the `.viva` and `.ctd` files among the input validators, which Gavel cannot run.
     pub unsupported_input_validators: Vec<String>,
@@ -63,30 +67,33 @@ pub struct ProblemPackage {
     pub statements: Vec<Statement>,
     /// Language codes submissions may use; `None` for all.
     pub languages: Option<Vec<String>>,
-    /// Values of `{{name}}` in validators, included files, jury submissions and group settings (2025-09 "Constants");
-    /// [`super::constants::substitute`] puts them in. Empty in the legacy formats, which know none.
+    /// Values of `{{name}}` in validators, included files, jury submissions and group settings
+    /// (2025-09, "Constants"), for use with [`super::constants::substitute`]. Empty in the legacy
+    /// formats, which have no constants.
     pub constants: BTreeMap<String, String>,
-    /// Whether submissions may write files into their working directory (2025-09 `allow_file_writing`, default false; the
-    /// legacy formats forbid nothing).
+    /// Whether submissions may write files into their working directory (2025-09
+    /// `allow_file_writing`, default false; the legacy formats forbid nothing).
     pub allow_file_writing: bool,
-    /// Who made it, where it is from, when it may be shown.
+    /// Descriptive metadata, such as the authors, source and embargo date.
     pub about: About,
-    /// What was read beyond its format; whoever reads its files again reads them the same way.
+    /// The deviations that were allowed during loading. Code that reads the files again must use
+    /// the same.
     pub leniency: Leniency,
-    /// Files and directories that are as if absent for their names, relative to the package.
+    /// Files and directories that are ignored because of their names, relative to the package.
     pub misnamed: Vec<PathBuf>,
-    /// What is odd about it.
+    /// The warnings from loading.
     pub warnings: Vec<PackageWarning>,
 }
 
 impl ProblemPackage {
-    /// The memory limit, if the package names one: only such a limit decides which pool judges.
+    /// Returns the memory limit if the package sets one. Only an explicit limit affects the choice
+    /// of pool.
     #[must_use]
     pub fn memory_given(&self) -> Option<u64> {
         self.limits.memory_given.then_some(self.limits.memory_bytes)
     }
 
-    /// What this package needs that is not judged yet; empty when it can be judged.
+    /// Returns the unsupported features that this package needs. Empty if it can be judged.
     #[must_use]
     pub fn unsupported(&self) -> Vec<Unsupported> {
         let named_validator = self
@@ -119,14 +126,15 @@ impl ProblemPackage {
             return None;
         };
         if self.kind.multi_pass && validators.len() > 1 {
-            return Some("a multi-pass problem has one output validator, and this one has several");
+            return Some("a multi-pass problem must have one output validator, but this one has several");
         }
         let none_talks = validators.iter().all(|it| it.convention.is_checker());
         (self.kind.interactive && none_talks)
-            .then_some("an interactive problem needs an output validator that talks")
+            .then_some("an interactive problem needs an interactor, but this one has only checkers")
     }
 
-    /// How much it lets contestants hand in: answers up to its limit on output, code up to the limit that it names, if it does.
+    /// Returns the maximum submission size: the output limit for a submit-answer problem, and
+    /// otherwise the code limit if the package sets one.
     #[must_use]
     pub fn handed_in_bytes(&self) -> Option<u64> {
         let limits = &self.limits;
@@ -139,7 +147,7 @@ impl ProblemPackage {
     }
 }
 
-/// What a package can ask for that is not judged yet.
+/// A package feature that Gavel does not support.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Unsupported {
@@ -158,10 +166,10 @@ impl fmt::Display for Unsupported {
 /// A version of the problem package format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, utoipa::ToSchema)]
 pub enum Format {
-    /// `legacy`, also when no version is given.
+    /// `legacy`, which is the default if no version is given.
     #[serde(rename = "legacy")]
     Legacy,
-    /// `legacy-icpc`, the subset of it that ICPC uses.
+    /// `legacy-icpc`, the subset of `legacy` that ICPC uses.
     #[serde(rename = "legacy-icpc")]
     LegacyIcpc,
     /// `2025-09`, and its drafts under their older names.
@@ -177,7 +185,8 @@ impl Format {
     }
 }
 
-/// What kind of problem it is. All false: a pass-fail problem whose submissions read input and write output.
+/// The problem type. If all fields are false, it is a pass-fail problem whose submissions read
+/// input and write output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ProblemKind {
@@ -191,7 +200,7 @@ pub struct ProblemKind {
     pub submit_answer: bool,
     /// The output validator writes `score.txt` (legacy `validation: custom score`).
     pub custom_score: bool,
-    /// Less is better (legacy `grading.objective: min`).
+    /// A lower score is better (legacy `grading.objective: min`).
     pub minimise: bool,
 }
 
@@ -200,25 +209,25 @@ pub struct ProblemKind {
 pub struct PackageLimits {
     /// Memory of a run, bytes. Default 2048 MiB.
     pub memory_bytes: u64,
-    /// Whether the package asks for that memory itself.
+    /// Whether the package sets the memory limit explicitly.
     pub memory_given: bool,
     /// Output of a run, bytes. Default 8 MiB.
     pub output_bytes: u64,
     /// All source files of a submission together, bytes. Default 128 KiB.
     pub code_bytes: u64,
-    /// Whether the package names that limit itself.
+    /// Whether the package sets the code limit explicitly.
     pub code_given: bool,
-    /// Default 60 s.
+    /// The time limit of a compilation. Default 60 s.
     pub compilation_time: Duration,
-    /// Default 2048 MiB.
+    /// The memory limit of a compilation. Default 2048 MiB.
     pub compilation_memory_bytes: u64,
-    /// Of one run of an output validator. Default 60 s.
+    /// The time limit of one run of an output validator. Default 60 s.
     pub validation_time: Duration,
-    /// Default 2048 MiB.
+    /// The memory limit of an output validator. Default 2048 MiB.
     pub validation_memory_bytes: u64,
-    /// Default 8 MiB.
+    /// The output limit of an output validator. Default 8 MiB.
     pub validation_output_bytes: u64,
-    /// Passes of a multi-pass problem. Default 2.
+    /// The maximum number of passes of a multi-pass problem. Default 2.
     pub validation_passes: u32,
 }
 
@@ -239,18 +248,21 @@ pub struct Testcase {
     pub is_sample: bool,
     /// All flags its output validators get, the package's first, then the group's.
     pub validator_flags: Vec<String>,
-    /// The same flags as the default output validator understands them, when that one judges.
+    /// The same flags, parsed for the default output validator if it is used.
     pub flags: Flags,
-    /// The one validator its group names (legacy `output_validator_flags` as a map); `None`: all of them.
+    /// The only validator to run, if the group names one (legacy `output_validator_flags` as a
+    /// map). `None` means all.
     pub validator: Option<String>,
-    /// Set for the static validation test case of a group (2025-09, "Static validation test cases"): the static validator
-    /// judges the sources with these arguments, and nothing is run. Its input and answer are `/dev/null`.
+    /// Set for the static validation test case of a group (2025-09, "Static validation test
+    /// cases"): the static validator judges the sources with these arguments, and nothing is run.
+    /// Its input and answer are `/dev/null`.
     pub static_validation: Option<Vec<String>>,
     /// Arguments of the input validators.
     pub input_validator_args: InputValidatorArgs,
-    /// Whether input, output and answer may be shown to somebody who failed it (2025-09 `full_feedback`).
+    /// Whether input, output and answer may be shown to a contestant who failed it (2025-09
+    /// `full_feedback`).
     pub full_feedback: bool,
-    /// Feedback for somebody who failed it (`.hint`, 2025-09 `hint`).
+    /// Feedback for a contestant who failed it (`.hint`, 2025-09 `hint`).
     pub hint: Option<String>,
     /// Arguments of the submission (2025-09 `args`).
     pub args: Vec<String>,
@@ -263,14 +275,15 @@ pub struct Testcase {
 /// Arguments of the input validators of a testcase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InputValidatorArgs {
-    /// The same for each.
+    /// The same arguments for every validator.
     Each(Vec<String>),
-    /// By name of the validator; the others get none.
+    /// Arguments by validator name. Other validators get none.
     Named(BTreeMap<String, Vec<String>>),
 }
 
 impl InputValidatorArgs {
-    /// Those of the input validator `name`; a name may stand without the extension of its file.
+    /// Returns the arguments of the input validator `name`. The package may omit the file extension
+    /// from the name.
     #[must_use]
     pub fn of(&self, name: &str) -> &[String] {
         match self {
@@ -292,7 +305,7 @@ impl Default for InputValidatorArgs {
     }
 }
 
-/// What a package says about itself that nothing is judged by.
+/// Descriptive metadata that does not affect judging.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct About {
     /// `uuid`.
@@ -316,7 +329,8 @@ pub struct About {
 /// How output is judged.
 #[derive(Clone, Debug)]
 pub enum Validation {
-    /// By the default output validator; these are the package's flags, each testcase has its own in [`Testcase::flags`].
+    /// By the default output validator. These are the package's flags; each testcase has its own in
+    /// [`Testcase::flags`].
     Default(Flags),
     /// By the package's own programs, all of which must accept.
     Custom {
@@ -327,10 +341,11 @@ pub enum Validation {
     },
 }
 
-/// Files compiled together with each submission in one language; they replace files of the submission with the same name.
+/// Files compiled together with each submission in one language; they replace files of the
+/// submission with the same name.
 #[derive(Clone, Debug)]
 pub struct IncludedFiles {
-    /// A language code as the format spells it, or `default` for those without their own.
+    /// A language code of the format, or `default` for languages without their own files.
     pub language: String,
     /// The files.
     pub program: ProgramSource,

@@ -11,19 +11,20 @@ use super::tree::{Dir, Entry, File, Tree};
 use crate::checkers::Convention;
 use crate::ids::ContentHash;
 
-/// A program as it stands in a package: one file, or a directory of files.
+/// A program in a package, which is either one file or a directory of files.
 #[derive(Clone, Debug)]
 pub struct ProgramSource {
     /// Base name of the file or directory.
     pub name: String,
-    /// Its files, sorted by name. Of a single-file program: that file.
+    /// Its files, sorted by name.
     pub files: Vec<ProgramFile>,
-    /// It has a `build` script: run it in a copy of the directory; afterwards `run` is the program.
+    /// Whether it has a `build` script. The script runs in a copy of the directory, after which
+    /// `run` is the program.
     pub has_build: bool,
-    /// It has a `run` script or executable.
+    /// Whether it has a `run` script or executable.
     pub has_run: bool,
-    /// How it is called and how it reports, if it is a validator. A program that brings a testlib
-    /// changed to 42 and 43, or scripts of its own, follows the package format unless the package
+    /// The calling convention, if it is a validator. A program with its own scripts, or with a
+    /// testlib modified to exit with 42 and 43, follows the package format unless the package
     /// declares otherwise.
     pub convention: Convention,
     /// Whether it includes `testlib.h`, which the judging machine provides if the program does not.
@@ -37,7 +38,7 @@ pub struct ProgramSource {
 pub struct ProgramFile {
     /// Path relative to the program's directory, `/` between parts.
     pub name: String,
-    /// Where it lies, absolute, symbolic links resolved.
+    /// The absolute path, with symbolic links resolved.
     pub path: PathBuf,
     /// Its size.
     pub bytes: u64,
@@ -45,9 +46,9 @@ pub struct ProgramFile {
     pub executable: bool,
 }
 
-/// Files of one program.
+/// The maximum number of files in one program.
 const MAX_FILES: usize = 2000;
-/// Their sizes added up.
+/// The maximum total size of one program.
 const MAX_BYTES: u64 = 256 << 20;
 
 /// Extensions of source files (2025-09, "Languages" appendix), and of scripts.
@@ -56,8 +57,9 @@ const SOURCE_EXTENSIONS: &str = "ada adb algol60 apl asm awk bas bash c c++ cbl 
     py2 py3 r raku rb rkt rs s scala scm sed sh sml sql ss st swift tcl ts vala vb zig 4th a68 agda bf ceylon flix gleam hx kts \
     mjs nasm nut odin sno v ";
 
-/// Every program directly in the directory `dir` of the package, sorted by name; nothing when there is no such directory.
-/// Files that are no source and cannot be executed, and directories without any source, are not programs.
+/// Reads every program directly in `dir`, sorted by name. Returns an empty list if there is no such
+/// directory. Files that are neither sources nor executable, and directories without sources, are
+/// not programs.
 pub(super) fn read_all(tree: &Tree, dir: Option<&Dir>) -> Result<Vec<ProgramSource>, PackageError> {
     match dir {
         Some(dir) => read_each(tree, dir, &[]),
@@ -65,7 +67,7 @@ pub(super) fn read_all(tree: &Tree, dir: Option<&Dir>) -> Result<Vec<ProgramSour
     }
 }
 
-/// The same; headers that lie beside single-file programs belong to each of them.
+/// Like `read_all`, but adds the headers in `dir` to each single-file program.
 pub(super) fn read_validators(tree: &Tree, dir: &Dir) -> Result<Vec<ProgramSource>, PackageError> {
     let mut headers = Vec::new();
     for entry in tree.list(dir)? {
@@ -98,7 +100,7 @@ fn read_each(
     Ok(programs)
 }
 
-/// The file or directory `entry` as a program; `None` when it is none.
+/// Reads the file or directory `entry` as a program. Returns `None` if it is not one.
 fn read(
     tree: &Tree,
     entry: Entry,
@@ -153,8 +155,9 @@ pub(super) fn is_source(name: &str) -> bool {
     extension.is_some_and(|extension| SOURCE_EXTENSIONS.split(' ').any(|known| known == extension))
 }
 
-/// Whether a file without an extension is a script by what it says. An execute bit alone says nothing: some file systems give it to
-/// every file, notes included, and compilers leave programs of their own behind.
+/// Returns whether a file without an extension is an executable script that starts with `#!`. The
+/// execute bit alone is not enough: some file systems set it on every file, and compilers leave
+/// binaries behind.
 fn is_script_file(name: &str, file: &File) -> bool {
     let begins = |file: &File| {
         let mut mark = [0; 2];
@@ -165,7 +168,7 @@ fn is_script_file(name: &str, file: &File) -> bool {
     file.executable && !name.contains('.') && begins(file) == Some(true)
 }
 
-/// Whether a file of this name builds or is the program.
+/// Returns whether `name` is the build script or the run script.
 pub(super) fn is_script(name: &str) -> bool {
     matches!(name, "build" | "run")
 }
@@ -231,8 +234,9 @@ pub(super) fn collect(
     })
 }
 
-/// Every input validator of `input_validators/`, the deprecated `input_format_validators/` (legacy), and DOMjudge's
-/// `input_validator/`. Of VIVA and checktestdata files, which need their own tools, it returns only the names.
+/// Reads the input validators in `input_validators/`, the deprecated `input_format_validators/`
+/// (legacy) and DOMjudge's `input_validator/`. For VIVA and checktestdata files, which need their
+/// own tools, it returns only the names.
 pub(super) fn read_input_validators(
     tree: &Tree,
 ) -> Result<(Vec<ProgramSource>, Vec<String>), PackageError> {
@@ -270,7 +274,7 @@ fn needs_own_tool(name: &str) -> bool {
     name.ends_with(".viva") || name.ends_with(".ctd")
 }
 
-/// `include/<language>/`.
+/// Reads the included files in `include/<language>/`.
 pub(super) fn read_includes(tree: &Tree) -> Result<Vec<IncludedFiles>, PackageError> {
     let mut includes = Vec::new();
     let Some(dir) = tree.find_dir(&tree.top(), "include")? else {
@@ -283,7 +287,7 @@ pub(super) fn read_includes(tree: &Tree) -> Result<Vec<IncludedFiles>, PackageEr
                 language,
             }),
             Entry::File(_, file) => {
-                tree.warn(&file.path, "is in no language's directory; it is ignored")
+                tree.warn(&file.path, "is not in a language directory; it is ignored")
             }
         }
     }

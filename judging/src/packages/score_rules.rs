@@ -1,5 +1,5 @@
-//! The rules between the groups of a 2025-09 package ("Scoring problems", "Group dependencies"). What they forbid has no
-//! meaning, so it is refused and not warned about.
+//! Checks the rules between the groups of a 2025-09 package ("Scoring problems", "Group
+//! dependencies"). A violation has no defined meaning, so it is an error rather than a warning.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use super::groups::{GroupItem, ScoreAggregation, TestGroup};
 use super::metadata::Metadata;
 use super::tree::Tree;
 
-/// Holds the groups to the rules; names of groups that lack `secret/` are completed.
+/// Checks the groups, and adds a missing `secret/` prefix to the names in `require_pass`.
 pub(super) fn check(
     tree: &Tree,
     metadata: &Metadata,
@@ -70,7 +70,7 @@ pub(super) fn check(
     Ok(())
 }
 
-const MIXED: &str = "holds groups and testcases, of which it may have one kind";
+const MIXED: &str = "contains both groups and testcases, but may contain only one kind";
 
 fn is_mixed(group: &TestGroup) -> bool {
     let is_group = |item: &GroupItem| matches!(item, GroupItem::Group(_));
@@ -79,7 +79,7 @@ fn is_mixed(group: &TestGroup) -> bool {
     items.iter().any(is_group) && !items.iter().all(is_group)
 }
 
-/// People write `group1` where the name of the group is `secret/group1`.
+/// Authors often write `group1` for the group `secret/group1`.
 fn complete_names(tree: &Tree, groups: &mut [TestGroup]) {
     let known: Vec<String> = groups.iter().map(|group| group.name.clone()).collect();
     for group in groups {
@@ -92,7 +92,7 @@ fn complete_names(tree: &Tree, groups: &mut [TestGroup]) {
                 let path = Path::new("data").join(&group.name);
                 tree.warn(
                     &path,
-                    format!("require_pass names \"{name}\", which is called \"{full}\""),
+                    format!("require_pass names \"{name}\", which should be written as \"{full}\""),
                 );
                 *name = full;
             }
@@ -115,7 +115,7 @@ fn check_scores(
     }
     if let Some(secret) = secret.filter(|_| group.name != "secret") {
         if !bounded && secret.config.range.1.is_finite() {
-            return broken("has no max_score, although that of secret is bounded".to_owned());
+            return broken("needs a max_score, because the max_score of secret is bounded".to_owned());
         }
         if secret.config.aggregation == Some(ScoreAggregation::PassFail)
             && aggregation != Some(ScoreAggregation::PassFail)

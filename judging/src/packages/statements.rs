@@ -1,4 +1,5 @@
-//! The statement files, and the name of the problem where only its statement gives one.
+//! Finds the statement files, and extracts the problem name from a statement if no other file sets
+//! it.
 
 use std::io::Read;
 use std::path::Path;
@@ -10,8 +11,8 @@ use super::tree::{Entry, Tree};
 /// Bytes of a statement that are searched for a name.
 const SEARCHED: u64 = 64 << 10;
 
-/// `problem_statement/problem[.<language>].{tex,pdf}` (legacy), `statement/problem.<language>.{tex,md,pdf}` (2025-09), and
-/// `problem.pdf` beside them, as DOMjudge has it.
+/// Finds `problem_statement/problem[.<language>].{tex,pdf}` (legacy),
+/// `statement/problem.<language>.{tex,md,pdf}` (2025-09) and DOMjudge's top-level `problem.pdf`.
 pub(super) fn read(tree: &Tree) -> Result<Vec<Statement>, PackageError> {
     let mut statements = Vec::new();
     for directory in ["problem_statement", "statement"] {
@@ -41,12 +42,13 @@ pub(super) fn read(tree: &Tree) -> Result<Vec<Statement>, PackageError> {
         });
     }
     if statements.is_empty() {
-        tree.warn(Path::new("problem_statement"), "holds no statement");
+        tree.warn(Path::new("problem_statement"), "contains no statement");
     }
     Ok(statements)
 }
 
-/// The name a LaTeX statement gives: its plain one, else that of `\problemname{...}`; the English statement first.
+/// Returns the name in a LaTeX statement: `plainproblemname` if present, and otherwise
+/// `\problemname{...}`. The English statement is preferred.
 pub(super) fn title(statements: &[Statement]) -> Option<String> {
     let english = statements
         .iter()

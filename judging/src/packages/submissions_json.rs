@@ -1,5 +1,8 @@
-//! `submissions.json`, beside `problem.yaml` or in `submissions/`: DOMjudge's way to name the language and the entry point of a
-//! jury submission. Keys are paths, `submissions/accepted/run/` with a slash for directories (DOMjudge manual, "Problem format").
+//! Reads `submissions.json`, in which DOMjudge packages give the language and entry point of jury
+//! submissions (DOMjudge manual, "Problem format").
+//!
+//! The file is next to `problem.yaml` or in `submissions/`. Its keys are paths, with a trailing
+//! slash for directories, as in `submissions/accepted/run/`.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +12,8 @@ use super::error::PackageError;
 use super::submissions_yaml::Details;
 use super::tree::{Dir, Tree};
 
-/// What the file says, by path below `submissions/`. A file that cannot be read as such is warned about and ignored, as
-/// nothing in it changes a verdict but the entry point, whose absence shows at once.
+/// Returns the details by path below `submissions/`. A malformed file causes a warning and is
+/// ignored. Only the entry point can affect a verdict, and a missing one is noticed immediately.
 pub(super) fn read(
     tree: &Tree,
     submissions: &Dir,

@@ -1,4 +1,5 @@
-//! `submissions/submissions.yaml` (2025-09, "Example submissions"): globs of submissions, each with what holds for them.
+//! Reads `submissions/submissions.yaml` (2025-09, "Example submissions"), which maps globs of
+//! submissions to metadata and expected results.
 
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ use crate::expectations::{Glob, Requirement, TimeLimitUse};
 use crate::verdicts::Verdict;
 use crate::yaml;
 
-/// What is known about a submission besides its promise.
+/// The metadata of a submission, apart from its expected result.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Details {
     pub(super) language: Option<String>,
@@ -20,7 +21,7 @@ pub(super) struct Details {
 }
 
 impl Details {
-    /// These, with what `stronger` says instead.
+    /// Merges two sets of details. Values in `stronger` take precedence.
     pub(super) fn under(self, stronger: Self) -> Self {
         let authors = [stronger.authors, self.authors];
         Self {
@@ -35,7 +36,7 @@ impl Details {
     }
 }
 
-/// One entry: a glob and what it says.
+/// One entry: a glob and its settings.
 #[derive(Debug)]
 pub(super) struct SubmissionEntry {
     pub(super) glob: Glob,
@@ -43,7 +44,7 @@ pub(super) struct SubmissionEntry {
     pub(super) requirements: Vec<Partial>,
 }
 
-/// A requirement of which every key may be missing.
+/// A requirement in which every key is optional.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Partial {
     pub(super) scope: Option<Glob>,
@@ -55,7 +56,7 @@ pub(super) struct Partial {
 }
 
 impl Partial {
-    /// It, with `default` for what it does not say.
+    /// Completes the requirement with values from `default`.
     pub(super) fn over(&self, from: &str, default: &Requirement) -> Requirement {
         Requirement {
             from: from.to_owned(),
@@ -93,7 +94,7 @@ pub(super) struct Entries {
 const KEYS: [&str; 11] = [
     "language",
     "entrypoint",
-    // What newer tools call `entrypoint` and `message`.
+    // The names that newer tools use for `entrypoint` and `message`.
     "main_file",
     "judge_message",
     "authors",
@@ -106,14 +107,14 @@ const KEYS: [&str; 11] = [
 ];
 
 impl Entries {
-    /// Reads the file where there is one. It belongs to 2025-09; in a legacy package it is honoured all the same.
+    /// Reads the file if it exists. It belongs to 2025-09, but is also used in legacy packages.
     pub(super) fn read(tree: &Tree, dir: &Dir, format: Format) -> Result<Self, PackageError> {
         let mut entries = Vec::new();
         let Some(file) = tree.find_file(dir, "submissions.yaml")? else {
             return Ok(Self::default());
         };
         if format.is_legacy() {
-            tree.warn(&file.path, "came with 2025-09");
+            tree.warn(&file.path, "requires format 2025-09; it is used anyway");
         }
         let (fields, _) = Fields::read(tree, &file)?;
         for key in fields.keys() {
@@ -142,7 +143,7 @@ impl Entries {
             if KEYS.contains(&key.as_str()) {
                 continue;
             }
-            // A key of a newer tool, or a misspelt one: it says nothing about testcases.
+            // This key is misspelt or comes from a newer tool. It is not a glob of testcases.
             if !matches!(entry.any(&key), Some(Value::Object(_) | Value::Null)) {
                 entry.warn(&format!("unknown key \"{key}\" of a submission"));
                 continue;
@@ -164,7 +165,7 @@ impl Entries {
         })
     }
 
-    /// What all entries that match a submission say about it; the last one counts.
+    /// Merges the details of all entries that match a submission. Later entries take precedence.
     pub(super) fn details(&self, name: &str) -> Details {
         self.matching(name)
             .fold(Details::default(), |details, entry| {
@@ -179,7 +180,7 @@ impl Entries {
             .filter(move |entry| entry.glob.covers(name))
     }
 
-    /// Warns about entries that match nothing: they promise something about a submission that is not there.
+    /// Warns about entries that match no submission.
     pub(super) fn warn_unused<'n>(
         &self,
         tree: &Tree,
@@ -200,12 +201,12 @@ impl Entries {
 fn glob(fields: &Fields<'_>, key: &str) -> Result<Glob, PackageError> {
     Glob::new(key).ok_or_else(|| {
         fields.rule(format!(
-            "\"{key}\" is no glob: its braces do not close or stand for too much"
+            "\"{key}\" is not a valid glob: a brace is not closed, or there are too many alternatives"
         ))
     })
 }
 
-/// A text that has two names.
+/// Reads a string that may be under either of two keys.
 fn either(
     fields: &Fields<'_>,
     name: &'static str,
@@ -243,7 +244,7 @@ fn verdicts(fields: &Fields<'_>, key: &'static str) -> Result<Option<Vec<Verdict
         "WA" => Some(Verdict::Wa),
         "TLE" => Some(Verdict::Tle),
         "RTE" => Some(Verdict::Rte),
-        // Drafts knew these.
+        // The drafts allowed these verdicts.
         "MLE" => Some(Verdict::Mle),
         "OLE" => Some(Verdict::Ole),
         "CE" => Some(Verdict::Ce),

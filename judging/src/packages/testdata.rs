@@ -11,24 +11,25 @@ use super::package::{Format, InputValidatorArgs, Testcase};
 use super::tree::{Dir, Entry, File, Tree};
 use crate::validation::{FlagError, Flags};
 
-/// Files in one `.files` directory.
+/// The maximum number of files in one `.files` directory.
 const MAX_FILES: usize = 1000;
-/// Their sizes added up.
+/// The maximum total size of one `.files` directory.
 const MAX_FILES_BYTES: u64 = 1 << 30;
 
-/// What is known of the package when its data is read.
+/// The information about the package that is needed to read its test data.
 pub(super) struct Context<'a> {
     pub(super) tree: &'a Tree,
     pub(super) metadata: &'a Metadata,
     /// Names of the custom output validators; `None` when the default one judges.
     pub(super) validators: Option<Vec<String>>,
     pub(super) has_grader: bool,
-    /// Groups are graded the legacy way: in the legacy formats, and in packages of drafts that say so.
+    /// Whether groups use legacy grading. This holds in the legacy formats and in draft packages
+    /// that use legacy keys.
     pub(super) legacy_groups: bool,
     pub(super) has_static_validator: bool,
 }
 
-/// Reads both trees. The root group comes first, then each group before what is in it.
+/// Reads `sample` and `secret`. The root group comes first, and each group precedes its contents.
 pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcase>), PackageError> {
     let tree = context.tree;
     let mut data = Data {
@@ -52,7 +53,7 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
             None => {}
         }
     }
-    // Data for testing validators (2025-09) and what people keep beside it.
+    // Also allow the data for testing validators (2025-09) and the settings files.
     let known = [
         "sample",
         "secret",
@@ -82,7 +83,7 @@ struct Data<'a> {
     testcases: Vec<Testcase>,
 }
 
-/// What a name in a group becomes, in the order of base names.
+/// An item of a group. Items are sorted by base name.
 enum Member<'a> {
     Testcase(&'a File),
     Group(&'a Dir),
@@ -112,7 +113,8 @@ impl Data<'_> {
     ) -> Result<(), PackageError> {
         let tree = self.context.tree;
         let entries = tree.list(dir)?;
-        // In 2025-09 only `sample`, `secret` and the directories in it are groups; what is deeper belongs to them.
+        // In 2025-09, only `sample`, `secret` and the direct subdirectories of `secret` are groups.
+        // Deeper directories belong to the enclosing group.
         let deeper = if name.starts_with("secret/") { 2 } else { 1 };
         let is_group = self.context.legacy_groups || name.matches('/').count() < deeper;
         let (group, settings) = if is_group {
@@ -137,7 +139,7 @@ impl Data<'_> {
                     }
                     Some((_, end)) if is_capital(end) => tree.misname(
                         &file.path,
-                        "is ignored for its name, which ends in capital letters",
+                        "is ignored because of its name, which ends in capital letters",
                     ),
                     _ => {}
                 },
@@ -235,7 +237,8 @@ impl Data<'_> {
         self.groups[group].items.push(GroupItem::Testcase(index));
     }
 
-    /// An answer without an input: a testcase that was lost. Samples may have one for the statement only.
+    /// Handles an answer without an input, which indicates a lost testcase. In samples it is only a
+    /// warning, because the file may be for the statement.
     fn lonely_answer(&self, group: &str, file: &File) -> Result<(), PackageError> {
         let tree = self.context.tree;
         if group == "sample" || group.starts_with("sample/") {
@@ -247,7 +250,8 @@ impl Data<'_> {
         })
     }
 
-    /// The flags as the default output validator understands them; its defaults when a custom one judges.
+    /// Parses the flags for the default output validator. Returns the defaults if a custom
+    /// validator is used.
     fn flags(&self, dir: &Dir, words: &[String]) -> Result<Flags, PackageError> {
         if self.context.validators.is_some() {
             return Ok(Flags::default());
@@ -287,13 +291,14 @@ impl Data<'_> {
     }
 }
 
-/// Whether a file would belong to a testcase if its name ended in small letters, as it has to.
+/// Returns whether an extension is `in` or `ans` but not in lower case, which the format requires.
 fn is_capital(extension: &str) -> bool {
     !["in", "ans"].contains(&extension)
         && ["in", "ans"].contains(&extension.to_ascii_lowercase().as_str())
 }
 
-/// Strictly in 2025-09; in legacy, where flags of the package and of groups are joined, the last of a kind counts.
+/// Parses flags strictly in 2025-09. In legacy packages, the flags of the package and its groups
+/// are concatenated, and the last of each kind wins.
 pub(super) fn parse_flags(format: Format, words: &[String]) -> Result<Flags, FlagError> {
     if format.is_legacy() {
         Flags::parse_repeating(words)
@@ -315,8 +320,9 @@ fn has_file(entries: &[Entry], base: &str, extension: &str) -> bool {
     matches!(find(entries, base, extension), Some(Entry::File(..)))
 }
 
-/// Whether a package of a draft keeps to the legacy way of grading: problemtools read `2023-07-draft` so for years, and its
-/// examples were like that. Any of the keys that 2025-09 has no more shows it.
+/// Returns whether a package uses legacy grading. A draft package does if it has any key that
+/// 2025-09 removed. problemtools graded `2023-07-draft` this way for years, and its examples used
+/// these keys.
 pub(super) fn grades_like_legacy(tree: &Tree, metadata: &Metadata) -> Result<bool, PackageError> {
     const KEYS: [&str; 5] = [
         "on_reject",
@@ -335,7 +341,7 @@ pub(super) fn grades_like_legacy(tree: &Tree, metadata: &Metadata) -> Result<boo
                 Entry::File(name, file) if name == "testdata.yaml" => {
                     let (fields, _) = Fields::read(tree, &file)?;
                     if KEYS.iter().any(|key| fields.any(key).is_some()) {
-                        tree.warn(&file.path, "grades as the legacy format does");
+                        tree.warn(&file.path, "uses legacy grading");
                         return Ok(true);
                     }
                 }

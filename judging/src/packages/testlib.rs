@@ -1,8 +1,9 @@
-//! Recognises validators written with testlib by their sources.
+//! Detects validators written with testlib from their sources.
 //!
-//! Kattis and DOMjudge packages often carry a testlib that was changed to exit with 42 and 43 and to take its arguments in
-//! their order; such a program is an ordinary validator. One that includes an unchanged testlib, its own copy or that of the
-//! judging machine, speaks testlib's own contract ([`crate::checkers`]).
+//! Kattis and DOMjudge packages often include a testlib that was modified to exit with 42 and 43
+//! and to use their argument order. Such a program is an ordinary validator. A program that
+//! includes an unmodified testlib, either its own copy or the judgehost's, follows testlib's
+//! convention ([`crate::checkers`]).
 
 use std::io::Read;
 
@@ -12,12 +13,12 @@ use crate::checkers::TestlibRole;
 /// Bytes of a source that are searched; testlib itself is 200 kB.
 const SEARCHED: u64 = 1 << 20;
 
-/// What the C and C++ sources of a program say about testlib.
+/// How the C and C++ sources of a program use testlib.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct TestlibUse {
-    /// They include `testlib.h`.
+    /// Whether they include `testlib.h`.
     pub(super) is_included: bool,
-    /// What the program is, if it follows testlib's convention.
+    /// The program's role, if it follows testlib's convention.
     pub(super) role: Option<TestlibRole>,
 }
 

@@ -1,4 +1,5 @@
-//! Tests of loading: small packages in temporary directories, their values as snapshots, their mistakes as a table.
+//! Tests loading with small packages in temporary directories. Results are checked with snapshots,
+//! and errors with tables.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -21,7 +22,7 @@ impl Draft {
         }
     }
 
-    /// The smallest package without complaints.
+    /// The smallest package without warnings.
     fn minimal() -> Self {
         Self::new()
             .file("problem.yaml", "name: Hello World!\n")
@@ -72,7 +73,7 @@ impl Draft {
         load(&self.root())
     }
 
-    /// The whole package in lines, paths relative to it.
+    /// Formats the whole package as lines of text, with paths relative to the package.
     fn print(&self) -> String {
         let package = self.load().unwrap();
         let below = |path: &Path| {
@@ -350,7 +351,7 @@ fn the_time_limit_comes_from_the_first_place_that_has_one() {
     let warnings: Vec<String> = warnings.iter().map(ToString::to_string).collect();
     assert_eq!(
         warnings,
-        ["hello/domjudge-problem.ini: names another time limit than problem.yaml, which counts"]
+        ["hello/domjudge-problem.ini: sets a different time limit from problem.yaml, which takes precedence"]
     );
     check(
         yaml().file("problem.yaml", "limits: {time_multiplier: 2}\n"),

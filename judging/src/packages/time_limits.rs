@@ -1,4 +1,5 @@
-//! The time limit of a problem: given by the package, or found from the jury's accepted submissions.
+//! The time limit of a problem, which the package either sets or leaves to be inferred from the
+//! jury's accepted submissions.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,18 +9,19 @@ use serde::{Deserialize, Serialize};
 /// The CPU limit of one run.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TimeLimit {
-    /// The package names it.
+    /// The package sets the limit.
     Given {
         /// The limit.
         limit: Duration,
-        /// Where it stands.
+        /// The file that sets it.
         source: TimeLimitSource,
     },
-    /// To be found by [`infer`] from the slowest run of the jury's accepted submissions.
+    /// The limit must be computed by [`infer`] from the slowest run of the jury's accepted
+    /// submissions.
     Infer(Inference),
 }
 
-/// Where a given time limit stands.
+/// The file that sets a time limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeLimitSource {
     /// The file `.timelimit`: one number, seconds.
@@ -31,7 +33,7 @@ pub enum TimeLimitSource {
 }
 
 impl TimeLimitSource {
-    /// The file it stands in.
+    /// Returns the file name.
     #[must_use]
     pub fn file(self) -> &'static str {
         match self {
@@ -52,7 +54,8 @@ pub enum Inference {
         /// `limits.time_safety_margin`, default 2.
         safety_margin: f64,
     },
-    /// 2025-09: the smallest multiple of `resolution` that is at least `ac_to_time_limit` times the slowest.
+    /// 2025-09: the smallest multiple of `resolution` that is at least `ac_to_time_limit` times the
+    /// slowest.
     Multiple {
         /// `limits.time_multipliers.ac_to_time_limit`, default 2.
         ac_to_time_limit: f64,
@@ -63,18 +66,19 @@ pub enum Inference {
     },
 }
 
-/// The CPU limits that were measured for a package that leaves them to the judge.
+/// The CPU limits that were measured for a package that sets no time limit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MeasuredLimits {
     /// The limit of one run.
     pub limit: Duration,
-    /// Longer ones by language id, where the implementation here is slower than the one that juries measure with.
+    /// Longer limits by language id, for languages whose installed implementation is slower than
+    /// the one that juries measure with.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub longer: BTreeMap<String, Duration>,
 }
 
 impl MeasuredLimits {
-    /// The same for everybody.
+    /// Creates limits that are the same for all languages.
     #[must_use]
     pub fn all(limit: Duration) -> Self {
         Self {
@@ -91,12 +95,13 @@ impl MeasuredLimits {
     }
 }
 
-/// Finds the time limit from the slowest run of any accepted jury submission.
+/// Infers the time limit from the slowest run of any accepted jury submission.
 ///
-/// The legacy specification gives the multiplier and leaves the rounding to the system; this is the rounding of `problemtools`
-/// since it knows both formats, up to the next whole second (before that it rounded half up, which is never more than a second
-/// less and could leave an accepted submission less than the multiplier promises). 2025-09 ("Problem timing") defines the same
-/// with its own multiplier and resolution.
+/// The legacy specification defines the multiplier and leaves rounding to the system. This function
+/// rounds up to the next whole second, like the versions of `problemtools` that support both
+/// formats. Older versions rounded half up, which is at most a second less and could give an
+/// accepted submission less margin than the multiplier. 2025-09 ("Problem timing") defines the same
+/// rule with its own multiplier and resolution.
 #[must_use]
 pub fn infer(inference: Inference, slowest_accepted: Duration) -> Duration {
     match inference {
@@ -111,8 +116,9 @@ pub fn infer(inference: Inference, slowest_accepted: Duration) -> Duration {
     }
 }
 
-/// How long a submission that promises TLE must run at least: the margin times the limit (2025-09: "The `time_limit` must
-/// satisfy ... `time_limit * time_limit_to_tle <= T_tle`"; legacy `time_safety_margin`).
+/// Returns the minimum running time of a submission that is expected to get TLE, which is the
+/// margin times the limit (2025-09: "The `time_limit` must satisfy ...
+/// `time_limit * time_limit_to_tle <= T_tle`"; legacy `time_safety_margin`).
 #[must_use]
 pub fn least_too_slow(inference: Inference, limit: Duration) -> Duration {
     let margin = match inference {
@@ -128,12 +134,13 @@ pub fn least_too_slow(inference: Inference, limit: Duration) -> Duration {
 fn multiples(slowest: Duration, multiplier: f64, step: Duration) -> Duration {
     let step = step.max(Duration::from_millis(1)).as_secs_f64();
     let exact = slowest.as_secs_f64() * multiplier;
-    // A hair of tolerance, so that 2.0 * 0.5 s is one step of 1 s on every machine.
+    // A small tolerance ensures that 2.0 * 0.5 s is one step of 1 s on every machine.
     let steps = (exact / step - 1e-9).ceil().max(1.0);
     seconds(steps * step)
 }
 
-/// A time limit as people write it into a file: seconds, `2`, `0.5`, `3s`; above 0 and at most a day.
+/// Parses a time limit in seconds, such as `2`, `0.5` or `3s`. It must be above 0 and at most a
+/// day.
 pub(super) fn parse_seconds(text: &str) -> Option<Duration> {
     let text = text.trim();
     let seconds: f64 = text
@@ -146,7 +153,8 @@ pub(super) fn parse_seconds(text: &str) -> Option<Duration> {
     valid.then(|| Duration::from_secs_f64(seconds))
 }
 
-/// An hour is more than any real limit; it keeps a wild multiplier from overflowing.
+/// Caps the value at one hour, which exceeds any real limit, so that a huge multiplier cannot
+/// overflow.
 fn seconds(value: f64) -> Duration {
     Duration::try_from_secs_f64(value.min(3600.0)).unwrap_or(Duration::from_secs(1))
 }

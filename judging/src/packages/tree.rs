@@ -1,7 +1,8 @@
-//! Walking a package on disk: sorted, bounded, and never out of it.
+//! Walks a package directory in sorted order, within size limits and without leaving it.
 //!
-//! **Invariant**: every path this gives out is resolved and lies inside the package, or in a directory that its owner named. What is
-//! called as no file of a package may be is as if absent (2025-09, "General requirements").
+//! **Invariant**: Every returned path is resolved, and is inside the package or in a directory that
+//! its owner allowed. Files with names that the format forbids are ignored (2025-09, "General
+//! requirements").
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -13,26 +14,28 @@ use std::path::{Component, Path, PathBuf};
 use super::error::{PackageError, PackageWarning};
 use crate::text::{self, Encoding};
 
-/// More files and directories than this, links counted each time they are followed, is no package.
+/// The maximum number of files and directories. A link counts each time it is followed.
 const MAX_ENTRIES: u64 = 1_000_000;
-/// Levels of directories.
+/// The maximum directory depth.
 const MAX_DEPTH: usize = 32;
-/// Size of a text file that is read whole.
+/// The maximum size of a text file that is read into memory.
 const MAX_TEXT: u64 = 4 << 20;
-/// `ELOOP` of Linux: links that lead to themselves.
+/// Linux's `ELOOP`, the error for a loop of symbolic links.
 const ELOOP: i32 = 40;
 
-/// What is read of a package beyond its format.
+/// The deviations from the format that are allowed when a package is read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Leniency {
-    /// Names that no file of a package may have count, too: in packages that were taken in before this was looked at.
+    /// Whether files with forbidden names are included. This is for packages that were imported
+    /// before names were checked.
     pub all_names: bool,
-    /// Directories outside of the package that its links may lead to, resolved.
+    /// The resolved directories outside the package that its links may point to.
     pub linked: Vec<PathBuf>,
 }
 
 impl Leniency {
-    /// For packages that were taken in once, and are as they were then.
+    /// Returns the settings for packages that are already imported, so that their contents do not
+    /// change.
     #[must_use]
     pub fn kept() -> Self {
         Self {
@@ -45,20 +48,20 @@ impl Leniency {
 /// An open package.
 #[derive(Debug)]
 pub(super) struct Tree {
-    /// Base name of the directory as it was named.
+    /// The base name of the directory, before links are resolved.
     pub(super) name: String,
     root: PathBuf,
     leniency: Leniency,
     entries: Cell<u64>,
     warnings: RefCell<Vec<PackageWarning>>,
-    /// What is as if absent for its name, relative to the package.
+    /// The paths that are ignored because of their names, relative to the package.
     misnamed: RefCell<BTreeSet<PathBuf>>,
 }
 
 /// A directory of the package.
 #[derive(Clone, Debug)]
 pub(super) struct Dir {
-    /// Path relative to the package, as named.
+    /// The path relative to the package, before links are resolved.
     pub(super) path: PathBuf,
     /// Resolved paths of this directory and all above it.
     chain: Vec<PathBuf>,
@@ -67,9 +70,9 @@ pub(super) struct Dir {
 /// A file of the package.
 #[derive(Clone, Debug)]
 pub(super) struct File {
-    /// Path relative to the package, as named.
+    /// The path relative to the package, before links are resolved.
     pub(super) path: PathBuf,
-    /// Where it lies, resolved.
+    /// The resolved path.
     pub(super) real: PathBuf,
     pub(super) bytes: u64,
     pub(super) executable: bool,
@@ -118,7 +121,7 @@ impl Tree {
         &self.root
     }
 
-    /// How a path of the package is called in messages.
+    /// Returns a path as messages show it, starting with the package name.
     pub(super) fn shown(&self, path: &Path) -> PathBuf {
         Path::new(&self.name).join(path)
     }
@@ -134,19 +137,19 @@ impl Tree {
         }
     }
 
-    /// What is odd, and what is left out for its name.
+    /// Returns the warnings, and the paths that were ignored because of their names.
     pub(super) fn into_findings(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
         (self.warnings.into_inner(), self.misnamed.into_inner())
     }
 
-    /// The first thing below `dir` that is left out for its name.
+    /// Returns the first path below `dir` that was ignored because of its name.
     pub(super) fn misnamed_in(&self, dir: &Dir) -> Option<PathBuf> {
         let misnamed = self.misnamed.borrow();
         let found = misnamed.iter().find(|path| path.starts_with(&dir.path));
         found.map(|path| self.shown(path))
     }
 
-    /// Notes that something does not count for its name.
+    /// Records that a path is ignored because of its name.
     pub(super) fn misname(&self, path: &Path, message: &str) {
         self.warn(path, message);
         self.misnamed.borrow_mut().insert(path.to_owned());
@@ -159,7 +162,7 @@ impl Tree {
         }
     }
 
-    /// The member `name` of a directory; names with a leading point are found too.
+    /// Returns the member `name` of a directory. This also finds names that start with a dot.
     pub(super) fn find(&self, dir: &Dir, name: &str) -> Result<Option<Entry>, PackageError> {
         self.entry(dir, name)
     }
@@ -201,7 +204,7 @@ impl Tree {
             match entry.map_err(failed)?.file_name().into_string() {
                 Ok(name) if name.starts_with(['.', '-']) => {}
                 Ok(name) if !self.leniency.all_names && !is_name(&name) => {
-                    self.misname(&dir.path.join(name), "is ignored for its name, which has other characters than letters, digits, dots, dashes and underscores");
+                    self.misname(&dir.path.join(name), "is ignored because of its name, which may only contain letters, digits, dots, dashes and underscores");
                 }
                 Ok(name) => names.push(name),
                 Err(name) => self.warn(
@@ -265,7 +268,8 @@ impl Tree {
         Ok(Some(Entry::File(name, file)))
     }
 
-    /// Where a link leads; `None` for one that leads to nothing inside the package.
+    /// Resolves a link. Returns `None` for a dangling link whose target would be inside the
+    /// package.
     fn resolve(&self, named: &Path, path: &Path) -> Result<Option<PathBuf>, PackageError> {
         let escapes = || PackageError::EscapingLink {
             path: self.shown(path),
@@ -283,14 +287,14 @@ impl Tree {
                 if !self.may_have(&normal(&above.join(target))) {
                     return Err(escapes());
                 }
-                self.warn(path, "is a symbolic link to nothing; it is ignored");
+                self.warn(path, "is a dangling symbolic link; it is ignored");
                 Ok(None)
             }
             Err(error) => Err(self.failed("resolve the symbolic link", path, error)),
         }
     }
 
-    /// Whether a link may lead there.
+    /// Returns whether a link may point to `path`.
     fn may_have(&self, path: &Path) -> bool {
         let mut places = self.leniency.linked.iter().chain([&self.root]);
         places.any(|place| path.starts_with(place))
@@ -304,8 +308,8 @@ impl Tree {
         Ok(())
     }
 
-    /// Reads a text file whole. A byte-order mark is dropped, UTF-16 is read with a warning, and so are bytes that are no text, which are
-    /// replaced.
+    /// Reads a whole text file and removes a byte-order mark. UTF-16 is decoded with a warning.
+    /// Invalid bytes are replaced, also with a warning.
     pub(super) fn text(&self, file: &File) -> Result<String, PackageError> {
         let failed = |source| self.failed("read", &file.path, source);
         let mut bytes = Vec::new();
@@ -320,7 +324,7 @@ impl Tree {
         Ok(match text::decode(&bytes) {
             Ok((text, Encoding::Utf8)) => text,
             Ok((text, Encoding::Utf16)) => {
-                self.warn(&file.path, "is UTF-16 where the format has UTF-8");
+                self.warn(&file.path, "is UTF-16, but the format requires UTF-8");
                 text
             }
             Err(_) => {
@@ -352,15 +356,15 @@ impl Tree {
     }
 }
 
-/// Whether a file or directory of a package may have this name: `^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,254}$`. The legacy formats forbid more,
-/// which `lint` says.
+/// Returns whether a file or directory in a package may have this name:
+/// `^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,254}$`. `lint` reports the stricter rules of the legacy formats.
 fn is_name(name: &str) -> bool {
     let word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
     let mut bytes = name.bytes();
     bytes.next().is_some_and(word) && bytes.all(|byte| word(byte) || b".-".contains(&byte))
 }
 
-/// A path with `.` and `..` taken out by their letters.
+/// Removes `.` and `..` from a path lexically, without accessing the file system.
 fn normal(path: &Path) -> PathBuf {
     let mut normal = PathBuf::new();
     for part in path.components() {

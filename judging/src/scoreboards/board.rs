@@ -1,6 +1,7 @@
-//! One board: the submissions it knows, a cell per team and problem, the order of the teams.
+//! One board: its submissions, one cell per team and problem, and the order of the teams.
 //!
-//! A change costs as much as the rows that it touches, not as there are teams: ranks are counted only when somebody asks for rows.
+//! The cost of a change depends on the rows that it affects, not on the number of teams. Ranks are
+//! computed only when rows are requested.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -14,12 +15,12 @@ use crate::verdicts::Verdict;
 
 /// Orders submissions: by time received, then by id.
 type Moment = (Timestamp, SubmissionId);
-/// Sorts teams best first; equal ones share a rank.
+/// Sorts teams best first. Teams with equal scores share a rank.
 type Score = (Reverse<u32>, u64, u64);
 
 #[derive(Clone, Debug)]
 pub(super) struct Board {
-    /// Submissions received from then on are shown as pending.
+    /// Submissions received at or after this time are shown as pending.
     hide_from: Option<Timestamp>,
     penalty_minutes: u64,
     start: Timestamp,
@@ -30,19 +31,19 @@ pub(super) struct Board {
     place: HashMap<SubmissionId, (usize, Timestamp)>,
     /// Indices of teams, best first.
     order: Vec<usize>,
-    /// Teams whose rows look different since [`Board::changes`] was asked last, not counting ranks.
+    /// Teams whose rows changed since the last call to [`Board::changes`], ignoring ranks.
     changed: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug)]
 struct TeamLine {
-    /// With the rank that [`Board::changes`] gave last.
+    /// The row, with the rank that [`Board::changes`] last returned.
     row: Row,
-    /// Minute of the last problem it solved.
+    /// The minute in which the team last solved a problem.
     last_solved: u64,
-    /// Its place among all teams by name.
+    /// The team's position when all teams are sorted by name.
     alphabetical: usize,
-    /// What it submitted, by problem.
+    /// The team's submissions, by problem.
     attempts: Vec<BTreeSet<Moment>>,
 }
 
@@ -55,7 +56,7 @@ impl TeamLine {
         )
     }
 
-    /// Where it stands; no two teams are equal.
+    /// Returns the sort key, which is unique for each team.
     fn place(&self) -> (Score, usize) {
         (self.score(), self.alphabetical)
     }
@@ -64,13 +65,13 @@ impl TeamLine {
 #[derive(Clone, Debug, Default)]
 struct ProblemColumn {
     attempts: BTreeMap<Moment, Attempt>,
-    /// Those that are accepted, or may be yet: the first says who is first to solve.
+    /// The accepted and pending attempts. The earliest one decides who is first to solve.
     open: BTreeSet<Moment>,
     first_to_solve: Option<usize>,
 }
 
 impl ProblemColumn {
-    /// Notes what an attempt has come to.
+    /// Updates `open` after an attempt has changed.
     fn settle(&mut self, moment: Moment, hide_from: Option<Timestamp>) {
         let attempt = self.attempts.get(&moment);
         let verdict = attempt.map(|attempt| attempt.verdict(moment.0, hide_from));
@@ -97,7 +98,7 @@ struct Attempt {
 }
 
 impl Attempt {
-    /// The verdict that counts: none while it is pending, which a judge error is too, or hidden.
+    /// Returns the effective verdict, or `None` if the attempt is pending, hidden or a judge error.
     fn verdict(&self, at: Timestamp, hide_from: Option<Timestamp>) -> Option<Verdict> {
         let hidden = hide_from.is_some_and(|from| at >= from);
         self.judged
@@ -233,7 +234,8 @@ impl Board {
             let attempts: Vec<(Moment, usize)> = attempts
                 .map(|(moment, attempt)| (*moment, attempt.team))
                 .collect();
-            // All of them first: who is first to solve depends on every earlier one.
+            // Update all attempts first, because being first to solve depends on every earlier
+            // attempt.
             for (moment, _) in &attempts {
                 self.problems[problem].settle(*moment, None);
             }
@@ -256,7 +258,7 @@ impl Board {
         !self.changed.is_empty()
     }
 
-    /// The rows that look different since this was asked last, ranks included, best first.
+    /// Returns the rows whose content or rank changed since the last call, best first.
     pub(super) fn changes(&mut self) -> Vec<Row> {
         let changed = std::mem::take(&mut self.changed);
         if changed.is_empty() {
@@ -288,7 +290,8 @@ impl Board {
         })
     }
 
-    /// Brings up to date what an attempt of `team` for `problem` can change: its cell and its place, and who is first to solve.
+    /// Updates the cell and position of `team`, and the first to solve `problem`, after an attempt
+    /// has changed.
     fn refresh(&mut self, problem: usize, team: usize, attempt: Moment) {
         self.problems[problem].settle(attempt, self.hide_from);
         let cell = self.cell(problem, team);
@@ -309,7 +312,7 @@ impl Board {
         }
     }
 
-    /// Puts a team that stood at `before` where it belongs now.
+    /// Moves a team whose previous sort key was `before` to its new position.
     fn move_from(&mut self, before: (Score, usize), team: usize) {
         let after = self.teams[team].place();
         if after == before {

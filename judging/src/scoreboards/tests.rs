@@ -1,4 +1,5 @@
-//! Tests of the scoreboard: rule by rule on a small contest, then random histories against a board made from scratch.
+//! Tests each scoreboard rule on a small contest, then compares random histories with a board
+//! computed from scratch.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -59,7 +60,8 @@ fn judged(id: u128, generation: u32, verdict: Verdict) -> Change {
     }
 }
 
-/// A line per team: rank, name, solved, total; then per problem judged/penalised/pending, `+minute` and `!` for the first.
+/// Formats one line per team: rank, name, solved and total time. Each problem follows as
+/// judged/penalised/pending, with `+minute` if solved and `!` if solved first.
 fn print(rows: &[Row]) -> String {
     let cell = |cell: &Cell| {
         let solved = cell.time.map(|time| format!("+{time}")).unwrap_or_default();
@@ -252,7 +254,8 @@ fn stories() -> impl Strategy<Value = Vec<Story>> {
     prop::collection::vec(story, 0..25)
 }
 
-/// The ICPC rules once more, in the plainest words, for one team and problem: `(judged, penalised, pending, time)`.
+/// A naive implementation of the ICPC rules for one team and problem. Returns
+/// `(judged, penalised, pending, time)`.
 fn plain_cell(stories: &[(u128, &Story)], hide_from: Option<i64>) -> (u32, u32, u32, Option<u64>) {
     let (mut judged, mut penalised, mut pending) = (0, 0, 0);
     for (_, (_, _, minute, verdicts, _)) in stories {
@@ -313,7 +316,8 @@ fn check_against_plain_rules(
                     totals.2.max(time),
                 );
             }
-            // First to solve: the first submission of anybody that is not rejected is an accepted one of this team.
+            // A team is first to solve if the earliest submission that is not rejected is its own
+            // and is accepted.
             let first = all
                 .iter()
                 .filter(|(_, story)| story.1 == problem)
@@ -337,8 +341,9 @@ fn check_against_plain_rules(
 }
 
 proptest! {
-    /// Changes in any order that has each submission before its judgements give the board of the rules. Rows that changed are
-    /// reported, at every step or now and then; at every step, only those.
+    /// Any order of changes in which each submission precedes its judgements gives the correct
+    /// board. Changed rows are always reported. If changes are fetched after every step, no other
+    /// rows are.
     #[test]
     fn any_history_gives_the_board_of_the_rules(stories in stories(), order in prop::collection::vec(any::<prop::sample::Index>(), 100), thaw: bool, steps in 1usize..4) {
         let names = (["x", "a", "n"], ["p", "q"]);

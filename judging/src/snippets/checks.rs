@@ -1,4 +1,4 @@
-//! What a snippet may ask for.
+//! Validates the limits, inputs and arguments of a snippet.
 
 use std::time::Duration;
 
@@ -6,19 +6,20 @@ use super::files::check_path;
 use super::{MOST_OUTPUT_BYTES, Snippet};
 use crate::drafts::{Code, Refusal};
 
-/// All runs of one snippet by the clock: a broker takes back a job that is held for half an hour.
+/// The maximum wall-clock time of all runs of one snippet. The broker requeues a job that is held
+/// for half an hour.
 const LONGEST: Duration = Duration::from_secs(1200);
-/// Inputs, and files to be fetched.
+/// The maximum number of inputs, and of files to fetch.
 const MOST_ITEMS: usize = 100;
-/// Arguments together; the kernel takes 128 KiB in any case.
+/// The maximum total size of the arguments. The kernel always accepts 128 KiB.
 const MOST_ARGUMENT_BYTES: usize = 64 << 10;
 
 /// The largest limits that a server allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ceilings {
-    /// Any time.
+    /// The maximum for every time limit.
     pub time: Duration,
-    /// Memory.
+    /// The maximum memory limit.
     pub memory_bytes: u64,
 }
 
@@ -29,7 +30,8 @@ fn must(holds: bool, sentence: std::fmt::Arguments<'_>) -> Result<(), Refusal> {
 }
 
 impl Snippet {
-    /// Lowers its limits to the ceilings, for clients that take a refusal for a wrong program.
+    /// Clamps the limits to the server's maximums. This is for clients that would treat a rejection
+    /// as a failure of the program.
     pub fn lower_to(&mut self, most: Ceilings) {
         let limits = &mut self.limits;
         for time in [&mut limits.cpu, &mut limits.wall, &mut limits.compile] {
@@ -41,37 +43,37 @@ impl Snippet {
         limits.output_bytes = limits.output_bytes.min(MOST_OUTPUT_BYTES);
     }
 
-    /// Holds it against the ceilings and the rules for files.
+    /// Checks the snippet against the server's maximums and the rules for files.
     ///
     /// # Errors
-    /// The first thing that is wrong.
+    /// Returns the first violation.
     pub fn check(&self, most: Ceilings) -> Result<(), Refusal> {
         let limits = &self.limits;
         let is_sound = |time: Duration| !time.is_zero() && time <= most.time;
         must(
             is_sound(limits.cpu) && is_sound(limits.wall),
-            format_args!("a time limit is 1 to {} ms", most.time.as_millis()),
+            format_args!("a time limit must be 1 to {} ms", most.time.as_millis()),
         )?;
         let memory = 1 << 20..=most.memory_bytes;
         must(
             limits.memory_bytes.is_none_or(|it| memory.contains(&it)),
             format_args!(
-                "a memory limit is {} to {} bytes",
+                "a memory limit must be {} to {} bytes",
                 memory.start(),
                 memory.end()
             ),
         )?;
         must(
             limits.output_bytes <= MOST_OUTPUT_BYTES,
-            format_args!("an output limit is at most {MOST_OUTPUT_BYTES} bytes"),
+            format_args!("an output limit must be at most {MOST_OUTPUT_BYTES} bytes"),
         )?;
         must(
             (1..=MOST_ITEMS).contains(&self.inputs.len()),
-            format_args!("a run has 1 to {MOST_ITEMS} inputs"),
+            format_args!("a run must have 1 to {MOST_ITEMS} inputs"),
         )?;
         must(
             self.fetch.len() <= MOST_ITEMS,
-            format_args!("at most {MOST_ITEMS} files are fetched"),
+            format_args!("at most {MOST_ITEMS} files can be fetched"),
         )?;
         let runs = self
             .repeats
@@ -79,14 +81,14 @@ impl Snippet {
             .saturating_mul(self.inputs.len() as u32);
         must(
             limits.wall.saturating_mul(runs) <= LONGEST,
-            format_args!("{runs} runs with this wall time could take more than {LONGEST:?}"),
+            format_args!("{runs} runs with this wall-clock time limit could take more than {LONGEST:?}"),
         )?;
         let words = || self.args.iter().chain(&self.compiler_options);
-        // Each takes a pointer and a NUL as well.
+        // Each argument also needs a pointer and a NUL byte.
         let fit = words().map(|word| word.len() + 9).sum::<usize>() <= MOST_ARGUMENT_BYTES;
         must(
             fit && !words().any(|word| word.contains('\0')),
-            format_args!("arguments have no NUL and at most {MOST_ARGUMENT_BYTES} bytes together"),
+            format_args!("arguments must not contain NUL or exceed {MOST_ARGUMENT_BYTES} bytes in total"),
         )?;
         self.fetch.iter().try_for_each(|path| check_path(path))?;
         self.check_files()

@@ -1,4 +1,5 @@
-//! The files of a snippet: any bytes, in folders, or in a zip archive. The door looks at an archive's directory only; the judge unpacks it.
+//! The files of a snippet, which may be binary, in directories or in a zip archive. The service
+//! layer only checks an archive's index. The judge unpacks it.
 
 use std::collections::HashSet;
 use std::io::{Cursor, Read};
@@ -9,26 +10,27 @@ use super::Snippet;
 use crate::drafts::{Code, Refusal};
 use crate::zips::{self, OpenError};
 
-/// All files together, unpacked.
+/// The maximum total size of the unpacked files.
 pub const MOST_FILE_BYTES: u64 = 10 << 20;
-/// Files, and folders as many again.
+/// The maximum number of files, and separately of directories.
 const MOST_FILES: usize = 1000;
 
 /// One file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct File {
-    /// Where it lies below the working directory.
+    /// The path relative to the working directory.
     pub path: String,
     /// Its bytes.
     #[serde(skip)]
     pub content: Vec<u8>,
-    /// Whether the compiler is given it, if it is of the language. Others can be included, imported and read.
+    /// Whether the file is passed to the compiler if it is in the snippet's language. Other files
+    /// can still be included, imported and read.
     pub is_source: bool,
 }
 
 impl File {
-    /// A file for the compiler.
+    /// Creates a source file.
     pub fn source(path: &str, content: impl Into<Vec<u8>>) -> Self {
         Self {
             is_source: true,
@@ -36,7 +38,7 @@ impl File {
         }
     }
 
-    /// A file that only lies there.
+    /// Creates a file that is not passed to the compiler.
     pub fn beside(path: &str, content: impl Into<Vec<u8>>) -> Self {
         Self {
             path: plain_path(path),
@@ -46,7 +48,7 @@ impl File {
     }
 }
 
-/// A path as Linux writes it, without `./`.
+/// Normalises a path to forward slashes and removes `./`.
 #[must_use]
 pub fn plain_path(path: &str) -> String {
     let mut plain = String::new();
@@ -58,7 +60,7 @@ pub fn plain_path(path: &str) -> String {
     plain
 }
 
-/// Refuses a path that could lead out of a directory.
+/// Rejects a path that could escape the working directory.
 pub fn check_path(path: &str) -> Result<(), Refusal> {
     let is_odd = |part| ["", ".", ".."].contains(&part);
     if path.len() > 255
@@ -68,7 +70,7 @@ pub fn check_path(path: &str) -> Result<(), Refusal> {
     {
         return Err(bad_name(
             path,
-            "is no path below the working directory, of at most 255 bytes and 16 parts",
+            "must be a path below the working directory, with at most 255 bytes and 16 components",
         ));
     }
     Ok(())
@@ -84,7 +86,7 @@ fn bad_name(path: &str, why: &str) -> Refusal {
 fn too_large() -> Refusal {
     Refusal::new(
         Code::SourceTooLarge,
-        format!("a run has at most {MOST_FILES} files of {MOST_FILE_BYTES} bytes together"),
+        format!("a run can have at most {MOST_FILES} files and {MOST_FILE_BYTES} bytes in total"),
     )
 }
 
@@ -96,10 +98,10 @@ fn broken(error: impl std::fmt::Display) -> Refusal {
 }
 
 impl Snippet {
-    /// Moves what is in the archive to the files.
+    /// Extracts the archive into `files`.
     ///
     /// # Errors
-    /// When the archive is damaged.
+    /// Fails if the archive is damaged.
     pub fn extract(&mut self) -> Result<(), Refusal> {
         let (is_source, mut files) = (!self.files.iter().any(|file| file.is_source), Vec::new());
         self.each_entry(|path, bytes, entry| {
@@ -109,7 +111,7 @@ impl Snippet {
                 .read_to_end(&mut content)
                 .map_err(broken)?;
             if content.len() as u64 != bytes {
-                return Err(broken("a file has another size than it says"));
+                return Err(broken("a file does not have its declared size"));
             }
             files.push(File {
                 path,
@@ -147,10 +149,11 @@ impl Snippet {
             return Err(too_large());
         }
         let twice = paths.iter().find(|path| !taken.insert(path));
-        twice.map_or(Ok(()), |path| Err(bad_name(path, "is there twice")))
+        twice.map_or(Ok(()), |path| Err(bad_name(path, "appears more than once")))
     }
 
-    /// Visits the files of the archive that no other file replaces, with their sizes, as long as all fit into the bound.
+    /// Visits each file in the archive that no other file overrides, with its size. Fails when the
+    /// total size exceeds the limit.
     fn each_entry(
         &self,
         mut visit: impl FnMut(String, u64, &mut dyn Read) -> Result<(), Refusal>,

@@ -1,4 +1,4 @@
-//! Packing, and the rules for files.
+//! Tests packing and the rules for files.
 
 use std::io::{Cursor, Write};
 

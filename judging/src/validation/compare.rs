@@ -1,4 +1,4 @@
-//! The comparison: token by token, and what the first difference is.
+//! Compares an output with an answer token by token, and reports the first difference.
 
 use std::fmt;
 
@@ -7,12 +7,12 @@ use super::flags::{Flags, Tolerance};
 use super::floats::parse_float;
 use crate::invisible::Invisible;
 
-/// What comparing an output with an answer gave.
+/// The result of comparing an output with an answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Comparison {
     /// The output is right.
     Accepted,
-    /// It is not; this is the first difference.
+    /// The output is wrong, and this is the first difference.
     Rejected(Box<Difference>),
 }
 
@@ -24,18 +24,19 @@ impl Comparison {
     }
 }
 
-/// Where output and answer differ first. Its text shows the answer: for judges, never for contestants.
+/// The first difference between output and answer. Its text reveals the answer, so it must never be
+/// shown to contestants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// What differs.
+    /// The kind of difference.
     pub kind: DifferenceKind,
     /// Line of the output, from 1.
     pub line: u64,
     /// Token of the output, from 1; for white space, the token after it.
     pub token: u64,
-    /// What the answer has there, at most 64 bytes of it, printable; `None` at its end.
+    /// Up to 64 bytes of the answer at that position, escaped. `None` at the end of the answer.
     pub expected: Option<String>,
-    /// What the output has there; `None` at its end.
+    /// The output at that position. `None` at the end of the output.
     pub got: Option<String>,
     /// An invisible character that only the output has there.
     pub invisible_in_output: Option<Invisible>,
@@ -43,7 +44,7 @@ pub struct Difference {
     pub invisible_in_answer: Option<Invisible>,
 }
 
-/// In what an output differs.
+/// The way in which an output differs from the answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DifferenceKind {
     /// The tokens are different text.
@@ -54,7 +55,7 @@ pub enum DifferenceKind {
     Number,
     /// The output ends before the answer.
     Missing,
-    /// The output goes on after the answer.
+    /// The output continues after the end of the answer.
     Extra,
     /// The white space is different, with `space_change_sensitive`.
     Space,
@@ -102,7 +103,7 @@ pub fn compare(output: &[u8], answer: &[u8], flags: &Flags) -> Comparison {
     if same == output.len() && same == answer.len() {
         return Comparison::Accepted;
     }
-    // What both begin with needs no second look, up to the last whole token in it.
+    // Skip the common prefix, up to the end of its last complete token.
     let start = output[..same]
         .iter()
         .rposition(|&byte| is_space(byte))
@@ -128,7 +129,7 @@ pub fn compare(output: &[u8], answer: &[u8], flags: &Flags) -> Comparison {
     }
 }
 
-/// How two different tokens differ for these flags; `None` when they do not.
+/// Returns how two unequal tokens differ under these flags, or `None` if they match.
 fn token_difference(got: &[u8], expected: &[u8], flags: &Flags) -> Option<DifferenceKind> {
     if flags.compares_numbers()
         && let Some(answer) = parse_float(expected)
@@ -143,7 +144,8 @@ fn token_difference(got: &[u8], expected: &[u8], flags: &Flags) -> Option<Differ
     (!equal).then_some(DifferenceKind::Text)
 }
 
-/// Whether the number `s` is within one of the tolerances of `a`; each comes with its spelling.
+/// Returns whether the number `s` is within one of the tolerances of `a`. Each is given with its
+/// original text.
 fn numbers_match(s: (f64, &[u8]), a: (f64, &[u8]), flags: &Flags) -> bool {
     if s.0 == a.0 && s.0.is_infinite() {
         return true;
@@ -155,7 +157,8 @@ fn numbers_match(s: (f64, &[u8]), a: (f64, &[u8]), flags: &Flags) -> bool {
             tolerance.value
         };
         let distance = (s.0 - a.0).abs();
-        // The three roundings of `s`, `a` and `bound` together stay below this, so outside of it the answer is exact.
+        // This bounds the combined rounding error of `s`, `a` and `bound`. Beyond it, the
+        // floating-point comparison is reliable.
         let doubt = (s.0.abs() + a.0.abs() + bound) * (4.0 * f64::EPSILON) + f64::MIN_POSITIVE;
         if !distance.is_finite() || !bound.is_finite() {
             return false;
@@ -175,7 +178,8 @@ fn numbers_match(s: (f64, &[u8]), a: (f64, &[u8]), flags: &Flags) -> bool {
             .is_some_and(|tolerance| within(tolerance, true))
 }
 
-/// 2^-64: a smaller part of a number is lost in a `long double`, the type that the reference implementations compare in.
+/// 2^-64. A smaller relative difference is lost in a `long double`, which the reference
+/// implementations use.
 const UNSEEN: &[u8] = b"5.421010862427522e-20";
 
 fn exactly_within(s: &[u8], a: &[u8], tolerance: &Tolerance, relative: bool) -> Option<bool> {
@@ -191,12 +195,13 @@ fn exactly_within(s: &[u8], a: &[u8], tolerance: &Tolerance, relative: bool) -> 
     Some(distance.at_most(&bound)? || distance.at_most(&unseen)?)
 }
 
-/// White space of the format: space, form feed, line feed, carriage return, horizontal and vertical tab.
+/// White space of the format: space, form feed, line feed, carriage return, horizontal and vertical
+/// tab.
 pub(super) fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | 0x09..=0x0d)
 }
 
-/// How many bytes both begin with.
+/// Returns the length of the common prefix.
 pub(super) fn common_prefix(a: &[u8], b: &[u8]) -> usize {
     const BLOCK: usize = 4096;
     let len = a.len().min(b.len());
@@ -275,7 +280,8 @@ fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]
     }))
 }
 
-/// The beginning of `bytes` as printable ASCII: other bytes as `\n` or `\x07`, cut after 64 bytes with `...`.
+/// The beginning of `bytes` as printable ASCII: other bytes as `\n` or `\x07`, cut after 64 bytes
+/// with `...`.
 fn excerpt(bytes: &[u8]) -> String {
     const CAP: usize = 64;
     let mut text: String = bytes[..bytes.len().min(CAP)].escape_ascii().to_string();

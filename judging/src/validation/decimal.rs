@@ -1,16 +1,17 @@
 //! Exact decimal arithmetic for the few comparisons whose result rounding could change.
 //!
-//! A tolerance of 1e-6 accepts 0.100001 for 0.1: the difference is exactly the tolerance, while the difference of the
-//! two nearest `f64`s is above it. Only tokens that close to the bound come here.
+//! A tolerance of 1e-6 accepts 0.100001 for 0.1: the difference is exactly the tolerance, while the
+//! difference of the two nearest `f64`s is above it. Only tokens that close to the bound come here.
 
 use std::cmp::Ordering;
 
 use super::floats::split_float;
 
-/// More digits than this in one aligned number, and the caller keeps its rounded answer.
+/// The maximum number of digits in a number. Beyond it, the caller uses its floating-point result.
 const MAX_DIGITS: usize = 512;
 
-/// A decimal number: its sign, its digits as `0..=9` with the most significant first, times ten to the `exponent`.
+/// A decimal number: its sign, its digits as `0..=9` with the most significant first, times ten to
+/// the `exponent`.
 #[derive(Clone, Debug)]
 pub(super) struct Decimal {
     negative: bool,

@@ -11,13 +11,14 @@ pub struct Flags {
     pub case_sensitive: bool,
     /// White space must match byte for byte, at the beginning and the end too.
     pub space_change_sensitive: bool,
-    /// Largest `|s-a| / |a|`, with its spelling; set, tokens of the answer that are numbers are compared as numbers.
+    /// The maximum `|s-a| / |a|`. If it is set, numeric tokens of the answer are compared as
+    /// numbers.
     pub relative: Option<Tolerance>,
-    /// Largest `|s-a|`; the same.
+    /// The maximum `|s-a|`. If it is set, numeric tokens of the answer are compared as numbers.
     pub absolute: Option<Tolerance>,
 }
 
-/// A tolerance as it is spelled and as a number.
+/// A tolerance, both as its original text and as a number.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tolerance {
     pub(super) spelling: String,
@@ -25,7 +26,7 @@ pub struct Tolerance {
 }
 
 impl Tolerance {
-    /// The nearest number.
+    /// Returns the nearest `f64`.
     #[must_use]
     pub fn value(&self) -> f64 {
         self.value
@@ -46,30 +47,31 @@ impl FromStr for Tolerance {
     }
 }
 
-/// Flags that the default output validator refuses.
+/// An error in the flags of the default output validator.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FlagError {
-    /// A flag it does not know.
+    /// An unknown flag.
     #[error("unknown flag {0:?}")]
     Unknown(String),
     /// A tolerance without its number.
     #[error("{0} needs a number after it")]
     MissingValue(String),
-    /// A tolerance that is no number, negative or infinite.
+    /// A tolerance that is negative, infinite or not a number.
     #[error("{flag} must be a number of at least 0, found {value:?}")]
     InvalidValue {
         /// The flag.
         flag: String,
-        /// What stands after it.
+        /// The value after the flag.
         value: String,
     },
-    /// A tolerance given twice, or `float_tolerance` beside one of the others.
-    #[error("{0} is given although a tolerance of that kind stands already")]
+    /// A tolerance is given twice, or `float_tolerance` is combined with another tolerance.
+    #[error("{0} is given although a tolerance of that kind is already set")]
     Conflict(String),
 }
 
 impl Flags {
-    /// Parses flags strictly, as 2025-09 asks: no tolerance twice, no `float_tolerance` beside another tolerance.
+    /// Parses flags strictly, as 2025-09 asks: no tolerance twice, no `float_tolerance` beside
+    /// another tolerance.
     ///
     /// # Errors
     /// [`FlagError`] naming the flag.
@@ -77,8 +79,9 @@ impl Flags {
         Self::read(args, false)
     }
 
-    /// Parses flags as the legacy format does, whose text does not forbid repetition: of two tolerances of a kind the
-    /// last one counts. A package's `validator_flags` and its groups' flags are joined this way.
+    /// Parses flags for the legacy format, which does not forbid repetition. The last tolerance of
+    /// each kind wins. A package's `validator_flags` and the flags of its groups are combined this
+    /// way.
     ///
     /// # Errors
     /// [`FlagError`] naming the flag.
@@ -86,7 +89,7 @@ impl Flags {
         Self::read(args, true)
     }
 
-    /// Whether tokens of the answer are compared as numbers where they are numbers.
+    /// Returns whether numeric tokens of the answer are compared as numbers.
     #[must_use]
     pub fn compares_numbers(&self) -> bool {
         self.relative.is_some() || self.absolute.is_some()

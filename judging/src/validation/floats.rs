@@ -1,6 +1,8 @@
-//! Floating-point tokens: the grammar of 2025-09 ("General requirements"), decimal only: no `inf`, no `nan`, no hexadecimal.
+//! Floating-point tokens: the grammar of 2025-09 ("General requirements"), decimal only: no `inf`,
+//! no `nan`, no hexadecimal.
 
-/// The parts of a token that is a number: digits before and after the point, and the exponent with its sign.
+/// The parts of a token that is a number: digits before and after the point, and the exponent with
+/// its sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Parts<'a> {
     pub(super) negative: bool,
@@ -9,7 +11,8 @@ pub(super) struct Parts<'a> {
     pub(super) exponent: &'a [u8],
 }
 
-/// Splits a token by the grammar `[+-]? (d*.d+ | d+. | d+) ([Ee][+-]?d+)?`; `None` when it is not of that form.
+/// Splits a token by the grammar `[+-]? (d*.d+ | d+. | d+) ([Ee][+-]?d+)?`; `None` when it is not
+/// of that form.
 pub(super) fn split_float(token: &[u8]) -> Option<Parts<'_>> {
     let (negative, rest) = match token {
         [b'-', rest @ ..] => (true, rest),

@@ -1,6 +1,8 @@
-//! The default output validator, to the letter of the 2025-09 problem package format ("Default output validator specification").
+//! The default output validator, exactly as the 2025-09 problem package format specifies it
+//! ("Default output validator specification").
 //!
-//! Input is bytes, never Unicode. Time is linear in both inputs, memory constant, and no input makes it panic.
+//! It works on bytes, not Unicode. It takes linear time and constant memory, and no input makes it
+//! panic.
 
 mod compare;
 mod decimal;

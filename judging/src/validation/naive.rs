@@ -4,7 +4,8 @@ use proptest::prelude::*;
 
 use super::{Comparison, DifferenceKind, Flags, compare};
 
-/// Splits into alternating white space and tokens, beginning and ending with white space (possibly empty).
+/// Splits into alternating white space and tokens, beginning and ending with white space (possibly
+/// empty).
 fn pieces(text: &[u8]) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let (mut spaces, mut tokens) = (vec![Vec::new()], Vec::new());
     let mut in_token = false;
@@ -29,7 +30,8 @@ fn pieces(text: &[u8]) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     (spaces, tokens)
 }
 
-/// The grammar of numbers as states: sign, whole digits, point, fraction digits, exponent mark, its sign, its digits.
+/// A state machine for the number grammar: sign, integer digits, point, fraction digits, exponent
+/// mark, exponent sign and exponent digits.
 fn is_number(token: &[u8]) -> bool {
     let (mut state, mut digits) = (0, 0);
     for &byte in token {
@@ -84,7 +86,7 @@ fn naive(output: &[u8], answer: &[u8], flags: &Flags) -> bool {
     })
 }
 
-/// Numbers are whole and tolerances halves, so that the naive arithmetic is exact.
+/// Numbers are integers and tolerances are multiples of 0.5, so that the naive arithmetic is exact.
 fn tokens() -> impl Strategy<Value = Vec<u8>> {
     let token = prop_oneof![
         Just("a"),
@@ -151,7 +153,8 @@ proptest! {
             let at = at.index(output.len());
             output[at] = byte;
         }
-        // A new digit could make a number whose arithmetic rounds; the naive one is exact for small ones only.
+        // A new digit could make a number whose arithmetic rounds; the naive one is exact for small
+        // ones only.
         prop_assume!(output.len() < 40);
         prop_assert_eq!(compare(&output, &text, &flags).is_accepted(), naive(&output, &text, &flags));
     }
@@ -278,7 +281,7 @@ fn numbers_are_compared_with_a_tolerance_only() {
             "0.30000000000000004",
             Some(Number),
         ),
-        // What a `long double` does not see is no difference.
+        // A difference too small for a `long double` is ignored.
         ("float_tolerance 0", "0.3", "0.300000000000000000001", None),
         (
             "float_tolerance 0",

@@ -1,14 +1,16 @@
-//! The comparison of inputs that are not held in memory: window by window, cut where both have the same number of tokens.
+//! Compares inputs that are not held in memory. They are read in windows, which are cut where both
+//! inputs have the same number of tokens.
 //!
-//! **Invariant**: the result is that of [`compare`] on the whole inputs, whatever the windows are. Memory is that of a window of
-//! each input, and at most of the longest token and of the white space around it.
+//! **Invariant**: The result equals that of [`compare`] on the whole inputs, for any window size.
+//! Memory use is one window per input, which grows at most to the longest token and the white space
+//! around it.
 
 use std::io::{self, Read};
 
 use super::compare::{Comparison, common_prefix, compare, is_space};
 use super::flags::Flags;
 
-/// What is read of each input at once: little enough to stay in a processor's cache.
+/// The number of bytes read from each input at a time. It is small enough to stay in the CPU cache.
 const WINDOW: usize = 1 << 16;
 
 /// Compares the output of a submission with the answer file, neither of which is held in memory.
@@ -30,7 +32,7 @@ fn compare_windows(
     mut window: usize,
 ) -> io::Result<Comparison> {
     let (mut lines, mut tokens) = (0, 0);
-    // So many bytes at the beginning are equal, and no token ends in them.
+    // The length of the prefix that is known to be equal and in which no token ends.
     let mut known = 0;
     loop {
         if flags.space_change_sensitive {
@@ -41,7 +43,7 @@ fn compare_windows(
             answer.fill_with_tokens(window)?;
         }
         let both_end = output.ended && answer.ended;
-        // Equal bytes are as good as equal tokens, and found at the speed of memory.
+        // Equal bytes imply equal tokens, and comparing bytes is much faster.
         let equal = known + common_prefix(&output.bytes[known..], &answer.bytes[known..]);
         let token = end_of_last_token(&output.bytes[..equal], known);
         if !both_end && token > 0 {
@@ -64,7 +66,7 @@ fn compare_windows(
             (output.end_of(common), answer.end_of(common), common)
         };
         if !both_end && common == 0 {
-            // One may have no token left while the other goes on, with a token that is whole in its window.
+            // One input may have no tokens left while the other has a complete token in its window.
             let (mine, theirs) = (output.whole_tokens(), answer.whole_tokens());
             if (output.ended && mine == 0 && theirs > 0)
                 || (answer.ended && theirs == 0 && mine > 0)
@@ -89,7 +91,8 @@ fn compare_windows(
     }
 }
 
-/// Where the last token ends that has white space behind it, which is not among the first `known` bytes; 0 where there is none.
+/// Returns the end of the last token that is followed by white space beyond the first `known`
+/// bytes, or 0 if there is none.
 fn end_of_last_token(bytes: &[u8], known: usize) -> usize {
     let space = bytes[known..].iter().rposition(|byte| is_space(*byte));
     let before = &bytes[..space.map_or(0, |at| known + at)];
@@ -103,7 +106,7 @@ fn newlines(bytes: &[u8]) -> u64 {
     counts.map(u64::from).sum()
 }
 
-/// How many tokens begin in bytes that do not go on with one.
+/// Counts the tokens that start in `bytes`, which must not begin in the middle of a token.
 fn beginnings(bytes: &[u8]) -> u64 {
     let Some((first, rest)) = bytes.split_first() else {
         return 0;
@@ -117,10 +120,10 @@ fn beginnings(bytes: &[u8]) -> u64 {
     u64::from(!is_space(*first)) + counts.map(u64::from).sum::<u64>()
 }
 
-/// So many are counted in a byte, many of which a processor adds at once.
+/// The largest count that fits into a `u8`. Summing bytes lets the CPU add many in parallel.
 const AT_ONCE: usize = 255;
 
-/// The same difference, counted from the beginning of the output.
+/// Makes the position of a difference relative to the start of the output.
 fn moved(result: Comparison, lines: u64, tokens: u64) -> Comparison {
     match result {
         Comparison::Rejected(mut difference) => {
@@ -161,8 +164,8 @@ impl<R: Read> Window<R> {
         Ok(())
     }
 
-    /// Reads until the window is full or the input ends, leaving white space before the first token out. Returns the lines in
-    /// what was left out.
+    /// Reads until the window is full or the input ends, skipping white space before the first
+    /// token. Returns the number of skipped lines.
     fn fill_with_tokens(&mut self, window: usize) -> io::Result<u64> {
         let mut lines = 0;
         loop {
@@ -231,7 +234,8 @@ mod tests {
         }
     }
 
-    /// Around the size of a window, where a part of an input is easily taken for the whole.
+    /// Tests lengths near the window size, where a part of an input could be confused with the
+    /// whole.
     #[test]
     fn outputs_as_long_as_a_window_are_compared_whole() {
         let texts =
@@ -263,7 +267,7 @@ mod tests {
             which in 0_usize..4,
         ) {
             let flags = flags(["", "space_change_sensitive", "case_sensitive", "float_tolerance 0.5"][which]);
-            // The same beginning more often than not.
+            // Give most answers a common prefix with the output.
             let kept = (output.len() as f64 * keep) as usize;
             for answer in [format!("{}{changed}", &output[..kept]), changed, output.clone()] {
                 let whole = compare(output.as_bytes(), answer.as_bytes(), &flags);

@@ -1,4 +1,4 @@
-//! What validators may and must write about scores: `score.txt` and `score_multiplier.txt`.
+//! The rules for the score files that validators write: `score.txt` and `score_multiplier.txt`.
 
 use super::{Decision, SCORE, SCORE_MULTIPLIER};
 use crate::checkers::Points;
@@ -6,25 +6,27 @@ use crate::grading::largest_testcase_score;
 use crate::packages::{ProblemPackage, ScoreAggregation};
 use crate::validation::parse_float;
 
-/// What a validator may write about the score of one testcase.
+/// The score files that a validator may write for one testcase.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum ScoreRule {
-    /// Nothing, and this is why.
+    /// No score file is allowed, for this reason.
     Forbidden(&'static str),
-    /// Anything; it is not looked at (2025-09, "Samples for judging team submissions").
+    /// Score files are ignored (2025-09, "Samples for judging team submissions").
     Ignored,
-    /// `score.txt` or nothing; beside a rejection it is not looked at. Packages of drafts whose groups are graded as in legacy
-    /// (problemtools, custom scores), and legacy ones that are scoring without `custom score`, as DOMjudge takes them.
+    /// `score.txt` is optional, and ignored on a rejection. This applies to draft packages with
+    /// legacy grading (problemtools, custom scores), and, as in DOMjudge, to legacy scoring
+    /// problems without `custom score`.
     Allowed,
-    /// `score.txt`, whenever it accepts (legacy `validation: custom score`).
+    /// `score.txt` is required on acceptance (legacy `validation: custom score`).
     Required,
-    /// `score_multiplier.txt`, `score.txt` up to this largest score, or nothing (2025-09, "Scoring test cases").
+    /// The validator may write `score_multiplier.txt`, or `score.txt` with at most this score
+    /// (2025-09, "Scoring test cases").
     Bounded(f64),
-    /// `score.txt`, whenever it accepts (2025-09, a testcase without a largest score).
+    /// `score.txt` is required on acceptance, because the testcase has no maximum score (2025-09).
     Unbounded,
 }
 
-/// What a validator wrote, read.
+/// The parsed score files of a validator.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Scores {
     /// `score.txt`.
@@ -65,7 +67,8 @@ impl ScoreRule {
         }
     }
 
-    /// What a testcase is worth with these, where they say so; a multiplier is of the largest score.
+    /// Returns the score of a testcase, if `scores` determines it. A multiplier applies to the
+    /// maximum score.
     #[must_use]
     pub fn worth(self, scores: Scores) -> Option<f64> {
         match (scores, self) {
@@ -86,11 +89,11 @@ impl ScoreRule {
         }
     }
 
-    /// Returns what a checker's acceptance with `points` comes to. `accept_score` is the score of
-    /// an accepted testcase in groups that are graded as in the legacy format.
+    /// Converts a checker's acceptance with `points` into a decision and scores. `accept_score` is
+    /// the score of an accepted testcase in groups with legacy grading.
     ///
     /// # Errors
-    /// Points that the testcase cannot give, or whose meaning is unclear: a judge error.
+    /// Fails if the points are invalid or ambiguous for the testcase, which is a judge error.
     pub fn points(
         self,
         points: Option<Points>,
@@ -103,13 +106,13 @@ impl ScoreRule {
             }
             (Self::Forbidden(why), Some(Points::Absolute(points))) => {
                 return Err(format!(
-                    "gave {points} points, which may or may not be all, although {why}; \
+                    "gave {points} points, which may be a partial score, although {why}; \
                      it has to accept or reject here"
                 ));
             }
             (Self::Unbounded, None | Some(Points::Fraction(_))) => {
                 return Err(
-                    "gave no number of points, and the testcase has no largest score".to_owned(),
+                    "gave no absolute number of points, and the testcase has no maximum score".to_owned(),
                 );
             }
             (Self::Ignored, _) | (_, None) => (None, None),
@@ -121,10 +124,10 @@ impl ScoreRule {
         self.check(scores).map(|()| (Decision::Accept, scores))
     }
 
-    /// Reads what was written beside `decision`.
+    /// Parses the score files that a validator wrote along with `decision`.
     ///
     /// # Errors
-    /// What the validator did that it must not: a judge error.
+    /// Describes how the validator violated the rule, which is a judge error.
     pub fn read(
         self,
         decision: &Decision,
@@ -138,11 +141,12 @@ impl ScoreRule {
         if legacy && *decision == Decision::Accept && score.is_none() && multiplier.is_some() {
             let name = SCORE_MULTIPLIER.name;
             return Err(format!(
-                "wrote {name}, which only goes with test_group.yaml of 2025-09"
+                "wrote {name}, which requires test_group.yaml of format 2025-09"
             ));
         }
         let multiplier = multiplier.filter(|_| !legacy);
-        // Validators of older packages write 0 and reject; only the newest reference implementation minds.
+        // Validators of older packages write 0 when they reject. Only the newest reference
+        // implementation treats that as an error.
         let is_idle =
             matches!(self, Self::Allowed | Self::Required) && *decision == Decision::Reject;
         if self == Self::Ignored || is_idle {
@@ -162,7 +166,7 @@ impl ScoreRule {
         match (decision, self) {
             (Decision::Reject, _) if written => {
                 return Err(format!(
-                    "rejected the output and wrote {name}, which only goes with acceptance"
+                    "rejected the output and wrote {name}, which is only allowed when accepting"
                 ));
             }
             (Decision::Accept, Self::Forbidden(why)) if written => {
@@ -176,7 +180,7 @@ impl ScoreRule {
             }
             (Decision::Accept, Self::Unbounded) if multiplier.is_some() => {
                 return Err(format!(
-                    "wrote {name}, although the testcase has no largest score"
+                    "wrote {name}, although the testcase has no maximum score"
                 ));
             }
             (Decision::Accept, _) => {}
@@ -209,9 +213,9 @@ impl ScoreRule {
                 "wrote {score} into {}, which must not be negative",
                 SCORE.name
             )),
-            // A third of 100, written with some digits, is not above a third of 100.
+            // Allow for rounding, as in a third of 100 written with finitely many digits.
             Self::Bounded(most) if score > most + most.abs() * 1e-9 => Err(format!(
-                "wrote {score} into {}, which is above the testcase's largest score {most}",
+                "wrote {score} into {}, which is above the testcase's maximum score {most}",
                 SCORE.name
             )),
             _ => Ok(()),

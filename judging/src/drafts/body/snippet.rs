@@ -1,4 +1,4 @@
-//! The body of a run.
+//! Parses the JSON body of a request to run a snippet.
 
 use std::time::Duration;
 
@@ -10,28 +10,29 @@ use crate::drafts::Refusal;
 use crate::snippets::{Ceilings, File, Input, Limits, Snippet};
 use crate::submissions::Priority;
 
-/// What is handed in for a run.
+/// The parsed body of a request to run a snippet.
 #[derive(Clone, Debug, Default)]
 pub struct SnippetBody {
-    /// Its language, by id or alias.
+    /// The id or alias of the language.
     pub language: String,
-    /// A source that gets the usual name of its language, beside the snippet's files.
+    /// A source in addition to the snippet's files. It gets the language's default file name.
     pub source: Option<Vec<u8>>,
     /// Main file or main class.
     pub entry_point: Option<String>,
-    /// How urgent it is.
+    /// The requested priority.
     pub priority: Option<Priority>,
-    /// Everything else.
+    /// The files, inputs, arguments and limits.
     pub snippet: Snippet,
 }
 
 impl Fields {
-    /// Reads a run. Limits that it does not name stay below the ceilings.
+    /// Reads a run request. Limits that it omits get defaults that do not exceed the server's
+    /// maximums.
     ///
     /// # Errors
-    /// When a field is missing or malformed.
+    /// Fails if a field is missing or malformed.
     pub fn snippet(&mut self, most: Ceilings) -> Result<SnippetBody, Refusal> {
-        const TEXTS: &str = "a list of texts";
+        const TEXTS: &str = "a list of strings";
         let source = self.bytes("source")?;
         let input = Input {
             stdin: self.bytes("stdin")?.unwrap_or_default(),
@@ -59,7 +60,7 @@ impl Fields {
 
     fn limits(&mut self, most: Ceilings) -> Result<Limits, Refusal> {
         let usual = Limits::default();
-        let mut number = |field| self.value::<u64>(&[field], "a whole number, not below 0");
+        let mut number = |field| self.value::<u64>(&[field], "a non-negative integer");
         let cpu = number("timeLimitMs")?.map_or(usual.cpu.min(most.time), Duration::from_millis);
         let wall = (cpu * 2).max(cpu + Duration::from_secs(1)).min(most.time);
         Ok(Limits {
@@ -92,7 +93,7 @@ impl Fields {
         listed.into_iter().enumerate().map(read).collect()
     }
 
-    /// A text under `field`, or any bytes under `fieldBase64`.
+    /// Reads text from `field`, or arbitrary bytes from `fieldBase64`.
     fn bytes(&mut self, field: &str) -> Result<Option<Vec<u8>>, Refusal> {
         match (self.text(field)?, self.base64(&format!("{field}Base64"))?) {
             (Some(_), Some(_)) => {

@@ -1,4 +1,4 @@
-//! Which files and directories a package has, must have, and must not have.
+//! Checks a package for required, unknown and forbidden files and directories.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use super::super::tree::{Dir, Entry};
 use super::super::{Format, Validation};
 use super::Lint;
 
-/// What stands at the top in every format.
+/// The top-level entries that every format allows.
 const COMMON: &[&str] = &[
     "problem.yaml",
     "attachments",
@@ -18,7 +18,7 @@ const COMMON: &[&str] = &[
     "README",
     "LICENSE",
 ];
-/// Generators are not described by the legacy text, and nearly every package has some.
+/// The legacy specification does not mention generators, but nearly every package has them.
 const LEGACY: &[&str] = &[
     "problem_statement",
     "output_validators",
@@ -37,7 +37,7 @@ const NEWER: &[&str] = &[
     "input_visualizer",
     "output_visualizer",
 ];
-/// Extensions of what belongs to a testcase.
+/// Extensions of the files that belong to a testcase.
 const OF_TESTCASE: &[&str] = &["in", "ans", "png", "jpg", "jpeg", "svg"];
 const OF_LEGACY: &[&str] = &["hint", "desc", "interaction"];
 const OF_NEWER: &[&str] = &[
@@ -61,7 +61,7 @@ pub(super) fn check(lint: &mut Lint<'_>) -> Result<(), PackageError> {
         lint.add(
             "",
             "package_name",
-            "is not called by lower-case letters and digits only",
+            "must have a name of only lower-case letters and digits",
         );
     }
     let own = match lint.package.format {
@@ -91,7 +91,7 @@ pub(super) fn check(lint: &mut Lint<'_>) -> Result<(), PackageError> {
             lint.add(
                 name,
                 "unknown_entry",
-                "is nothing that the format describes",
+                "is not part of the package format",
             );
         }
     }
@@ -115,7 +115,7 @@ fn required(lint: &mut Lint<'_>) {
         "statement"
     };
     if package.statements.is_empty() {
-        lint.add(statements, "missing_statement", "holds no statement");
+        lint.add(statements, "missing_statement", "contains no statement");
     }
     if !package
         .submissions
@@ -125,7 +125,7 @@ fn required(lint: &mut Lint<'_>) {
         lint.add(
             "submissions/accepted",
             "missing_submission",
-            "holds no submission",
+            "contains no submission",
         );
     }
     let has_files = ["input_validators", "input_format_validators"]
@@ -135,7 +135,7 @@ fn required(lint: &mut Lint<'_>) {
         lint.add(
             "input_validators",
             "missing_input_validator",
-            "holds no input validator",
+            "contains no input validator",
         );
     }
     let secret = |name: &str| name.starts_with("secret/");
@@ -144,7 +144,7 @@ fn required(lint: &mut Lint<'_>) {
         .iter()
         .any(|testcase| secret(&testcase.name))
     {
-        lint.add("data/secret", "missing_testcase", "holds no testcase");
+        lint.add("data/secret", "missing_testcase", "contains no testcase");
     }
     for submission in &package.submissions {
         if submission.expectation.is_none() {
@@ -152,7 +152,7 @@ fn required(lint: &mut Lint<'_>) {
             lint.add(
                 path,
                 "no_promise",
-                "stands in a directory that promises nothing",
+                "is in a directory without an expected verdict",
             );
         }
         if submission.directory == "partially_accepted" && !package.kind.scoring {
@@ -160,7 +160,7 @@ fn required(lint: &mut Lint<'_>) {
             lint.add(
                 path,
                 "partially_accepted",
-                "promises a part of a score in a pass-fail problem",
+                "expects a partial score in a pass-fail problem",
             );
         }
     }
@@ -171,12 +171,12 @@ fn required(lint: &mut Lint<'_>) {
         lint.add(
             "output_validator",
             "one_validator",
-            "holds more than one program",
+            "contains more than one program",
         );
     }
 }
 
-/// Files of testcases that are not there, files that mean nothing, and what may not stand together.
+/// Reports files whose testcase is missing, unknown files, and files that conflict with each other.
 fn testcases(lint: &mut Lint<'_>, dir: &Dir, depth: usize) -> Result<(), PackageError> {
     let entries = lint.tree.list(dir)?;
     let names: BTreeSet<&str> = entries.iter().map(Entry::name).collect();
@@ -195,7 +195,7 @@ fn testcases(lint: &mut Lint<'_>, dir: &Dir, depth: usize) -> Result<(), Package
                     lint.add(
                         &path,
                         "group_like_testcase",
-                        "is called like a testcase beside it",
+                        "has the same name as a testcase in the same directory",
                     );
                 }
                 testcases(lint, below, depth + 1)?;
@@ -205,11 +205,11 @@ fn testcases(lint: &mut Lint<'_>, dir: &Dir, depth: usize) -> Result<(), Package
                     lint.add(
                         &path,
                         "nested_group",
-                        "stands below a group, where it means nothing",
+                        "is in a subdirectory of a group, where it has no effect",
                     );
                 }
             }
-            // The loader has said what it is called.
+            // The loader has already warned about this name.
             Entry::File(..) if name == "testdata.yaml" => {}
             _ => {
                 let known = OF_TESTCASE.iter().chain(own);
@@ -221,7 +221,7 @@ fn testcases(lint: &mut Lint<'_>, dir: &Dir, depth: usize) -> Result<(), Package
                     None => lint.add(
                         &path,
                         "unknown_entry",
-                        "is nothing that belongs to a testcase",
+                        "is not a known kind of testcase file",
                     ),
                     Some(base) if !alone && !names.contains(format!("{base}.in").as_str()) => {
                         lint.add(
@@ -257,14 +257,14 @@ fn together(lint: &mut Lint<'_>, dir: &Dir, names: &BTreeSet<&str>) {
             lint.add(
                 &path,
                 "sample_files",
-                "has .interaction beside files it stands for",
+                "has .interaction together with files that it replaces",
             );
         }
         if base == "test_group" && !lint.legacy() {
             lint.add(
                 &path,
                 "testcase_name",
-                "is a testcase called like the settings of a group",
+                "is a testcase with the name of the group settings file",
             );
         }
     }

@@ -1,5 +1,5 @@
-//! `problem.yaml` to the letter: required keys, types, values and what they demand of each other (legacy, legacy-icpc and 2025-09,
-//! "Problem metadata").
+//! Checks `problem.yaml` strictly: required keys, types, values and dependencies between keys
+//! (legacy, legacy-icpc and 2025-09, "Problem metadata").
 
 use std::collections::BTreeSet;
 
@@ -66,7 +66,7 @@ fn newer(lint: &mut Lint<'_>, map: &Map<String, Value>) {
     if let Some(Value::String(text)) = map.get("uuid")
         && uuid::Uuid::parse_str(text).is_err()
     {
-        lint.add(FILE, "value", "uuid is no UUID");
+        lint.add(FILE, "value", "uuid is not a valid UUID");
     }
     for key in ["keywords", "languages"] {
         let listed = match map.get(key) {
@@ -100,7 +100,7 @@ fn newer(lint: &mut Lint<'_>, map: &Map<String, Value>) {
         lint.add(
             FILE,
             "names",
-            "the languages of name are not those of the statements",
+            "the languages in name differ from the languages of the statements",
         );
     }
 }
@@ -141,12 +141,13 @@ fn legacy(lint: &mut Lint<'_>, map: &Map<String, Value>, format: Format) {
         lint.add(FILE, "type", "type is neither pass-fail nor scoring");
     }
     if kind.multi_pass {
-        lint.add(FILE, "validation", "multi-pass problems came with 2025-09");
+        lint.add(FILE, "validation", "multi-pass problems require format 2025-09");
     }
     legacy_rest(lint, map, format);
 }
 
-/// What the subset of ICPC leaves out, and what is for scoring problems or custom validators only.
+/// Checks for features that the ICPC subset excludes, or that require a scoring problem or a custom
+/// validator.
 fn legacy_rest(lint: &mut Lint<'_>, map: &Map<String, Value>, format: Format) {
     let kind = lint.package.kind;
     if format == Format::LegacyIcpc {
@@ -155,7 +156,7 @@ fn legacy_rest(lint: &mut Lint<'_>, map: &Map<String, Value>, format: Format) {
                 lint.add(
                     FILE,
                     "legacy_icpc",
-                    format!("{key} is no key of legacy-icpc"),
+                    format!("{key} is not allowed in legacy-icpc"),
                 );
             }
         }
@@ -219,7 +220,7 @@ fn rights(lint: &mut Lint<'_>, map: &Map<String, Value>) {
         lint.add(
             FILE,
             "license",
-            format!("license {license:?} is none of {}", LICENSES.join(", ")),
+            format!("license {license:?} is not one of {}", LICENSES.join(", ")),
         );
     }
     let owner = map.contains_key("rights_owner");

@@ -1,4 +1,5 @@
-//! Text files: UTF-8, no byte-order mark, line feeds, one at the end (legacy and 2025-09, "General requirements").
+//! Checks that text files are UTF-8 without a byte-order mark, use line feeds and end with one
+//! (legacy and 2025-09, "General requirements").
 
 use std::fs::File;
 use std::io::Read;
@@ -7,9 +8,9 @@ use super::super::error::PackageError;
 use super::super::tree;
 use super::Lint;
 
-/// Bytes of a file that are looked at; the end of a larger one is not seen.
+/// The number of bytes checked per file. The rest of a larger file is skipped.
 const SEARCHED: u64 = 32 << 20;
-/// Extensions of files that are text by the format.
+/// Extensions of the files that the format treats as text.
 const TEXTS: &str = "ans c cc cpp cs ctd d desc go h hint hs in ini interaction java js json kt lua md ml pas php pl py rb rs scala \
     sh tex txt viva yaml yml ";
 
@@ -43,7 +44,7 @@ pub(super) fn check(lint: &mut Lint<'_>, file: &tree::File) -> Result<(), Packag
         lint.add(
             &file.path,
             "line_endings",
-            "has other line endings than line feeds",
+            "has line endings other than line feeds",
         );
     }
     if whole && bytes.last().is_some_and(|last| *last != b'\n') {

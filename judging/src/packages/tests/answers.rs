@@ -1,4 +1,4 @@
-//! Answers in an archive, as people pack them.
+//! Tests archives of answers in the layouts that contestants use.
 
 use std::io::{Cursor, Write};
 

@@ -1,4 +1,4 @@
-//! Archives: what is unpacked, and what is refused before it costs anything.
+//! Tests which archives are unpacked and which are rejected early.
 
 use std::io::{Cursor, Write as _};
 
@@ -93,7 +93,7 @@ fn a_package_is_found_however_it_was_packed() {
     let two = archive(&[("a/problem.yaml", ""), ("b/problem.yaml", "")], &[]);
     assert_eq!(
         refusal(two),
-        "package_archive_entry: b: is a second package: an archive has one"
+        "package_archive_entry: b: is a second package; an archive must contain only one"
     );
     let polygon = archive(&[("problem.xml", ""), ("tests/01", "")], &[]);
     assert!(refusal(polygon).contains("Polygon"));
@@ -157,23 +157,23 @@ fn nothing_is_written_elsewhere() {
         ),
         (
             "/tmp/out",
-            "/tmp/out: its name is an absolute path, or one of another system",
+            "/tmp/out: its name is an absolute path, or contains a drive letter or NUL byte",
         ),
         ("..\\out", "../out: its name leads out of the package"),
         (
             "C:\\out",
-            "C:/out: its name is an absolute path, or one of another system",
+            "C:/out: its name is an absolute path, or contains a drive letter or NUL byte",
         ),
         (
             "C:/out",
-            "C:/out: its name is an absolute path, or one of another system",
+            "C:/out: its name is an absolute path, or contains a drive letter or NUL byte",
         ),
     ] {
         let bytes = archive(&[("problem.yaml", ""), (name, "x")], &[]);
         assert_eq!(refusal(bytes), format!("package_archive_entry: {expected}"));
     }
     let twice = archive(&[("a", "1"), ("./a", "2"), ("b/c", "")], &[]);
-    assert_eq!(refusal(twice), "package_archive_entry: a: is there twice");
+    assert_eq!(refusal(twice), "package_archive_entry: a: appears more than once");
     assert!(
         refusal(archive(&[("a", "1"), ("a/b", "2"), ("c", "")], &[]))
             .starts_with("package_archive_unreadable")

@@ -1,4 +1,5 @@
-//! What real packages do against the letter, and how it is read all the same. Each case was seen in a public repository.
+//! Tests that packages that deviate from the format are still loaded. Each case comes from a public
+//! repository.
 
 use super::*;
 
@@ -57,7 +58,7 @@ fn drafts_may_grade_as_legacy_does() {
         package.testcases[0].input_validator_args.of("check"),
         ["n=1"]
     );
-    says(&package, "grades as the legacy format does");
+    says(&package, "uses legacy grading");
 }
 
 #[test]
@@ -98,7 +99,7 @@ fn drafts_had_other_names_for_scores() {
         ]
     );
     assert!(package.kind.scoring);
-    says(&package, "of which scoring counts");
+    says(&package, "scoring is used");
 }
 
 #[test]
@@ -175,7 +176,7 @@ fn words_of_the_format_may_be_typed_in_capital_letters() {
     assert_eq!(secret.config.on_reject, OnReject::Continue);
 }
 
-/// Programs get them as they are, and most read the carriage return as a part of the line.
+/// Programs receive inputs unchanged, and most read the carriage return as part of the line.
 #[test]
 fn inputs_from_windows_are_told_once() {
     let package = load(
@@ -190,7 +191,7 @@ fn inputs_from_windows_are_told_once() {
     assert_eq!(
         told,
         [
-            "hello/data/secret/2.in: has the line ends of Windows, which programs read as a part of each line; so have 1 other inputs"
+            "hello/data/secret/2.in: has Windows line endings, which programs read as a part of each line; other inputs affected: 1"
         ]
     );
 }
@@ -200,7 +201,7 @@ fn testcases_in_capital_letters_are_named() {
     let package = load(&Draft::minimal().files(&["data/secret/2.IN", "data/secret/2.ANS"]));
     says(
         &package,
-        "2.IN: is ignored for its name, which ends in capital letters",
+        "2.IN: is ignored because of its name, which ends in capital letters",
     );
     let alone = Draft::minimal()
         .without("data/secret/1.in")
@@ -208,7 +209,7 @@ fn testcases_in_capital_letters_are_named() {
         .files(&["data/secret/2.IN", "data/secret/2.ANS"]);
     let said = alone.load().unwrap_err().to_string();
     assert!(
-        said.contains("data/secret/2.ANS is ignored for its name"),
+        said.contains("data/secret/2.ANS is ignored because of its name"),
         "{said}"
     );
 }

@@ -1,10 +1,10 @@
-//! Packages that are refused, links, and what the content hash depends on.
+//! Tests invalid packages, symbolic links and the content hash.
 
 use std::os::unix::net::UnixListener;
 
 use super::*;
 
-/// The stable code and the message of the refusal.
+/// Returns the stable code and the message of the error.
 fn refusal(draft: &Draft) -> String {
     let error = draft.load().unwrap_err();
     assert!(
@@ -30,7 +30,7 @@ fn data_that_does_not_pair_up() {
         Draft::minimal().file("data/secret/x.ans", ""),
         "package_missing_input: hello/data/secret/x.ans has no input file: every .ans needs a .in beside it",
     );
-    let none = "package_no_testcases: hello/data holds no testcase: a package needs at least one .in and .ans under data/secret";
+    let none = "package_no_testcases: hello/data contains no testcase: a package needs at least one .in and .ans under data/secret";
     check(Draft::minimal().without("data"), none);
     check(
         Draft::minimal()
@@ -47,15 +47,15 @@ fn values_that_cannot_be_understood() {
     for (text, expected) in [
         ("limits: 5", value("limits must be a map, found 5")),
         ("limits: {memory: lots}", value("limits.memory must be a number, found \"lots\"")),
-        ("limits: {time_limit: 0}", value("limits.time_limit must be a number above 0 and within reason, found 0")),
-        ("limits: {output: -1}", value("limits.output must be a number above 0 and within reason, found -1")),
-        ("type: game", value("type must be of pass-fail, scoring, multi-pass, interactive, submit-answer, found \"game\"")),
-        ("type: [interactive, submit-answer]", value("type must be of kinds that go together, found [\"interactive\",\"submit-answer\"]")),
+        ("limits: {time_limit: 0}", value("limits.time_limit must be a number above 0 and not excessively large, found 0")),
+        ("limits: {output: -1}", value("limits.output must be a number above 0 and not excessively large, found -1")),
+        ("type: game", value("type must be one or more of pass-fail, scoring, multi-pass, interactive, submit-answer, found \"game\"")),
+        ("type: [interactive, submit-answer]", value("type must be a valid combination (submit-answer excludes interactive and multi-pass), found [\"interactive\",\"submit-answer\"]")),
         ("validation: maybe", value("validation must be default or custom, found \"maybe\"")),
         ("grading: {objective: most}", value("objective must be min or max, found \"most\"").replace("objective", "grading.objective")),
         ("problem_format_version: 2031-01", "package_unknown_format: hello/problem.yaml: unknown problem_format_version \"2031-01\"".to_owned()),
         ("validator_flags: float_tolerance", "package_validator_flags: hello/problem.yaml: output validator flags: float_tolerance needs a number after it".to_owned()),
-        ("validation: custom", "package_no_validator: hello/output_validators holds no output validator although validation is custom".to_owned()),
+        ("validation: custom", "package_no_validator: hello/output_validators contains no output validator although validation is custom".to_owned()),
     ] {
         check(yaml(text), &expected);
     }
@@ -161,7 +161,7 @@ fn links_stay_inside() {
     );
     assert_eq!(
         package.warnings[0].to_string(),
-        "hello/submissions/accepted/gone.py: is a symbolic link to nothing; it is ignored"
+        "hello/submissions/accepted/gone.py: is a dangling symbolic link; it is ignored"
     );
     for target in [
         "/etc/passwd",

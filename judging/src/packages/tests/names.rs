@@ -1,4 +1,4 @@
-//! Files that are as if absent for their names, and links that leave a package.
+//! Tests files that are ignored because of their names, and links that leave a package.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ fn what_no_file_may_be_called_is_as_if_absent() {
     let told: BTreeSet<&Path> = package
         .warnings
         .iter()
-        .filter(|warning| warning.message.contains("ignored for its name"))
+        .filter(|warning| warning.message.contains("ignored because of its name"))
         .map(|warning| warning.path.as_path())
         .collect();
     assert_eq!(told.len(), 2 * odd.len() + 2, "{:#?}", package.warnings);
@@ -70,12 +70,12 @@ fn a_package_of_odd_names_alone_says_so() {
     assert_eq!(error.code(), "package_no_testcases");
     let said = error.to_string();
     assert!(
-        said.contains("test 1.ans is ignored for its name"),
+        said.contains("test 1.ans is ignored because of its name"),
         "{said}"
     );
 }
 
-/// Repositories of contests share headers and validators that way.
+/// Contest repositories use such links to share headers and validators.
 #[test]
 fn links_leave_a_package_only_for_where_its_owner_says() {
     let draft = Draft::minimal()

@@ -1,4 +1,4 @@
-//! Which scores each rule allows.
+//! Tests which scores each rule allows.
 
 use super::*;
 
@@ -117,7 +117,7 @@ fn who_accepts_may_give_the_scores_the_rule_allows() {
         &Accept,
         Some("11"),
         None,
-        Err("wrote 11 into score.txt, which is above the testcase's largest score 10"),
+        Err("wrote 11 into score.txt, which is above the testcase's maximum score 10"),
     );
     check(
         Bounded(10.0),
@@ -146,7 +146,7 @@ fn who_accepts_may_give_the_scores_the_rule_allows() {
 #[test]
 fn who_rejects_gives_no_score() {
     use Decision::Reject;
-    let error = Err("rejected the output and wrote score.txt, which only goes with acceptance");
+    let error = Err("rejected the output and wrote score.txt, which is only allowed when accepting");
     check(ScoreRule::Forbidden("x"), &Reject, Some("0"), None, error);
     check(ScoreRule::Bounded(1.0), &Reject, Some("0"), None, error);
     check(
@@ -172,7 +172,7 @@ fn who_rejects_gives_no_score() {
 
 #[test]
 fn a_multiplier_is_not_ignored_where_it_would_lower_the_score() {
-    let error = Err("wrote score_multiplier.txt, which only goes with test_group.yaml of 2025-09");
+    let error = Err("wrote score_multiplier.txt, which requires test_group.yaml of format 2025-09");
     check(
         ScoreRule::Allowed,
         &Decision::Accept,
