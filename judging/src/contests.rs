@@ -7,7 +7,7 @@
 //! id: demo
 //! name: Demo Contest
 //! formal_name: The First Demo Contest          # optional
-//! start_time: 2026-11-20T09:00:00+01:00        # TIME; for demos `now`, `now+0:05:00`, `now-1:00:00`
+//! start_time: 2026-11-20T09:00:00+01:00        # TIME, or `now`, `now+0:05:00`, `now-1:00:00`
 //! duration: 5:00:00                            # RELTIME
 //! scoreboard_freeze_duration: 1:00:00          # optional: the last hour is frozen
 //! scoreboard_thaw_time: 2026-11-20T15:00:00Z   # optional: without it, the thaw is manual
