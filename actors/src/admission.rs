@@ -1,8 +1,10 @@
-//! Admission: who may submit now. [`AdmissionGate`] decides, by pure checks of buckets, quotas, breakers and load. [`Reception`] stores
-//! what is admitted. The actor [`Admission`] keeps the counts right.
+//! Admission control: decides whether a submission is accepted now. [`AdmissionGate`] checks rate
+//! limits, quotas, circuit breakers and load. [`Reception`] stores admitted submissions. The
+//! [`Admission`] actor keeps the gate's counts up to date.
 //!
-//! The order is: idempotency, token bucket, quota, breaker, shedding, expected wait, fairness, storing. (Who asks, and whether the
-//! submission is valid, is checked before.) Every refusal has a stable code, a sentence, and the time after which to try again.
+//! The order is: idempotency, token bucket, quota, circuit breaker, load shedding, expected wait,
+//! fairness, storage. Authentication and validation happen earlier. Every refusal has a stable
+//! code, a message and a retry delay.
 
 mod actor;
 mod addresses;

@@ -1,7 +1,9 @@
-//! Looks at every pool now and then, says how many slots it needs, and, where that is its office, keeps so many ready.
+//! Periodically computes how many slots each pool needs and, in local mode, keeps that many ready.
 //!
-//! Talks to the pools and asks the job source what waits. The reckoning is in [`need`]. **Invariant**: it never takes a slot from
-//! anybody: a slot that is too many is not filled again once its work has ended.
+//! The autoscaler samples the pools and the job source. The calculation is in [`need`].
+//!
+//! **Invariant**: it never interrupts a running job. A surplus slot is not refilled after its job
+//! ends.
 
 pub mod need;
 #[cfg(test)]
@@ -18,32 +20,32 @@ use crate::job_source::JobSource;
 use crate::pool::{PoolHandle, Pools};
 use crate::supervision::Supervision;
 
-/// Messages that may wait: pings.
+/// The mailbox capacity. The only messages are pings.
 const MAILBOX: usize = 16;
 
-/// Who decides how many slots are kept ready.
+/// Selects what controls the number of ready slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AutoscaleMode {
     /// This actor.
     Local,
-    /// Somebody who reads what it reckoned.
+    /// An external system that reads the computed metrics.
     External,
-    /// Nobody, and nothing is reckoned.
+    /// Autoscaling is off, and the need is not computed.
     Off,
 }
 
-/// How it works.
+/// The autoscaler's settings.
 #[derive(Clone, Copy, Debug)]
 pub struct AutoscaleConfig {
-    /// Who decides.
+    /// What controls the number of ready slots.
     pub mode: AutoscaleMode,
-    /// Waits above it are too long.
+    /// The target for the 95th percentile of queue wait.
     pub slo: Duration,
-    /// How often it looks.
+    /// The sampling interval.
     pub every: Duration,
 }
 
-/// The actor.
+/// The autoscaler actor.
 pub struct Autoscaler {
     config: AutoscaleConfig,
     pools: Pools,
@@ -52,7 +54,7 @@ pub struct Autoscaler {
     watched: Vec<Watched>,
 }
 
-/// What is remembered about a pool between two looks.
+/// The state kept for a pool between two samples.
 struct Watched {
     pool: PoolHandle,
     need: Need,
@@ -61,7 +63,7 @@ struct Watched {
 }
 
 impl Autoscaler {
-    /// Starts it under supervision on the current arbiter.
+    /// Starts the actor under supervision on the current arbiter.
     pub fn start(
         config: AutoscaleConfig,
         pools: &Pools,
@@ -119,7 +121,7 @@ impl Watched {
             return;
         }
         let load = self.pool.load(crate::pool::Load::sample);
-        // What was started did arrive, and so did what waits now and did not before.
+        // Arrivals are the jobs that started plus the growth of the queue.
         let grown = (ready as u64).saturating_sub(self.ready as u64);
         let sample = Sample {
             arrived: load.started + grown,
@@ -139,7 +141,7 @@ impl Watched {
                 to = advice.live,
                 ready,
                 needed = advice.needed,
-                "slots kept ready"
+                "changing the number of ready slots"
             );
             self.pool.set_live(advice.live);
         }

@@ -1,19 +1,20 @@
-//! A circuit breaker: pure, the clock is an argument.
+//! A circuit breaker. Pure: time is an argument.
 //!
-//! Closed until `failures` in a row, then open for `open_for`; then half-open: one probe at a time, whose success closes and
-//! whose failure opens again. A probe that never reports counts as lost after `open_for`.
+//! It opens after `failures` consecutive failures and stays open for `open_for`. Then it is
+//! half-open and allows one probe at a time. A successful probe closes it, and a failed one opens
+//! it again. A probe that never reports counts as lost after `open_for`.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// When a breaker opens and for how long.
+/// When a circuit breaker opens, and for how long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct BreakerConfig {
-    /// Failures in a row that open one.
+    /// The number of consecutive failures that open a circuit breaker.
     pub failures: u32,
-    /// Seconds one stays open.
+    /// How long a circuit breaker stays open, in seconds.
     pub open_seconds: u64,
 }
 
@@ -26,15 +27,15 @@ impl Default for BreakerConfig {
     }
 }
 
-/// What a breaker does with requests.
+/// The state of a circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum BreakerState {
-    /// Lets everything through.
+    /// All requests are allowed.
     Closed,
-    /// Refuses everything.
+    /// All requests are refused.
     Open,
-    /// Lets one probe through.
+    /// One request is allowed as a probe.
     HalfOpen,
 }
 
@@ -66,7 +67,7 @@ impl Breaker {
         Duration::from_secs(self.config.open_seconds)
     }
 
-    /// How long a request must wait to get through; `None` when it may go now. Changes nothing.
+    /// Returns how long a request must wait, or `None` if it is allowed now.
     #[must_use]
     pub fn wait(&self, now: Duration) -> Option<Duration> {
         let until = match self.state {
@@ -77,7 +78,7 @@ impl Breaker {
         Some(until.saturating_sub(now)).filter(|wait| !wait.is_zero())
     }
 
-    /// Takes note that a request goes through, which [`Breaker::wait`] allowed.
+    /// Records the start of a request that [`Breaker::wait`] allowed.
     pub fn enter(&mut self, now: Duration) {
         if !matches!(self.state, State::Closed { .. }) {
             self.state = State::HalfOpen {
@@ -86,14 +87,15 @@ impl Breaker {
         }
     }
 
-    /// Takes note of a success: closes it, unless it is open and this is a straggler from before.
+    /// Records a success and closes the breaker. While it is open, successes of earlier requests
+    /// are ignored.
     pub fn succeeded(&mut self) {
         if !matches!(self.state, State::Open { .. }) {
             self.state = State::Closed { failures: 0 };
         }
     }
 
-    /// Takes note of a failure.
+    /// Records a failure.
     pub fn failed(&mut self, now: Duration) {
         let opened = State::Open {
             until: now + self.open_for(),
@@ -103,12 +105,12 @@ impl Breaker {
                 failures: failures + 1,
             },
             State::Closed { .. } | State::HalfOpen { .. } => opened,
-            // A straggler: it does not prolong.
+            // A late failure of an earlier request does not extend the open period.
             open @ State::Open { .. } => open,
         };
     }
 
-    /// What it does at `now`.
+    /// Returns the state at `now`.
     #[must_use]
     pub fn state(&self, now: Duration) -> BreakerState {
         match self.state {
@@ -177,8 +179,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever happens: it refuses only after enough failures in a row, says honestly how long, and lets at most one
-        /// unreported probe through at a time.
+        /// The breaker refuses only after enough consecutive failures, reports an accurate wait,
+        /// and allows at most one unreported probe at a time.
         #[test]
         fn holds_its_promises(steps in prop::collection::vec((0u64..20, 0u8..3), 1..200)) {
             let mut breaker = Breaker::new(BreakerConfig::default());

@@ -1,7 +1,7 @@
-//! Time as a parameter: a wall clock for what people read, a monotonic one for what is measured.
+//! Injectable clocks: a wall clock for timestamps and a monotonic clock for durations.
 //!
-//! Rules take moments as arguments; the thin shells around them hold a [`Clock`]. The monotonic side of [`SystemClock`] is
-//! tokio's, so a paused runtime pauses every rule.
+//! Pure logic takes times as arguments, and the code around it holds a [`Clock`]. [`SystemClock`]
+//! uses tokio's monotonic clock, so pausing the runtime pauses that too.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,15 +10,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use judging::ids::Timestamp;
 use parking_lot::Mutex;
 
-/// Tells the time.
+/// A source of the current time.
 pub trait Clock: Send + Sync + fmt::Debug + 'static {
     /// The wall clock: milliseconds since the Unix epoch. May jump.
     fn now(&self) -> Timestamp;
 
-    /// Time since some fixed moment. Never goes back.
+    /// The time since an arbitrary fixed instant. Never decreases.
     fn monotonic(&self) -> Duration;
 
-    /// The same in whole milliseconds, as the rules of a cluster count.
+    /// The monotonic time in whole milliseconds, the unit that the cluster logic uses.
     fn monotonic_ms(&self) -> u64 {
         u64::try_from(self.monotonic().as_millis()).unwrap_or(u64::MAX)
     }
@@ -31,7 +31,7 @@ pub struct SystemClock {
 }
 
 impl SystemClock {
-    /// A clock whose monotonic side begins now.
+    /// Creates a clock whose monotonic time starts now.
     #[must_use]
     pub fn new() -> Self {
         Self {
@@ -39,7 +39,7 @@ impl SystemClock {
         }
     }
 
-    /// The same, shared.
+    /// Creates a shared clock.
     #[must_use]
     pub fn shared() -> Arc<dyn Clock> {
         Arc::new(Self::new())
@@ -62,7 +62,7 @@ impl Clock for SystemClock {
     }
 }
 
-/// The wall clock of the machine, for places without a [`Clock`] in hand.
+/// Reads the system's wall clock, for code that has no [`Clock`].
 #[must_use]
 pub fn wall_now() -> Timestamp {
     let since = SystemTime::now()
@@ -71,14 +71,14 @@ pub fn wall_now() -> Timestamp {
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
 
-/// A clock that moves when told to.
+/// A clock that only moves when it is advanced explicitly.
 #[derive(Debug, Default)]
 pub struct ManualClock {
     at: Mutex<(i64, Duration)>,
 }
 
 impl ManualClock {
-    /// Starts at `now`, with the monotonic side at zero.
+    /// Creates a clock at wall-clock time `now` and monotonic time zero.
     #[must_use]
     pub fn new(now: Timestamp) -> Self {
         Self {
@@ -86,7 +86,7 @@ impl ManualClock {
         }
     }
 
-    /// Moves both sides forward.
+    /// Advances both the wall clock and the monotonic clock.
     pub fn advance(&self, by: Duration) {
         let mut at = self.at.lock();
         at.0 =

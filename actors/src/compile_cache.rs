@@ -1,7 +1,7 @@
-//! Compiles programs, of submissions and of packages, once: through the cache on disk, one compilation at a time for the same
-//! program, in a fresh sandbox on the asker's slot.
+//! Compiles submissions and package programs through a disk cache. Concurrent requests for the same
+//! program share one compilation, which runs in a fresh sandbox on the caller's slot.
 //!
-//! **Invariant**: whatever the sources are, the result is a [`Build`]; an error is ours.
+//! **Invariant**: any sources result in a [`Build`]. An error is always an internal failure.
 
 mod disk;
 
@@ -23,57 +23,58 @@ use self::disk::DiskCache;
 use crate::pool::SlotLease;
 use crate::room;
 
-/// What became of some sources.
+/// The result of a compilation.
 #[derive(Clone, Debug)]
 pub enum Build {
-    /// A program.
+    /// The compiled program.
     Ready(Artifact, CompileReport),
-    /// No program: a compile error.
+    /// A compile error.
     Failed(CompileReport),
 }
 
-/// Why nothing became of them; never their own fault.
+/// An internal failure during compilation. The sources never cause one.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// The sandbox failed.
     #[error(transparent)]
     Wall(#[from] WallError),
-    /// The program could not be kept.
-    #[error("failed to keep a compiled program")]
+    /// The compiled program could not be stored.
+    #[error("failed to store a compiled program")]
     Keep(#[source] ArtifactError),
-    /// The thread that keeps programs died.
+    /// The thread that accesses the cache died.
     #[error("the compile cache stopped working")]
     Thread,
 }
 
-/// How often a full disk is tried again.
+/// The retry interval while the disk is full.
 const ROOM_AGAIN: Duration = Duration::from_secs(1);
 
-/// How long it is remembered that sources do not compile, and how many are: a package's broken validator is asked for with every
-/// submission.
+/// How long compile errors are cached, and how many. Otherwise a package's broken validator would
+/// be compiled for every submission.
 const REFUSED_FOR: Duration = Duration::from_secs(60);
 const REFUSED: usize = 64;
 
-/// Where others wait for the same program: what the compiler said, and within which bounds.
+/// The lock that concurrent requests for one program wait on. After a compile error it holds the
+/// bounds and the report.
 type Flight = tokio::sync::Mutex<Option<(CompileBounds, CompileReport)>>;
 
-/// Flights that ended without a program, and when, oldest first.
+/// Compilations that ended with a compile error, and their times, oldest first.
 type Refused = VecDeque<(Instant, Arc<Flight>)>;
 
-/// The compiler everybody shares.
+/// The shared compile cache.
 #[derive(Clone)]
 pub struct CompileCache {
     disk: Arc<DiskCache>,
     flights: Arc<Mutex<HashMap<String, Weak<Flight>>>>,
-    /// They answer until they leave.
+    /// Keeps recent compile errors alive, so that requests reuse them until they expire.
     refused: Arc<Mutex<Refused>>,
 }
 
 impl CompileCache {
-    /// Opens the cache below `root`, bounded to `bound_bytes`. Blocks.
+    /// Opens the cache in `root`, limited to `bound_bytes`. Blocks.
     ///
     /// # Errors
-    /// When the directory cannot be made or listed.
+    /// If the directory cannot be created or listed.
     pub fn open(root: &Path, bound_bytes: u64) -> io::Result<Self> {
         Ok(Self {
             disk: Arc::new(DiskCache::open(root, bound_bytes)?),
@@ -82,13 +83,13 @@ impl CompileCache {
         })
     }
 
-    /// Entries and their bytes.
+    /// Returns the number of entries and their total size in bytes.
     #[must_use]
     pub fn size(&self) -> (usize, u64) {
         self.disk.size()
     }
 
-    /// Compiles `sources`, or finds what was compiled from the same sources by the same toolchain before.
+    /// Compiles `sources`, or returns the cached program for the same sources and toolchain.
     ///
     /// # Errors
     /// [`BuildError`], never because of the sources.
@@ -136,7 +137,8 @@ impl CompileCache {
         }
     }
 
-    /// What `toolchain`, which is part of `origin`, made of the same sources before, when that is at hand.
+    /// Returns the cached program for these sources if its entry is already open. `origin`
+    /// identifies the installation that `toolchain` belongs to.
     #[must_use]
     pub fn known(
         &self,
@@ -149,7 +151,8 @@ impl CompileCache {
         self.disk.get_open(&key(&plan, origin)).map(found)
     }
 
-    /// Compiles; whether the compiler refused the sources, which it always will. What a limit or a signal ended may do better next time.
+    /// Compiles, and also returns whether the compiler rejected the sources, which is
+    /// deterministic. A compilation ended by a limit or a signal may succeed next time.
     async fn compile(
         &self,
         plan: &CompilePlan,
@@ -180,20 +183,21 @@ impl CompileCache {
                 return Ok((Build::Failed(report), is_refused));
             }
         };
-        // The collected files live in the sandbox's memory: it is destroyed after they were kept.
+        // The collected files are in the sandbox's memory, so the sandbox must live until they are
+        // stored.
         let kept = self.keep(key, compiled).await;
         drop(sandbox);
         Ok((Build::Ready(kept?, outcome), false))
     }
 
-    /// Keeps a program. A full disk is nobody's fault: its other programs make room, and where that is not enough, this waits for some.
+    /// Stores a program. If the disk is full, clears the cache and retries until there is space.
     async fn keep(&self, key: String, compiled: Compiled) -> Result<Artifact, BuildError> {
         let (key, compiled) = (Arc::new(key), Arc::new(compiled));
         loop {
             let (disk, key, compiled) = (Arc::clone(&self.disk), key.clone(), compiled.clone());
             match blocking(move || disk.insert(&key, &compiled)).await? {
                 Err(ArtifactError::Io { source, .. }) if room::is_lacking(&source) => {
-                    tracing::warn!("the disk is full: a compiled program waits for room");
+                    tracing::warn!("the disk is full; waiting for space to store a compiled program");
                     let disk = Arc::clone(&self.disk);
                     blocking(move || disk.clear()).await?;
                     tokio::time::sleep(ROOM_AGAIN).await;
@@ -203,7 +207,8 @@ impl CompileCache {
         }
     }
 
-    /// The lock under which the program with this key is made; gone when nobody is making it.
+    /// Returns the lock for compiling the program with this key. It is dropped when it is no longer
+    /// used.
     fn flight(&self, key: &str) -> Arc<Flight> {
         let mut flights = self.flights.lock();
         if let Some(flight) = flights.get(key).and_then(Weak::upgrade) {
@@ -216,8 +221,8 @@ impl CompileCache {
     }
 }
 
-/// The key of a program: all that the plan says it depends on, and what the toolchain is part of, since the libraries of two
-/// hosts differ where their compilers have one version.
+/// Computes a program's cache key from the plan's key and the toolchain's origin. Two hosts can
+/// have different libraries even if their compiler versions match.
 fn key(plan: &CompilePlan, origin: &str) -> String {
     let mut hasher = blake3::Hasher::new();
     hasher.update(plan.cache_key.as_bytes());
@@ -255,7 +260,7 @@ pub(crate) fn refused_sources(reason: &str) -> CompileReport {
     }
 }
 
-/// What the compiler said, after why there is no program unless it says that itself.
+/// Returns the reason for the failure, followed by the compiler's output if there is any.
 fn explained(failure: &str, message: &str) -> String {
     if message.trim().is_empty() {
         failure.to_owned()

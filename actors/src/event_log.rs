@@ -1,4 +1,5 @@
-//! The seam to the log of facts: append, read back in one order. Embedded: a sled tree. Cluster: a RabbitMQ stream.
+//! The interface to the event log, which appends events and reads them in one total order. A single
+//! server uses a sled tree, and a cluster uses a RabbitMQ stream.
 
 mod embedded;
 mod follower;
@@ -15,13 +16,14 @@ pub use follower::{Piece, follow};
 
 /// Appends events and reads them back in one order.
 pub trait EventLog: Send + Sync + 'static {
-    /// Appends `events` in order, next to each other. Resolves with the sequence number of the last one when all of them are
-    /// durable, folded into the store and visible to readers. The call itself takes the events; dropping the future does not
-    /// take them back.
+    /// Appends `events` contiguously and in order. Resolves with the sequence number of the last
+    /// one when all are durable, applied to the store and visible to readers. The call itself
+    /// enqueues the events, so dropping the future does not cancel the append.
     fn append(&self, events: Vec<Event>) -> BoxFuture<'static, Result<u64, LogError>>;
 
-    /// Appends a submission whose tenant is over its share: as durable as any, but its job waits for its tenant's turn. Where jobs are
-    /// handed out by turns anyway it is appended like any other.
+    /// Appends a submission whose tenant has exceeded its share. It is equally durable, but its job
+    /// waits for the tenant's turn. By default this is a normal append, for job sources that
+    /// already serve tenants in turn.
     fn append_deferred(
         &self,
         submission: Box<Submission>,
@@ -29,7 +31,8 @@ pub trait EventLog: Send + Sync + 'static {
         self.append(vec![Event::SubmissionAccepted(submission)])
     }
 
-    /// Reads up to `limit` events with a sequence number above `since`, in order. Fewer than `limit` means the end was reached.
+    /// Reads up to `limit` events with a sequence number above `since`, in order. Fewer than
+    /// `limit` means the end was reached.
     ///
     /// # Errors
     /// [`LogError`] when the log cannot be read.
@@ -38,17 +41,18 @@ pub trait EventLog: Send + Sync + 'static {
     /// The sequence number of the newest durable event; 0 when there is none.
     fn last_seq(&self) -> u64;
 
-    /// Changes whenever [`EventLog::last_seq`] does: what a reader that follows the log waits for.
+    /// Returns a channel that changes whenever [`EventLog::last_seq`] does, for readers that follow
+    /// the log.
     fn watch(&self) -> watch::Receiver<u64>;
 }
 
-/// Why the log did not take or give events.
+/// An error while appending to or reading from the event log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LogError {
-    /// Its queue is full, or it is draining or restarting: try again.
+    /// The log's queue is full, or the log is draining or restarting. The caller can retry.
     #[error("the event log is busy")]
     Busy,
-    /// It failed; whether the events were stored is unknown.
+    /// The operation failed. The events may or may not have been stored.
     #[error("the event log failed: {0}")]
     Failed(String),
 }

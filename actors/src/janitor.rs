@@ -1,7 +1,8 @@
-//! The janitor: deletes what is past its time, a little at a time, and sweeps artifacts that nothing names.
+//! The janitor deletes expired data in small batches and removes unreferenced artifacts.
 //!
-//! It works in passes. A pass asks the store for small deletions, one after the other, so that an append never waits for more than
-//! one of them; then it sweeps the artifact directory in pieces. Submissions without a verdict are never deleted.
+//! Each pass sends the store a series of small deletions, so that an append never waits for more
+//! than one. Then it sweeps the artifact directory in batches. Submissions without a verdict are
+//! never deleted.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,22 +16,23 @@ use crate::clock::Clock;
 use crate::event_log::LogError;
 use crate::store::{Found, Retire, Store};
 
-/// Submissions per deletion: a few hundred records, so milliseconds on the store thread.
+/// Submissions per deletion. That is a few hundred records, which take milliseconds on the store
+/// thread.
 const DELETED_AT_ONCE: usize = 10;
-/// Artifacts looked at in one piece.
+/// Artifacts checked per batch.
 const SWEPT_AT_ONCE: usize = 256;
 
-/// How long things are kept.
+/// Retention periods.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct JanitorConfig {
-    /// Days a result is kept; 0: for ever.
+    /// How many days results are kept; 0 means forever.
     pub keep_days: u32,
-    /// Days a contest's result is kept; 0: for ever.
+    /// How many days the results of contest submissions are kept; 0 means forever.
     pub keep_contest_days: u32,
-    /// Seconds that outputs above 4 kB are kept; 0: as long as their verdicts.
+    /// How many seconds outputs larger than 4 kB are kept; 0 means as long as their verdicts.
     pub keep_output_seconds: u32,
-    /// Seconds between two rounds of deleting.
+    /// The interval between two cleanup passes, in seconds.
     pub every_seconds: u64,
 }
 
@@ -54,7 +56,7 @@ pub struct Swept {
     pub artifacts: usize,
 }
 
-/// The janitor.
+/// The actor that runs the cleanup passes.
 pub struct Janitor {
     config: JanitorConfig,
     store: Store,
@@ -105,13 +107,13 @@ impl Janitor {
                     tracing::info!(?swept, "the janitor cleaned up")
                 }
                 Ok(_) => {}
-                Err(error) => tracing::warn!(%error, "the janitor stopped early; it will be back"),
+                Err(error) => tracing::warn!(%error, "the janitor's cleanup failed; retrying in the next pass"),
             }
         }));
     }
 }
 
-/// The moment before which things go.
+/// Returns the cutoff time for a retention period of `days`.
 fn before(now: Timestamp, days: u32) -> Timestamp {
     const DAY_MS: i64 = 24 * 3600 * 1000;
     if days == 0 {
@@ -121,7 +123,7 @@ fn before(now: Timestamp, days: u32) -> Timestamp {
     }
 }
 
-/// One pass over everything.
+/// Runs one complete cleanup pass.
 async fn pass(config: JanitorConfig, store: Store, now: Timestamp) -> Result<Swept, LogError> {
     let (mut swept, mut after) = (Swept::default(), None);
     loop {
@@ -156,7 +158,7 @@ async fn pass(config: JanitorConfig, store: Store, now: Timestamp) -> Result<Swe
     Ok(swept)
 }
 
-/// Asks for a pass now; answers when it is done.
+/// Requests a cleanup pass now. The response is sent when it has finished.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "Result<Swept, LogError>")]
 pub struct Clean;

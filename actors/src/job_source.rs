@@ -1,5 +1,6 @@
-//! The seam to the work: hand out the next job to a free slot, settle it after its verdict is durable.
-//! Embedded: the store's pending submissions. Cluster: quorum queues, pulled when a slot is free.
+//! The interface to the job queue. It gives the next job to a free slot, and settles the job once
+//! its verdict is durable. A single server uses the store's pending submissions. A cluster pulls
+//! from quorum queues when a slot is free.
 
 mod embedded;
 mod overtaking;
@@ -23,18 +24,19 @@ use crate::problems::ProblemLibrary;
 /// One judgement to be made.
 #[derive(Clone, Debug)]
 pub struct Job {
-    /// Which judging of which submission.
+    /// The submission and the generation of its judgement.
     pub judgement: JudgementId,
     /// The whole submission, sources included.
     pub submission: Arc<Submission>,
-    /// The package that it is to be judged with; `None`: the one that its problem has when it is begun.
+    /// The package to judge with, or `None` to use the problem's current package when judging
+    /// starts.
     pub package: Option<Arc<ProblemPackage>>,
     /// 1 for the first attempt.
     pub attempt: u32,
 }
 
 impl Job {
-    /// The package to judge it with; `None` when its problem is gone.
+    /// Returns the package to judge with, or `None` if the problem no longer exists.
     #[must_use]
     pub fn package_in(&self, library: &ProblemLibrary) -> Option<Arc<ProblemPackage>> {
         let own = || library.get(&self.submission.problem);
@@ -54,13 +56,13 @@ pub struct QueueDepth {
 }
 
 impl QueueDepth {
-    /// All of them.
+    /// Returns the total number of waiting jobs.
     #[must_use]
     pub fn total(self) -> usize {
         self.high + self.normal + self.low
     }
 
-    /// Those with this priority.
+    /// Returns the number of waiting jobs with this priority.
     #[must_use]
     pub fn of(self, priority: Priority) -> usize {
         match priority {
@@ -71,23 +73,24 @@ impl QueueDepth {
     }
 }
 
-/// Tells which pool a submission should go to, so that work for a busy pool never stands in the way of other work.
+/// Selects the pool for a submission, so that jobs for a busy pool never block other jobs.
 pub type Classify = Arc<dyn Fn(&Submission) -> PoolKind + Send + Sync>;
 
-/// Hands out jobs, 6:3:1 by priority; within one, tenants take turns.
+/// A queue of jobs. Priorities are served 6:3:1, and tenants take turns within a priority.
 pub trait JobSource: Send + Sync + 'static {
-    /// Gets a job in hand from where it waits, if it waits elsewhere: then [`JobSource::take`] finds it. Call it only with a free
-    /// slot in hand.
+    /// Fetches a job from a remote queue, if there is one, so that [`JobSource::take`] finds it.
+    /// Call this only while holding a free slot.
     fn fetch(&self, _pools: &[PoolKind]) -> BoxFuture<'static, ()> {
         Box::pin(ready(()))
     }
 
-    /// How many slots may fetch at once.
+    /// How many slots may fetch concurrently.
     fn fetches_at_once(&self) -> usize {
         1
     }
 
-    /// Takes the next job for one of these pools; `None` when nothing waits. Call it only with a free slot in hand.
+    /// Takes the next job for one of these pools, or returns `None` if there is none. Call this
+    /// only while holding a free slot.
     fn take(&self, pools: &[PoolKind]) -> Option<Job>;
 
     /// How many jobs wait for these pools.
@@ -99,7 +102,7 @@ pub trait JobSource: Send + Sync + 'static {
     /// Settles a job whose verdict is durable.
     fn settle(&self, judgement: JudgementId);
 
-    /// Gives an unfinished job back, to be taken again as `job.attempt` says.
+    /// Requeues an unfinished job. Its next attempt has the number `job.attempt`.
     fn give_back(&self, job: Job);
 
     /// How many jobs wait.

@@ -1,8 +1,8 @@
-//! One actor for each judgement: it judges one job on a slot, makes the verdict durable, settles the job and stops. Its parent is the
-//! scheduler, to which it reports how it ended.
+//! One actor per judgement. It judges a job on a slot, makes the verdict durable, settles the job
+//! and stops. It reports the outcome to its parent, the scheduler.
 //!
-//! **Invariants**: a verdict is durable before anybody sees it and before the job is settled. The slot is free again while the verdict is
-//! made durable.
+//! **Invariants**: a verdict is durable before it is visible and before the job is settled. The
+//! slot is released before the verdict is written.
 
 mod ahead;
 mod answers;
@@ -69,9 +69,9 @@ pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transc
 pub(crate) use self::placing::Seat;
 pub(crate) use self::report::gave_up_trying;
 
-/// How long to wait before appending again to a log that was busy or failed; doubles each time.
+/// The initial delay before retrying an append to a busy or failed event log. It doubles each time.
 const LOG_RETRY: Duration = Duration::from_millis(20);
-/// How often the log is tried: about ten seconds in all.
+/// The maximum number of attempts to append a verdict. The delays add up to about five seconds.
 const LOG_TRIES: u32 = 9;
 
 /// How a judge ended.
@@ -79,11 +79,11 @@ const LOG_TRIES: u32 = 9;
 pub(crate) enum Ended {
     /// The verdict is durable and the job settled.
     Settled,
-    /// This attempt came to no verdict.
+    /// This attempt failed without a verdict.
     Failed(String),
 }
 
-/// The actor.
+/// The actor that judges one job.
 pub struct Judge {
     work: Option<Work>,
     cancel: Arc<Notify>,
@@ -97,19 +97,19 @@ struct Work {
     ended: oneshot::Sender<Ended>,
 }
 
-/// Ends a judgement whose verdict, that it was cancelled, is in the log already.
+/// Stops a judgement whose cancellation is already in the event log.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub(crate) struct CancelJudgement;
 
-/// Stops without a verdict; the parent gives the job back.
+/// Stops a judgement without a verdict. The scheduler requeues the job.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub(crate) struct AbandonJudgement;
 
 impl Judge {
-    /// A judge for `job`, its seat, and a channel that says how it ended. If the channel closes without a message, the judge has panicked
-    /// or was told to stop.
+    /// Creates a judge for `job`, its seat, and a channel that receives the outcome. If the channel
+    /// closes without a message, the judge has panicked or was stopped.
     pub(crate) fn new(
         env: Arc<Environment>,
         job: Job,
@@ -180,7 +180,8 @@ impl Work {
     }
 }
 
-/// Appends a verdict, again and again while the log is busy or fails. Should it be in the log twice, the first one counts.
+/// Appends a verdict, retrying while the event log is busy or failing. If that appends it twice,
+/// the first one counts.
 pub(crate) async fn append_verdict(
     env: &Environment,
     mut before: Vec<Event>,
@@ -194,7 +195,7 @@ pub(crate) async fn append_verdict(
         match env.events.append(events).await {
             Ok(_) => return Ok(()),
             Err(error) if tries == LOG_TRIES => return Err(error),
-            Err(error) => tracing::warn!(%error, tries, "appending a verdict again"),
+            Err(error) => tracing::warn!(%error, tries, "failed to append a verdict; retrying"),
         }
         tokio::time::sleep(delay).await;
         delay *= 2;

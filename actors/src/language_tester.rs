@@ -1,7 +1,9 @@
-//! Tries languages out in the sandboxes of pools: when a submission needs one, and in the background before that.
+//! Runs language self-tests in each pool's sandboxes, in the background or on demand when a
+//! submission needs the language.
 //!
-//! **Invariant**: a language is tested once at a time, on a slot that the tester holds already, so waiting for a self-test never means
-//! waiting for a slot. A self-test that failing sandboxes broke says nothing about the language: it is repeated until one ends.
+//! **Invariants**: a language has one self-test at a time, on a slot that the tester already holds,
+//! so waiting for a self-test never means waiting for a slot. A sandbox failure says nothing about
+//! the language, so the self-test is repeated until one completes.
 
 #[cfg(test)]
 mod tests;
@@ -18,23 +20,26 @@ use crate::pool::{PoolClosed, PoolHandle, Pools, SlotLease, Urgency};
 use crate::supervision::Supervision;
 use crate::toolchains::{NoToolchain, Tested, ToolchainState, Toolchains};
 
-/// Messages that may wait; all of them start the same work anew.
+/// The mailbox capacity. Further messages would only restart the same work.
 const MAILBOX: usize = 16;
-/// How often a self-test is tried in a row when sandboxes fail.
+/// How many times in a row a self-test is attempted when sandboxes fail.
 const TRIES: u32 = 3;
-/// How long until a broken self-test is repeated in the background; doubles each time, up to the second number.
+/// The initial and the maximum delay before an incomplete self-test is retried in the background.
+/// The delay doubles each time.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
 
-/// How often the files of all toolchains are looked at. A judgement also looks at those of its own.
+/// How often the files of all toolchains are checked for changes. A judgement also checks its own
+/// toolchain.
 const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
-/// How often it is looked which languages are used.
+/// How often to check for newly used languages.
 const USED: Duration = Duration::from_millis(500);
-/// How soon a toolchain that is being prepared gives way to a submission.
+/// How often preparing a toolchain checks whether a submission needs its slot.
 const GIVING_WAY: Duration = Duration::from_millis(50);
 
 impl SlotLease {
-    /// The toolchain of a language in this lease's pool. If its self-test has not ended, waits for it or runs it on this slot.
+    /// The toolchain of a language in this lease's pool. If its self-test has not ended, waits for
+    /// it or runs it on this slot.
     ///
     /// # Errors
     /// [`NoToolchain`] with the reason.
@@ -58,10 +63,10 @@ impl SlotLease {
     }
 }
 
-/// Runs the self-test of a language, unless that was done while this waited for it.
+/// Runs a language's self-test, unless another task completed it in the meantime.
 ///
 /// # Errors
-/// How sandboxes failed: nothing is known about the language.
+/// The sandbox failure that prevented a result.
 async fn test(tested: &Tested, lease: &SlotLease) -> Result<(), String> {
     let _guard = tested.test.lock().await;
     if !tested.is_open() {
@@ -80,7 +85,7 @@ async fn test(tested: &Tested, lease: &SlotLease) -> Result<(), String> {
     }
 }
 
-/// Tries a language out, again when sandboxes failed; `Err` when they always did.
+/// Runs a self-test, retrying after sandbox failures. Returns `Err` if every attempt had one.
 async fn try_out(language: &Arc<Language>, lease: &SlotLease) -> Result<LanguageState, String> {
     let pool = lease.pool();
     let most = pool.bounds().max_compile_memory_bytes;
@@ -101,7 +106,7 @@ async fn try_out(language: &Arc<Language>, lease: &SlotLease) -> Result<Language
     }
 }
 
-/// The sandboxes of a leased slot, for a self-test, which expects a whole back end.
+/// Adapts a leased slot to the sandbox backend interface that a self-test expects.
 struct LeasedSlot<'a>(&'a SlotLease);
 
 impl Wall for LeasedSlot<'_> {
@@ -131,7 +136,7 @@ pub struct TestLanguages;
 #[rtype(result = "()")]
 pub struct RetestLanguages;
 
-/// Ends what an actor does in the background and gives its slot back, because the process ends.
+/// Stops an actor's background work and releases its slot, because the process is shutting down.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub struct LeaveOff;
@@ -143,7 +148,7 @@ pub struct LanguageTester {
 }
 
 impl LanguageTester {
-    /// Starts it under supervision on the current arbiter; it begins at once.
+    /// Starts the actor under supervision on the current arbiter. It begins testing immediately.
     pub fn start(pools: Vec<PoolHandle>, supervision: &Supervision) -> Addr<Self> {
         let tester = Self { pools, sweep: None };
         supervision.supervise("toolchains", MAILBOX, |_| tester)
@@ -162,9 +167,9 @@ impl LanguageTester {
     }
 }
 
-/// Tests all languages and prepares their toolchains, and does so again whenever their files change.
-/// Self-tests that failing sandboxes broke and preparations that were interrupted are repeated. While
-/// a pool's breaker is open, it gives out no slot, so its languages wait until its sandboxes work.
+/// Tests all languages and prepares their toolchains, and repeats that whenever their files change.
+/// Self-tests that hit a sandbox failure and interrupted preparations are retried. A pool with an
+/// open circuit breaker leases no slots, so its languages wait until it recovers.
 async fn sweep(pools: Vec<PoolHandle>) {
     let mut pause = PAUSE.0;
     loop {
@@ -182,13 +187,13 @@ async fn sweep(pools: Vec<PoolHandle>) {
     }
 }
 
-/// Returns whether nothing was broken or interrupted.
+/// Returns whether all self-tests and preparations completed.
 async fn test_and_prepare(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
     Ok(test_all(pools).await? && prepare_all(pools).await?)
 }
 
-/// Ends when something has to be tested or prepared, and no file has changed since the last look:
-/// a self-test in the middle of an installation could turn a language off.
+/// Resolves when a language needs testing or preparing and no file has changed since the last
+/// check. A self-test during an installation could disable the language.
 async fn wait_for_work(pools: &[PoolHandle]) {
     loop {
         tokio::time::sleep(WATCH_INTERVAL).await;
@@ -204,8 +209,8 @@ async fn wait_for_work(pools: &[PoolHandle]) {
     }
 }
 
-/// Prepares the toolchain of one language after the other, as [`test_all`] tests them. Returns whether none was interrupted: what cannot
-/// be made is not tried again before something changes.
+/// Prepares toolchains one at a time, like [`test_all`]. Returns whether none was interrupted. A
+/// failed preparation is not retried until something changes.
 async fn prepare_all(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
     let mut all_ended = true;
     for pool in pools {
@@ -218,8 +223,9 @@ async fn prepare_all(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
     Ok(all_ended)
 }
 
-/// Prepares the toolchains of languages as soon as they are on, before the work that waits: for a command that judges much at once. Only
-/// where another slot goes on with that work. Never ends.
+/// Prepares toolchains as soon as their languages are enabled, at foreground priority. This is for
+/// commands that judge many submissions. It skips pools that have no second slot to continue
+/// judging. Never returns.
 pub async fn prepare_used(pools: &Pools) {
     loop {
         for pool in pools.all().iter().filter(|pool| pool.live() > 1) {
@@ -234,7 +240,7 @@ pub async fn prepare_used(pools: &Pools) {
     }
 }
 
-/// Prepares a toolchain, unless `interrupted` ends first. Returns whether it ended.
+/// Prepares a toolchain unless `interrupted` resolves first. Returns whether it finished.
 async fn prepare(
     tested: &Tested,
     lease: &SlotLease,
@@ -250,7 +256,7 @@ async fn prepare(
         made = making => {
             match made {
                 Ok(()) => tracing::info!(name: "routine", language, "toolchain is prepared"),
-                Err(error) => tracing::warn!(name: "routine", language, reason = in_full(&error), "toolchain is used without what could not be prepared"),
+                Err(error) => tracing::warn!(name: "routine", language, reason = in_full(&error), "failed to prepare a toolchain; using it without the missing parts"),
             }
             true
         }
@@ -258,15 +264,15 @@ async fn prepare(
     }
 }
 
-/// Ends when a submission waits for a slot of the pool.
+/// Resolves when a submission is waiting for a slot of the pool.
 async fn is_wanted(pool: &PoolHandle) {
     while !pool.somebody_waits() {
         tokio::time::sleep(GIVING_WAY).await;
     }
 }
 
-/// Tests one language after the other, pool by pool. The slot is given back after each, so that submissions come first. Returns whether
-/// no self-test was broken.
+/// Tests languages one at a time, pool by pool. The slot is released after each, so that
+/// submissions go first. Returns whether all self-tests completed.
 async fn test_all(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
     let mut all_ended = true;
     for pool in pools {
@@ -287,7 +293,8 @@ impl Actor for LanguageTester {
 }
 
 impl Supervised for LanguageTester {
-    /// The language that was being tested is still [`ToolchainState::Testing`], so it is tested again.
+    /// The language that was being tested is still [`ToolchainState::Testing`], so it is tested
+    /// again.
     fn restarting(&mut self, _: &mut Self::Context) {
         self.sweep = None;
     }

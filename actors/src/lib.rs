@@ -1,4 +1,4 @@
-//! The actors, one per file, in the order a submission meets them.
+//! The actors of a judge cluster, one per module.
 
 #![forbid(unsafe_code)]
 

@@ -1,9 +1,12 @@
-//! The pool: slots to be leased, and a fresh sandbox ready on each before it is asked for.
+//! A pool leases slots and keeps a fresh sandbox ready on each.
 //!
-//! The actor talks to the sandbox back end, and is the parent of the [`Sandbox`] actors. Everybody else holds a [`PoolHandle`].
-//! **Invariants**: a slot never holds more than [`SANDBOXES_PER_SLOT`] sandboxes. Making one never delays a submission that has its sandbox
-//! already. If sandboxes fail again and again, the breaker opens, and work waits or goes elsewhere until a probe of the pool's own has
-//! shown that they work again: no submission is risked for that.
+//! The pool actor uses the sandbox backend and is the parent of the [`Sandbox`] actors. Other code
+//! uses a [`PoolHandle`].
+//!
+//! **Invariants**: a slot never has more than [`SANDBOXES_PER_SLOT`] sandboxes. Creating one never
+//! delays a submission that already has its sandbox. Repeated sandbox failures open the circuit
+//! breaker. Work then waits or uses another pool until the pool's own probe succeeds, so no
+//! submission serves as a probe.
 
 mod cpus;
 mod health;
@@ -42,73 +45,77 @@ use crate::sandbox::{Sandbox, SandboxHandle, WallHealth};
 use crate::supervision::{ChildDown, Supervision};
 use crate::toolchains::Toolchains;
 
-/// Messages that may wait: requests for sandboxes, and ends of children, a few for each slot.
+/// The mailbox capacity, for a few sandbox requests and child exits per slot.
 const MAILBOX: usize = 256;
 
-/// How long making a sandbox may take. Every back end gives its own steps less, so a sandbox that is not there by then never comes.
+/// The timeout for creating a sandbox. Every backend has shorter timeouts for its own steps, so
+/// this one only catches a hang.
 const PREPARE_WITHIN: Duration = Duration::from_secs(300);
 
-/// What a run in a pool may ask for at most.
+/// The resource limits for runs in a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolBounds {
-    /// Memory of a run where the problem names none.
+    /// The memory limit of a run if the problem sets none.
     pub default_memory_bytes: u64,
-    /// Memory of a run, whatever the problem says.
+    /// The maximum memory limit of a run.
     pub max_memory_bytes: u64,
-    /// Memory of a compiler, whatever the problem says.
+    /// The maximum memory limit of a compiler.
     pub max_compile_memory_bytes: u64,
-    /// A compiled program, as large as its back end has room for.
+    /// The maximum size of a compiled program, which depends on the sandbox backend.
     pub max_program_bytes: u64,
-    /// CPU time of a run, whatever the problem says.
+    /// The maximum CPU time limit of a run.
     pub max_cpu: Duration,
 }
 
 /// How many slots of a pool are kept ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WarmTarget {
-    /// Also when there is nothing to do.
+    /// The minimum number of ready slots, even when the pool is idle.
     pub min: usize,
-    /// Beside those at work.
+    /// The number of slots kept ready in addition to the busy ones.
     pub spare: usize,
 }
 
-/// How a pool is made.
+/// The settings of a pool.
 #[derive(Clone)]
 pub struct PoolConfig {
-    /// Its kind.
+    /// The kind of pool.
     pub kind: PoolKind,
     /// Its slots, each on a CPU of its own; those kept ready come first.
     pub slots: Vec<Slot>,
-    /// Programs at once, at most. With fewer than slots it runs them where no other pool does.
+    /// The maximum number of concurrent programs. If this is below the number of slots, the pool
+    /// uses CPUs that other pools leave free.
     pub at_once: usize,
-    /// Its bounds.
+    /// The resource limits for runs.
     pub bounds: PoolBounds,
-    /// When the back end counts as broken.
+    /// The circuit breaker of the sandbox backend.
     pub breaker: BreakerConfig,
     /// The machine it shares with the other pools.
     pub host: Host,
-    /// Memory of all its programs together; 0 is all the machine has.
+    /// The memory budget for all its programs together; 0 means all of the machine's memory for
+    /// programs.
     pub memory_bytes: u64,
     /// How many slots are kept ready.
     pub target: WarmTarget,
-    /// How often spares are asked whether they still work.
+    /// The interval between health checks of spare sandboxes.
     pub health_check: Duration,
     /// The languages in its sandboxes.
     pub toolchains: Toolchains,
-    /// Where these come from: `host`, or the digest of an image.
+    /// The origin of the toolchains: `host`, or the digest of an image.
     pub origin: String,
-    /// Memory that each sandbox takes, whatever runs in it: a virtual machine's. `None` if only the programs take memory.
+    /// The fixed memory use of each sandbox, as for a virtual machine. `None` if only the programs
+    /// use memory.
     pub sandbox_bytes: Option<u64>,
 }
 
-/// A pool in numbers.
+/// A snapshot of a pool's state.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PoolReport {
-    /// Its kind.
+    /// The kind of pool.
     pub kind: PoolKind,
-    /// The name of its back end.
+    /// The name of its sandbox backend.
     pub wall: &'static str,
-    /// How many slots are ever leased at once.
+    /// The maximum number of slots leased concurrently.
     pub slots: usize,
     /// How many of them are kept ready now.
     pub live: usize,
@@ -116,17 +123,17 @@ pub struct PoolReport {
     pub spares: usize,
     /// How many slots are leased.
     pub busy: usize,
-    /// How many wait for one.
+    /// How many requests are waiting for a slot.
     pub waiting: usize,
-    /// Memory of all its programs together, at most.
+    /// The memory budget for all its programs together.
     pub memory_budget_bytes: u64,
-    /// Memory that programs may use now.
+    /// The memory currently reserved for programs.
     pub memory_used_bytes: u64,
-    /// How many times as long as directly on the host programs take.
+    /// The slowdown of programs compared with running directly on the host.
     pub time_factor: f64,
-    /// How long it took to make the last sandbox.
+    /// How long it took to create the last sandbox.
     pub cold_start: Option<Duration>,
-    /// The breaker of its back end.
+    /// The state of the sandbox backend's circuit breaker.
     pub breaker: BreakerState,
 }
 
@@ -135,11 +142,12 @@ pub struct PoolReport {
 #[rtype(result = "Result<SandboxHandle, WallError>")]
 pub(crate) struct TakeSandbox {
     pub(crate) slot: usize,
-    /// The program for which a [used one](reuse) will do.
+    /// If set, a [used sandbox](reuse) of this program is acceptable too.
     pub(crate) or_of: Option<judging::ids::ContentHash>,
 }
 
-/// Asks the pool to try a sandbox as soon as the breaker allows it, and to serve those who wait if it works.
+/// Asks the pool to probe a sandbox as soon as the circuit breaker allows it, and to grant waiting
+/// leases if the probe succeeds.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct RetryGrant {
@@ -151,7 +159,8 @@ pub(crate) struct RetryGrant {
 #[rtype(result = "()")]
 pub(crate) struct SetLive;
 
-/// Stops making sandboxes and destroys the spare ones. Answered when the last sandbox is gone, those in use included.
+/// Stops creating sandboxes and destroys the spare ones. The response is sent when all sandboxes
+/// are gone, including those in use.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct ShutPool;
@@ -170,7 +179,7 @@ struct SlotSandboxes {
     takers: VecDeque<Taker>,
 }
 
-/// The actor.
+/// The pool actor.
 pub struct Pool {
     handle: PoolHandle,
     wall: Arc<dyn Wall>,
@@ -181,7 +190,8 @@ pub struct Pool {
     next_child: u64,
     /// The timer for the next probe.
     retry: Option<SpawnHandle>,
-    /// Set during shutdown: who waits for the end of the last sandbox. Then no more are made.
+    /// Set during shutdown, when no more sandboxes are created. Holds the callers that wait for the
+    /// last sandbox to be destroyed.
     shutting: Option<Vec<oneshot::Sender<()>>>,
 }
 
@@ -215,7 +225,7 @@ impl Pool {
         handle
     }
 
-    /// Makes a sandbox on `slot` if one is needed and there is room for it.
+    /// Creates a sandbox on `slot` if one is needed and the slot has capacity.
     fn refill(&mut self, slot: usize, ctx: &mut Context<Self>) {
         let ready = slot < self.handle.live() && self.shutting.is_none();
         let sandboxes = &mut self.sandboxes[slot];
@@ -232,7 +242,7 @@ impl Pool {
         );
     }
 
-    /// Makes a sandbox, and notes how long that took.
+    /// Creates a sandbox and records how long that took.
     fn prepare(
         &self,
         slot: usize,
@@ -241,10 +251,10 @@ impl Pool {
         let place = handle.slots()[slot];
         async move {
             if handle.is_to_fail() {
-                return Err(WallError::Lost("a test wants it so".to_owned()));
+                return Err(WallError::Lost("failure injected by a test".to_owned()));
             }
             let began = Instant::now();
-            let late = |_| Err(WallError::Lost("a sandbox was not made in time".to_owned()));
+            let late = |_| Err(WallError::Lost("timed out while creating a sandbox".to_owned()));
             let prepared = timeout(PREPARE_WITHIN, wall.prepare(place)).await;
             let prepared = prepared.unwrap_or_else(late);
             if prepared.is_ok() {
@@ -268,7 +278,7 @@ impl Pool {
         self.offer(slot, sandbox, ctx);
     }
 
-    /// Gives a fresh sandbox to whoever waits for one; else it becomes the spare one.
+    /// Gives a fresh sandbox to the first waiter, or keeps it as the spare.
     fn offer(&mut self, slot: usize, sandbox: SandboxHandle, ctx: &mut Context<Self>) {
         let ready = slot < self.handle.live() || self.handle.is_held(slot);
         let sandboxes = &mut self.sandboxes[slot];
@@ -278,7 +288,7 @@ impl Pool {
                 sandboxes.takers.push_front(taker);
                 break;
             };
-            // If the taker is gone, the sandbox comes back, for the next one.
+            // If the waiter is gone, keep the sandbox for the next one.
             if let Err(Ok(refused)) = taker.send(Ok(sandbox)) {
                 sandboxes.spare = Some(refused);
             }
@@ -298,7 +308,8 @@ impl Pool {
         self.handle.set_spares(ready.count());
     }
 
-    /// Passes the error to the first who waits, and tries again for the next. A spare sandbox is not tried again until one is asked for.
+    /// Passes the error to the first waiter and retries for the next. Creating a spare is not
+    /// retried until a sandbox is requested.
     fn not_prepared(&mut self, slot: usize, error: WallError, ctx: &mut Context<Self>) {
         self.handle.wall_failed(&error);
         let sandboxes = &mut self.sandboxes[slot];
@@ -327,7 +338,7 @@ impl Pool {
             .iter_mut()
             .flat_map(|waiting| waiting.drain(..))
         {
-            // Whoever asked may be gone.
+            // The caller may be gone.
             let _ = waiting.send(());
         }
     }
@@ -363,8 +374,8 @@ impl Actor for Pool {
 }
 
 impl Supervised for Pool {
-    /// The panic ended the futures that were making sandboxes, so whoever waits for one gets an error and asks again. Leases and
-    /// sandboxes in use stay as they are.
+    /// The panic dropped the futures that were creating sandboxes, so each waiter gets an error and
+    /// retries. Leases and sandboxes in use are unaffected.
     fn restarting(&mut self, _: &mut Self::Context) {
         self.retry = None;
         for sandboxes in &mut self.sandboxes {

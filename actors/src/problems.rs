@@ -1,8 +1,9 @@
-//! The library of problem packages: what the configured directories hold and what was uploaded, by id. Shared by everybody; a
-//! judgement keeps the package it began with.
+//! The shared library of problem packages, by id. It holds those in the configured directories and
+//! the uploaded ones. A judgement keeps the package that it started with.
 //!
-//! **Invariant**: a broken package is reported with its file and rule and never stops another one. Testcase data stays on
-//! disk; of it only a bounded number of open files and small answers is kept.
+//! **Invariants**: a broken package is reported with its file and the violated rule, and never
+//! affects another package. Testcase data stays on disk, except for a bounded number of open files
+//! and small answers.
 
 mod inventory;
 mod limits;
@@ -29,7 +30,7 @@ use self::uploads::Uploads;
 pub use self::uploads::{Staged, UploadError, Uploaded};
 pub use self::versions::{Incoming, StoredPackages, Version};
 
-/// Why a directory that looks like a package is none.
+/// A directory that looks like a package but cannot be loaded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokenPackage {
     /// The directory.
@@ -43,9 +44,9 @@ pub struct BrokenPackage {
 /// What a load or reload found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoadReport {
-    /// Packages that can be judged with.
+    /// The number of usable packages.
     pub loaded: usize,
-    /// Those that cannot.
+    /// The packages that could not be loaded.
     pub broken: Vec<BrokenPackage>,
 }
 
@@ -57,7 +58,7 @@ pub struct ProblemLibrary {
 
 struct Shared {
     directories: Vec<PathBuf>,
-    /// How packages in them are read.
+    /// Which deviations from the format are tolerated in those directories.
     leniency: Leniency,
     packages: RwLock<Contents>,
     limits: RememberedLimits,
@@ -70,9 +71,9 @@ struct Shared {
 
 #[derive(Default)]
 struct Contents {
-    /// What is judged with.
+    /// The active package of each problem.
     by_id: BTreeMap<ProblemId, Arc<ProblemPackage>>,
-    /// Of the configured directories, those that an uploaded version stands before.
+    /// Packages from the configured directories that an uploaded version overrides.
     covered: BTreeMap<ProblemId, Arc<ProblemPackage>>,
     /// The problems whose package was uploaded.
     uploaded: BTreeSet<ProblemId>,
@@ -80,14 +81,15 @@ struct Contents {
 }
 
 impl ProblemLibrary {
-    /// Loads every package below `directories`; a directory that is itself a package counts as one. Inferred time limits
-    /// are remembered in `data_dir`. Blocks: reads and hashes all packages.
+    /// Loads every package below `directories`; a directory that is itself a package counts as one.
+    /// Inferred time limits are remembered in `data_dir`. Blocks: reads and hashes all packages.
     #[must_use]
     pub fn load(directories: Vec<PathBuf>, data_dir: &Path) -> Self {
         Self::load_with(directories, Leniency::default(), data_dir)
     }
 
-    /// Loads packages as [`ProblemLibrary::load`] does, and of those in `directories` more than their format allows.
+    /// Like [`ProblemLibrary::load`], but tolerates the deviations from the format that `leniency`
+    /// allows.
     #[must_use]
     pub fn load_with(directories: Vec<PathBuf>, leniency: Leniency, data_dir: &Path) -> Self {
         let contents = read_all(&directories, &leniency);
@@ -153,14 +155,15 @@ impl ProblemLibrary {
         self.time_limits(package).map(|limits| limits.limit)
     }
 
-    /// The CPU limits of runs by language, before their factors; `None` while they are still to be measured.
+    /// The CPU limits of runs by language, before their factors; `None` while they are still to be
+    /// measured.
     #[must_use]
     pub fn time_limits(&self, package: &ProblemPackage) -> Option<MeasuredLimits> {
         if let Some(limit) = self.shared.imposed.get() {
             return Some(MeasuredLimits::all(*limit));
         }
         match package.time_limit {
-            // Measured ones were measured here.
+            // Only given limits are scaled. Measured ones already reflect this machine's speed.
             TimeLimit::Given { limit, .. } => {
                 let factor = self.shared.factor.get().copied().unwrap_or(1.0);
                 Some(MeasuredLimits::all(limit.mul_f64(factor)))
@@ -169,18 +172,19 @@ impl ProblemLibrary {
         }
     }
 
-    /// Judges with `limit` whatever the packages say: for somebody who tries things out. The first call counts.
+    /// Overrides the time limit of all packages, for experiments. Only the first call has an
+    /// effect.
     pub fn impose_time_limit(&self, limit: Duration) {
         self.shared.imposed.get_or_init(|| limit);
     }
 
-    /// Multiplies the limits that packages name by `factor`, above 0: this machine is slower than the one they were set on,
-    /// or faster. The first call counts.
+    /// Multiplies the time limits that packages specify by a positive `factor`, for a machine that
+    /// is slower or faster than the jury's. Only the first call has an effect.
     pub fn scale_time_limits(&self, factor: f64) {
         self.shared.factor.get_or_init(|| factor);
     }
 
-    /// Adds a package that lies outside the directories, until it is removed; one of the same id is replaced.
+    /// Adds a package from outside the configured directories, replacing one with the same id.
     pub fn insert(&self, package: Arc<ProblemPackage>) {
         let mut contents = self.shared.packages.write();
         contents.by_id.insert(package.id.clone(), package);
@@ -191,13 +195,13 @@ impl ProblemLibrary {
         self.shared.packages.write().by_id.remove(id);
     }
 
-    /// Whether the package of a problem was uploaded; else it lies in a configured directory.
+    /// Whether the problem's package was uploaded instead of coming from a configured directory.
     #[must_use]
     pub fn is_uploaded(&self, id: &ProblemId) -> bool {
         self.shared.packages.read().uploaded.contains(id)
     }
 
-    /// The most that any package lets contestants hand in, bytes.
+    /// The largest submission size that any package allows, in bytes.
     #[must_use]
     pub fn most_handed_in(&self) -> u64 {
         let packages = self.shared.packages.read();
@@ -222,7 +226,7 @@ impl ProblemLibrary {
 }
 
 impl Contents {
-    /// Judges with an uploaded package from now on.
+    /// Makes an uploaded package the active one.
     fn set_uploaded(&mut self, package: &Arc<ProblemPackage>) {
         let id = package.id.clone();
         let before = self.by_id.insert(id.clone(), Arc::clone(package));
@@ -233,7 +237,7 @@ impl Contents {
         }
     }
 
-    /// Judges with what the configured directories have again, if anything.
+    /// Reverts to the package from the configured directories, if there is one.
     fn forget_uploaded(&mut self, id: &ProblemId) {
         if !self.uploaded.remove(id) {
             return;
@@ -282,7 +286,7 @@ fn add(contents: &mut Contents, package: ProblemPackage) {
     contents.by_id.insert(package.id.clone(), Arc::new(package));
 }
 
-/// Where packages may be below `dir`: subdirectories with metadata, or `dir` itself.
+/// Returns the package directories: `dir` itself, or its subdirectories that have metadata.
 fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     if packages::is_package(dir) {
         return vec![dir.to_owned()];
@@ -314,7 +318,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     paths
 }
 
-/// Why something is no package that somebody may take for one.
+/// Returns an error code and message if `path` is skipped but was probably meant to be a package.
 fn passed_over(path: &Path) -> Option<(&'static str, String)> {
     let shown = path.display();
     if path.is_file() {
@@ -339,7 +343,7 @@ fn passed_over(path: &Path) -> Option<(&'static str, String)> {
     }
     let deeper = inside().find(|entry| packages::is_package(&entry.path()))?;
     let message = format!(
-        "{} lies one directory too deep: name {shown} among the directories of problems",
+        "{} is one directory too deep: add {shown} to the problem directories",
         deeper.path().display()
     );
     Some(("package_too_deep", message))

@@ -1,6 +1,8 @@
-//! Reading and writing [records](judging::records) as typed values, on one machine and in a cluster alike.
+//! Reads and writes [records](judging::records) as typed values, on a single server or in a
+//! cluster.
 //!
-//! **Invariant**: when a write is answered, it is durable here and has counted.
+//! **Invariant**: when a write returns successfully, it is durable on this server and has taken
+//! effect.
 
 #[cfg(test)]
 mod tests;
@@ -17,37 +19,38 @@ use tokio::sync::watch;
 use crate::event_log::LogError;
 use crate::store::{Store, StoreError};
 
-/// Writes of one value at most; each but the first means that somebody else has written the same key meanwhile.
+/// The maximum number of attempts to write a value. A retry means that another writer changed the
+/// same key concurrently.
 const TRIES: usize = 16;
 
-/// Where writes go: the store itself, or the stream that it is the fold of.
+/// The destination of writes: the store itself, or the stream that the store is built from.
 pub trait RecordLog: Send + Sync + 'static {
-    /// Resolves when the write was folded into the store and that is durable.
+    /// Resolves when the write has been durably applied to the store.
     fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>>;
 }
 
 /// Why a record was not read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum RecordError {
-    /// A member of the cluster would not act on it.
+    /// A member of the cluster would ignore this kind of record.
     #[error("gateway {member} does not read records of the kind {kind}: upgrade it or stop it")]
     UpgradeUnfinished {
         /// Its name.
         member: String,
-        /// What it does not read.
+        /// The kind of record that it does not read.
         kind: String,
     },
     /// It has more than [`MAX_BYTES`].
-    #[error("a record has at most {MAX_BYTES} bytes")]
+    #[error("the record is too large: it may have at most {MAX_BYTES} bytes")]
     TooLarge,
-    /// The log did not take it, or did not say so.
+    /// The log refused the write or did not confirm it.
     #[error("failed to write a record")]
     Write(#[source] LogError),
     /// The store failed.
     #[error("failed to read a record")]
     Read(#[source] StoreError),
-    /// The value is not of the type of its kind.
-    #[error("a record is not what its kind says")]
+    /// The value does not match the type for its kind.
+    #[error("a record's value does not match its kind")]
     Value(#[source] serde_json::Error),
 }
 
@@ -59,7 +62,7 @@ pub struct Records {
 }
 
 impl Records {
-    /// Those of a store that is the fold of `log`.
+    /// Accesses the records of a store that is built from `log`.
     pub fn new(store: &Store, log: impl RecordLog) -> Self {
         Self {
             store: store.clone(),
@@ -80,7 +83,7 @@ impl Records {
         set.as_ref().map(value).transpose()
     }
 
-    /// The values of a kind whose keys have a `beginning`, by key.
+    /// Returns the values of a kind whose keys start with `beginning`, ordered by key.
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
@@ -99,7 +102,7 @@ impl Records {
     /// Writes a value.
     ///
     /// # Errors
-    /// [`RecordError`]; after [`RecordError::Write`] it may count all the same.
+    /// [`RecordError`]. After [`RecordError::Write`], the write may still take effect.
     pub async fn set(
         &self,
         kind: &str,

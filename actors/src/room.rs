@@ -1,23 +1,25 @@
-//! Room on the disk. What is accepted is judged and told, which takes more writing: so nothing new is taken while there is still some left.
+//! Checks free disk space. Judging an accepted submission needs more writes, so new submissions are
+//! refused before the disk is full.
 
 use std::io;
 use std::path::Path;
 
-/// Bytes kept for the verdicts of what was accepted; of a small disk a twentieth.
+/// The bytes reserved for the verdicts of accepted submissions, capped at a twentieth of the disk.
 pub(crate) const RESERVE: u64 = 128 << 20;
 
-/// What there is, against the reserve.
+/// The free space relative to the reserve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Room {
-    /// Not even enough to open a database, which writes before it can be read.
+    /// Too little to open a database, which must write before it can be read.
     None,
-    /// Enough to go on with what was accepted.
+    /// Only enough to finish the accepted submissions.
     Little,
-    /// Enough.
+    /// Enough to accept new submissions.
     Plenty,
 }
 
-/// How much room there is where `dir` lies, against a reserve. File systems that do not say have plenty.
+/// Compares the free space on the disk of `dir` with `reserve`. A file system that reports nothing
+/// counts as having plenty.
 pub(crate) fn at(dir: &Path, reserve: u64) -> Room {
     free_and_reserved(dir, reserve).map_or(Room::Plenty, |(free, reserved)| of(free, reserved))
 }
@@ -44,7 +46,7 @@ fn of(free: u64, reserve: u64) -> Room {
     }
 }
 
-/// Whether something failed for nothing but room on the disk.
+/// Whether the error is caused by a full disk or an exceeded disk quota.
 pub(crate) fn is_lacking(error: &io::Error) -> bool {
     use io::ErrorKind::{QuotaExceeded, StorageFull};
     matches!(error.kind(), StorageFull | QuotaExceeded)

@@ -1,10 +1,13 @@
-//! One actor per sandbox: it owns the back end's sandbox, does what its [`SandboxHandle`] asks, and destroys it when the handle
-//! is dropped. Its parent is the pool, which learns of a panic at once; the work behind a dead sandbox sees
-//! [`WallError::Lost`] and is done again in a fresh one.
+//! One actor per sandbox. It owns the backend's sandbox, executes the commands of its
+//! [`SandboxHandle`], and destroys the sandbox when the handle is dropped. Its parent is the pool,
+//! which is notified of a panic immediately. The user of a dead sandbox gets [`WallError::Lost`]
+//! and retries in a fresh one.
 //!
-//! Commands and outcomes go through two bounded channels instead of the mailbox: a run costs one message each way.
-//! **Invariants**: an actor that ends, however it ends, drops the back end's sandbox, and dropping that destroys it. Whatever a
-//! sandbox is asked has a deadline, so a worker that is frozen is lost like one that is dead.
+//! Commands and outcomes use two bounded channels instead of the mailbox, so a run costs one
+//! message each way.
+//!
+//! **Invariants**: however the actor ends, it drops the backend's sandbox, which destroys it. Every
+//! command has a timeout, so a frozen worker is handled like a dead one.
 
 #[cfg(test)]
 mod tests;
@@ -24,28 +27,30 @@ use sandboxes::sandbox::{
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-/// Runs that may wait in the channel: more than any back end's window, so that [`SandboxHandle::start`] never waits for long.
+/// The capacity of the command channel. It exceeds every backend's window, so that
+/// [`SandboxHandle::start`] never waits for long.
 const COMMANDS: usize = 16;
 
-/// How long past its wall limit an outcome may take to arrive before the runner is taken for lost.
+/// How long after the wall-time limit an outcome may arrive before the runner counts as lost.
 const OUTCOME_GRACE: Duration = Duration::from_secs(15);
-/// How long any other answer may take, apart from the files that travel for it.
+/// The timeout for all other commands, excluding the time to transfer files.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
-/// How much of these files is expected to travel in a second at the least. Not measured, but chosen low: a frozen worker that is noticed
-/// late costs a minute, and a slow one that is taken for frozen costs a submission its sandbox.
+/// The minimum expected rate of file transfers. This is a deliberately low estimate, not a
+/// measurement. Detecting a frozen worker late costs a minute, but treating a slow worker as frozen
+/// costs a submission its sandbox.
 const BYTES_PER_SECOND: u64 = 1 << 20;
 /// How long destroying a sandbox may take before it is dropped, which destroys it without waiting.
 const DESTROY_WITHIN: Duration = Duration::from_secs(15);
 
-/// Told what became of a sandbox's work; the pool's breaker listens.
+/// Receives the successes and failures of sandboxes, for the pool's circuit breaker.
 pub(crate) trait WallHealth: Send + Sync {
-    /// The sandbox did what it was asked.
+    /// The sandbox completed a run.
     fn wall_worked(&self);
     /// The sandbox failed.
     fn wall_failed(&self, error: &WallError);
 }
 
-/// What the handle asks for. Answers of runs go through their own channel, in order.
+/// A command from the handle. Run outcomes are returned in order through a separate channel.
 enum Command {
     Place(Vec<PlacedFile>, oneshot::Sender<Result<(), WallError>>),
     Start(Box<Run>),
@@ -69,7 +74,7 @@ enum Command {
 }
 
 impl Command {
-    /// How much of files travels for it, at most.
+    /// The maximum number of file bytes that the command transfers.
     fn travelling_bytes(&self) -> u64 {
         let length = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
         let placed = |file: &PlacedFile| match &file.content {
@@ -100,13 +105,13 @@ pub struct Sandbox {
     driver: Option<Driver>,
 }
 
-/// The half of the actor that works; moved into the context when the actor starts.
+/// The part of the actor that executes commands. It is moved into a future when the actor starts.
 struct Driver {
     sandbox: Box<dyn Walled>,
     commands: mpsc::Receiver<Command>,
     outcomes: mpsc::Sender<Result<Outcome, WallError>>,
     health: Arc<dyn WallHealth>,
-    /// Wall limits of the runs under way, oldest first.
+    /// The wall-time limits of the unfinished runs, oldest first.
     unfinished: VecDeque<Duration>,
 }
 
@@ -169,7 +174,7 @@ impl Driver {
     async fn drive(mut self) {
         if let Err(error) = self.serve().await {
             self.health.wall_failed(&error);
-            // The owner may be gone already; then nobody needs to know.
+            // If the owner is gone, the error is not needed.
             let _ = self.outcomes.send(Err(error)).await;
         }
         drop(self.outcomes);
@@ -206,7 +211,8 @@ impl Driver {
         }
     }
 
-    /// A run that is held begins at once all the same: when no more commands wait, [`Self::serve`] waits for an outcome.
+    /// A run that the sandbox holds back still starts promptly, because [`Self::serve`] waits for
+    /// an outcome as soon as no command is queued.
     async fn start(&mut self, run: Box<Run>) -> Result<(), WallError> {
         let wall_limit = run.limits.wall;
         if let Some(run) = self.sandbox.hold(run)? {
@@ -216,7 +222,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Passes an outcome on. That a program could not be executed is one of them; the sandbox goes on.
+    /// Forwards an outcome. A program that could not be executed counts as an outcome and does not
+    /// end the sandbox.
     async fn finished(&mut self, outcome: Result<Outcome, WallError>) -> Result<(), WallError> {
         self.unfinished.pop_front();
         let outcome = match outcome {
@@ -231,17 +238,18 @@ impl Driver {
         Ok(())
     }
 
-    /// Does one command within its deadline. A refusal answers its asker only; a failure of the sandbox ends it.
+    /// Executes one command with a timeout. A refusal is only returned to the caller, but a sandbox
+    /// failure ends the sandbox.
     async fn obey(&mut self, command: Command) -> Result<(), WallError> {
         let travelling = Duration::from_secs(command.travelling_bytes() / BYTES_PER_SECOND);
-        // The worker answers in order, so whatever runs comes first.
+        // The worker responds in order, so unfinished runs come first.
         let runs: Duration = self.unfinished.iter().sum();
         let within = ANSWER_WITHIN
             .saturating_add(travelling)
             .saturating_add(runs);
         let late = |_| {
             Err(WallError::Lost(
-                "the worker did not answer in time".to_owned(),
+                "the sandbox worker did not respond in time".to_owned(),
             ))
         };
         timeout(within, self.carry_out(command))
@@ -275,7 +283,7 @@ impl Driver {
     }
 }
 
-/// Sends `result` to who asked; what is not a refusal also ends the sandbox.
+/// Sends `result` to the caller. Any error other than a refusal also ends the sandbox.
 fn answer<T>(
     reply: oneshot::Sender<Result<T, WallError>>,
     result: Result<T, WallError>,
@@ -284,7 +292,7 @@ fn answer<T>(
         Err(WallError::Refused(_)) | Ok(_) => Ok(()),
         Err(error) => Err(WallError::Lost(error.to_string())),
     };
-    // An asker that went away wants no answer.
+    // The caller may be gone.
     let _ = reply.send(result);
     fatal
 }
@@ -345,7 +353,8 @@ impl SandboxHandle {
         Err(self.last_words().await)
     }
 
-    /// Why the sandbox ended, if it said so; outcomes before that are of no use any more.
+    /// Returns the error that ended the sandbox, if it reported one. Earlier outcomes are
+    /// discarded.
     async fn last_words(&mut self) -> WallError {
         while let Some(last) = self.outcomes.recv().await {
             if let Err(error) = last {
@@ -368,7 +377,7 @@ impl SandboxHandle {
     }
 }
 
-/// The handle is a sandbox itself, so that whatever works on one works through the actor.
+/// The handle implements the sandbox trait, so generic sandbox code works through the actor.
 impl Walled for SandboxHandle {
     fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), WallError>> {
         Box::pin(self.ask(|reply| Command::Place(files, reply)))
@@ -430,7 +439,8 @@ impl Walled for SandboxHandle {
     }
 
     fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>> {
-        // The actor destroys what is behind it once its owner is gone; the pool hears when that fails.
+        // The actor destroys the sandbox when the handle is dropped, and reports a failure to the
+        // pool.
         Box::pin(async move {
             drop(self);
             Ok(())

@@ -1,8 +1,10 @@
-//! Brings free slots and waiting jobs together, and answers for every job it took: settled by its judge, given back with one
-//! attempt more, or ended in JE after too many.
+//! Assigns waiting jobs to free slots. Every job that it takes is settled by its judge, requeued
+//! for another attempt, or ended as JE after too many attempts.
 //!
-//! Talks to the job source, the pool and the [`Judge`] actors it starts, whose parent it is. **Invariants**: a job is taken
-//! only with a slot in hand; every job that was taken is in `running` until its judge has ended.
+//! The scheduler uses the job source and the pools, and is the parent of the [`Judge`] actors.
+//!
+//! **Invariants**: a job is taken only while a slot is held. Every taken job is in `running` until
+//! its judge has ended.
 
 mod report;
 #[cfg(test)]
@@ -27,22 +29,25 @@ use crate::supervision::{ChildDown, ExitReason, Supervision};
 
 /// Attempts before a job ends in JE.
 pub const MAX_ATTEMPTS: u32 = 3;
-/// Judgements that may have given up their places to wait for a back end that has failed, before all other work waits too.
+/// How many judgements may give up their seats to wait for a failed sandbox backend. Beyond this,
+/// no new jobs start.
 const MAX_WAITING: usize = 256;
-/// Messages that may wait: judges that end, one per slot, and questions from outside.
+/// The mailbox capacity, for one judge exit per slot and for external queries.
 const MAILBOX: usize = 256;
-/// Cancelled judgements that are remembered: as many as wait before load is shed. An older one is begun, and cancelled again.
+/// How many cancelled judgements are remembered, which is about the queue length at which load is
+/// shed. An older one is started and cancelled again.
 const MAX_CANCELLED: usize = 1024;
 
-/// The actor.
+/// The scheduler actor.
 pub struct Scheduler {
     env: Arc<Environment>,
     supervision: Supervision,
     running: HashMap<u64, Running>,
-    /// The latest judgements that were cancelled: no job can be taken out of a queue of the broker.
+    /// The most recently cancelled judgements, because a job cannot be removed from the broker's
+    /// queue.
     cancelled: VecDeque<JudgementId>,
     next_child: u64,
-    /// Verdicts of ours that are being made durable.
+    /// The number of JE verdicts that the scheduler itself is still appending.
     giving_up: usize,
     draining: Option<Draining>,
     counts: Counts,
@@ -59,12 +64,12 @@ struct Running {
     abandoned: bool,
 }
 
-/// What happened to jobs since the start.
+/// Counts of job outcomes since startup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Settled by a verdict.
     pub settled: u64,
-    /// Given back for another attempt.
+    /// Requeued for another attempt.
     pub retried: u64,
     /// Ended in JE because every attempt failed.
     pub given_up: u64,
@@ -76,12 +81,12 @@ struct Draining {
     done: Vec<oneshot::Sender<DrainReport>>,
 }
 
-/// What a shutdown did with the work.
+/// What happened to the running judgements during a shutdown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DrainReport {
-    /// Judgements that ended by themselves.
+    /// Judgements that finished.
     pub finished: usize,
-    /// Those that did not, and were given back.
+    /// Judgements that were requeued unfinished.
     pub given_back: usize,
 }
 
@@ -90,7 +95,7 @@ pub struct DrainReport {
 #[rtype(result = "bool")]
 struct UseSlot(SlotLease);
 
-/// Takes no more jobs, waits for the running ones until the deadline, gives the rest back.
+/// Stops taking jobs, waits for running ones until the deadline, and requeues the rest.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "DrainReport")]
 pub struct Drain {
@@ -98,13 +103,15 @@ pub struct Drain {
     pub deadline: Duration,
 }
 
-/// The log says that a judgement was cancelled: ends it if it runs, and drops its job if that comes later. Says whether it ran.
+/// Reports a cancellation from the event log. Stops the judgement if it is running, and drops its
+/// job if that arrives later. Returns whether it was running.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "bool")]
 pub struct CancelSubmission(pub JudgementId);
 
 impl Scheduler {
-    /// Starts it under supervision on the current arbiter, which must be the one its pools were started on.
+    /// Starts it under supervision on the current arbiter, which must be the one its pools were
+    /// started on.
     pub fn start(env: Arc<Environment>, supervision: &Supervision) -> Addr<Self> {
         let scheduler = Self {
             env,
@@ -155,11 +162,11 @@ impl Scheduler {
         self.running.insert(self.next_child, running);
     }
 
-    /// Gives a job back for another attempt, or gives it up.
+    /// Requeues a job for another attempt, or ends it as JE.
     fn failed(&mut self, job: Job, reason: String, ctx: &mut Context<Self>) {
         tracing::warn!(judgement = %job.judgement, attempt = job.attempt, reason, "an attempt to judge failed");
         if let Some(draining) = &mut self.draining {
-            // Not its fault: the pools are closed.
+            // The pools are closed, so this does not count as an attempt.
             draining.report.given_back += 1;
             return self.env.jobs.give_back(job);
         }
@@ -171,7 +178,7 @@ impl Scheduler {
         self.env.jobs.give_back(Job { attempt, ..job });
     }
 
-    /// Ends a job in JE. When even that cannot be made durable, the job comes back after a restart.
+    /// Ends a job as JE. If that verdict cannot be made durable, the job returns after a restart.
     fn give_up(&mut self, job: Job, reason: String, ctx: &mut Context<Self>) {
         let env = Arc::clone(&self.env);
         self.giving_up += 1;
@@ -188,9 +195,9 @@ impl Scheduler {
             match result {
                 Ok(judgement) => {
                     scheduler.counts.given_up += 1;
-                    tracing::error!(%judgement, "gave a judgement up");
+                    tracing::error!(%judgement, "ended a judgement as a judge error after too many attempts");
                 }
-                Err(error) => tracing::error!(%error, "failed to give a judgement up"),
+                Err(error) => tracing::error!(%error, "failed to store a judge error after too many attempts"),
             }
             scheduler.finish_draining();
         }));
@@ -202,14 +209,14 @@ impl Scheduler {
         }
         if let Some(draining) = &mut self.draining {
             for done in draining.done.drain(..) {
-                // Who asked may have stopped waiting.
+                // The caller may have stopped waiting.
                 let _ = done.send(draining.report);
             }
         }
     }
 
-    /// Whether a pool may begin no more. Two judges for each slot: one of them waits for the disk with its verdict, or for a slot of
-    /// another pool.
+    /// Whether a pool has reached its limit of two judges per slot. The second judge may be waiting
+    /// for its verdict to be stored, or for a slot in another pool.
     fn is_full(&self, pool: &PoolHandle) -> bool {
         let (seated, waiting): (Vec<_>, Vec<_>) =
             self.running.values().partition(|one| one.seat.is_taken());
@@ -224,14 +231,16 @@ impl Scheduler {
     }
 }
 
-/// Tells the pumps of all pools whenever jobs may have come, ended or gone elsewhere.
+/// Wakes the pumps of all pools whenever jobs may have arrived, ended or been rerouted.
 async fn spread(env: Arc<Environment>, pumps: Vec<Arc<Notify>>) {
     let (jobs, walls) = (env.jobs.wake(), env.pools.host().changed());
     loop {
         let mut changed = std::pin::pin!(jobs.notified());
-        // Before the pumps look at the queue, or a job that comes after they did would wake nobody.
+        // Register before the pumps check the queue, or a job that arrives just afterwards would
+        // wake nothing.
         changed.as_mut().enable();
-        // Takes over what came while the log's end is in memory: with all slots busy no pump looks for a long time.
+        // Catch up with the event log while its tail is in memory. If all slots are busy, no pump
+        // reads it for a long time.
         env.jobs.depth();
         pumps.iter().for_each(|pump| pump.notify_one());
         tokio::select! {
@@ -259,7 +268,7 @@ async fn pump(
         env.jobs.fetch(&env.pools.served_by(pool.kind())).await;
         match scheduler.send(UseSlot(lease)).await {
             Ok(true) => {}
-            // Somebody was faster, or there are enough judges: wait for a change.
+            // Another pump took the job, or the pool has enough judges. Wait for a change.
             Ok(false) => wake.notified().await,
             Err(_) => return,
         }
@@ -272,7 +281,7 @@ impl Actor for Scheduler {
     fn started(&mut self, ctx: &mut Self::Context) {
         if self.draining.is_none() {
             let pools = self.env.pools.all().to_vec();
-            // A permit is kept in each, so nothing is missed between two looks.
+            // Each pump's `Notify` stores a permit, so no wake-up is lost between two checks.
             let each = self.env.jobs.fetches_at_once();
             let pumps = pools
                 .iter()
@@ -290,8 +299,8 @@ impl Actor for Scheduler {
 }
 
 impl Supervised for Scheduler {
-    /// Judges under way live on and report to the same mailbox. What was being given up comes back after a restart of the
-    /// process: its job is not settled.
+    /// Running judges continue and report to the same mailbox. A job that was being ended as JE is
+    /// not settled, so it returns after the process restarts.
     fn restarting(&mut self, _: &mut Self::Context) {
         self.giving_up = 0;
     }
@@ -309,7 +318,7 @@ impl Handler<UseSlot> for Scheduler {
             return false;
         };
         if self.is_running(job.judgement) {
-            tracing::warn!(judgement = %job.judgement, "was handed a job that is being judged already");
+            tracing::warn!(judgement = %job.judgement, "received a job that is already being judged");
             return true;
         }
         self.judge(job, message.0, ctx);
@@ -350,7 +359,7 @@ impl Handler<ChildDown> for Scheduler {
                 self.failed(running.job, format!("the judge ended: {reason:?}"), ctx)
             }
         }
-        // A place is free even where no slot is.
+        // A seat is free now, even if no slot is.
         self.env.jobs.wake().notify_one();
         self.finish_draining();
     }

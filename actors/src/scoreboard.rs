@@ -1,6 +1,8 @@
-//! Live scoreboards: built from the store, changed by the log, shown as snapshots and deltas with the log's numbers.
+//! Live scoreboards. They are built from the store, updated from the event log, and sent as
+//! snapshots and deltas with the log's sequence numbers.
 //!
-//! [`Boards`] is what the edges hold; [`ScoreboardActor`] follows the log and feeds it. Rules are in `judging::scoreboards`.
+//! The API layer holds [`Boards`], and [`ScoreboardActor`] updates it from the log. The scoring
+//! rules are in `judging::scoreboards`.
 
 mod boards;
 #[cfg(test)]
@@ -19,23 +21,24 @@ use crate::answers_supervision;
 use crate::event_log::{EventLog, Piece, follow};
 use crate::store::Store;
 
-/// Events applied at once, so that pings are answered in between.
+/// Events applied per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;
-/// How often it looks what time has changed.
+/// How often to check for changes that depend on the time.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Feeds the boards from the log; builds them anew from the store when it starts and after a panic.
+/// Updates the scoreboards from the event log. Rebuilds them from the store at startup and after a
+/// panic.
 pub struct ScoreboardActor {
     boards: Arc<Boards>,
     contests: Vec<Arc<Contest>>,
     store: Store,
     log: Arc<dyn EventLog>,
-    /// The log up to here was in the store when the boards were built.
+    /// The sequence number that the store had reached when the scoreboards were built.
     built: u64,
 }
 
 impl ScoreboardActor {
-    /// The feeder of `boards` for these contests; the boards are built before it returns.
+    /// Creates the actor and builds the scoreboards of these contests before returning.
     pub fn new(
         boards: Arc<Boards>,
         contests: Vec<Arc<Contest>>,
@@ -53,7 +56,8 @@ impl ScoreboardActor {
         actor
     }
 
-    /// Reads every contest from the store. The log is followed from before that: what comes twice changes nothing.
+    /// Reads every contest from the store. The log is then followed from an earlier position, which
+    /// is safe because applying an event twice changes nothing.
     fn rebuild(&mut self) {
         let seq = self.log.last_seq();
         for contest in &self.contests {
@@ -83,14 +87,13 @@ impl Supervised for ScoreboardActor {
     }
 }
 
-/// The log grew.
 impl StreamHandler<Piece> for ScoreboardActor {
     fn handle(&mut self, piece: Piece, _: &mut Self::Context) {
         self.boards.apply(&piece.events, piece.through);
     }
 
     fn finished(&mut self, _: &mut Self::Context) {
-        tracing::debug!("the log ended; the boards stay as they are");
+        tracing::debug!("the event log has ended; scoreboards are no longer updated");
     }
 }
 

@@ -1,8 +1,9 @@
-//! Live sessions: who listens to which submission or scoreboard, and what each is sent.
+//! Live sessions, which subscribe to submissions and scoreboards and receive their updates.
 //!
-//! [`Hub`] is what the edges hold: [`Hub::open`] gives a [`Session`] to subscribe with and an [`Inbox`], a stream of
-//! [`Delivery`]. [`SessionHub`] is the actor that follows the log and feeds the hub. A frame is made once and shared by all
-//! sessions; so is its encoding ([`Frame::encoded`]). A session that does not read loses its queue and gets a resync, so its memory
+//! The API layer holds a [`Hub`]. [`Hub::open`] returns a [`Session`] for subscribing and an
+//! [`Inbox`], which is a stream of [`Delivery`]. The [`SessionHub`] actor follows the event log and
+//! feeds the hub. Each frame and its encoding ([`Frame::encoded`]) are created once and shared by
+//! all sessions. A session that does not read loses its queue and gets a resync, so its memory use
 //! is bounded.
 
 mod frame;
@@ -24,17 +25,18 @@ pub use resuming::resume;
 use crate::answers_supervision;
 use crate::event_log::{EventLog, Piece, follow};
 
-/// Events published at once, so that pings are answered in between.
+/// Events published per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;
 
-/// Feeds the hub from the log. After a panic it goes on where the hub was; no session notices.
+/// Feeds the hub from the event log. After a panic it resumes at the hub's position, so sessions
+/// are unaffected.
 pub struct SessionHub {
     hub: Arc<Hub>,
     log: Arc<dyn EventLog>,
 }
 
 impl SessionHub {
-    /// The feeder of `hub`.
+    /// Creates the actor that feeds `hub`.
     pub fn new(hub: Arc<Hub>, log: Arc<dyn EventLog>) -> Self {
         Self { hub, log }
     }
@@ -51,14 +53,13 @@ impl Actor for SessionHub {
 
 impl Supervised for SessionHub {}
 
-/// The log grew.
 impl StreamHandler<Piece> for SessionHub {
     fn handle(&mut self, piece: Piece, _: &mut Self::Context) {
         self.hub.publish(&piece.events, piece.through);
     }
 
     fn finished(&mut self, _: &mut Self::Context) {
-        tracing::debug!("the log ended; sessions keep what they have");
+        tracing::debug!("the event log has ended; sessions get no more events");
     }
 }
 

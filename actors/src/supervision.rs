@@ -1,13 +1,21 @@
-//! Supervision on actix, which restarts nothing that panicked (its own `Supervisor` included).
+//! Actor supervision. actix does not restart an actor that panicked, not even with its own
+//! `Supervisor`.
 //!
-//! Two pieces. Long-lived actors run under [`Supervision::supervise`]: the same address and mailbox across a panic, state rebuilt
-//! in `Supervised::restarting`, at most [`Intensity::max`] panics in [`Intensity::window`] with a growing delay, then escalation.
-//! One-per-judgement, per-sandbox and per-session actors are linked children ([`Supervision::spawn_linked`]): their parent gets a
-//! [`ChildDown`] with the reason and decides. The root ([`Supervision::start_root`]) pings every long-lived actor and reads every
-//! thread's beat; what stays silent is escalated too. Escalation is a callback given once: drain, exit non-zero.
+//! Long-lived actors run under [`Supervision::supervise`]. They keep their address and mailbox
+//! across a panic, and rebuild their state in `Supervised::restarting`. They are restarted with a
+//! growing delay at most [`Intensity::max`] times in [`Intensity::window`]. Another panic is
+//! escalated.
 //!
-//! **Invariant**: an actor is never dropped while its own panic unwinds, so a second panic in `stopping`, `stopped` or `Drop`
-//! does not abort the process.
+//! Actors for one judgement, sandbox or session are linked children
+//! ([`Supervision::spawn_linked`]). Their parent gets a [`ChildDown`] with the reason and decides
+//! what to do.
+//!
+//! The root watchdog ([`Supervision::start_root`]) pings every long-lived actor and reads every
+//! thread's heartbeat. It escalates those that stay unresponsive. Escalation calls a callback once,
+//! which drains the server and exits with a non-zero code.
+//!
+//! **Invariant**: an actor is never dropped while its own panic unwinds, so a second panic in
+//! `stopping`, `stopped` or `Drop` does not abort the process.
 
 #[cfg(panic = "abort")]
 compile_error!("supervision needs panic = \"unwind\": with abort one bug ends every judgement");
@@ -35,21 +43,22 @@ pub use panics::{install_panic_hook, panic_text};
 pub use registry::{ActorKind, ActorStatus, Adopted, Registry};
 pub use root::{Beat, RootConfig};
 
-/// Asks a long-lived actor whether it still answers.
+/// Checks that a long-lived actor still responds.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub struct Ping;
 
-/// Why the tree could not go on.
+/// A failure that the supervision tree cannot recover from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Escalation {
-    /// The actor or thread that gave up or went silent.
+    /// The actor or thread that panicked too often or stopped responding.
     pub actor: String,
-    /// What happened, one fragment.
+    /// A short description of the failure.
     pub reason: String,
 }
 
-/// The handle every part of the tree holds: starts supervised actors and linked children, keeps the registry, escalates.
+/// A shared handle to the supervision tree. It starts supervised actors and linked children, keeps
+/// the registry and escalates failures.
 #[derive(Clone)]
 pub struct Supervision {
     inner: Arc<Inner>,
@@ -65,12 +74,13 @@ struct Inner {
 }
 
 impl Supervision {
-    /// A tree with the default intensity. `on_escalation` is called at most once, from whatever thread noticed; it must not block.
+    /// A tree with the default intensity. `on_escalation` is called at most once, from whatever
+    /// thread noticed; it must not block.
     pub fn new(faults: Faults, on_escalation: impl Fn(Escalation) + Send + Sync + 'static) -> Self {
         Self::with_intensity(Intensity::default(), faults, on_escalation)
     }
 
-    /// The same with an intensity of your own.
+    /// Like [`Supervision::new`], with a custom restart intensity.
     pub fn with_intensity(
         intensity: Intensity,
         faults: Faults,
@@ -89,28 +99,30 @@ impl Supervision {
         }
     }
 
-    /// Who lives, who died and why.
+    /// The registry of actors and their panics.
     #[must_use]
     pub fn registry(&self) -> &Registry {
         &self.inner.registry
     }
 
-    /// The switch for planted failures.
+    /// The fault injection settings.
     #[must_use]
     pub fn faults(&self) -> &Faults {
         &self.inner.faults
     }
 
-    /// Whether the tree has given up.
+    /// Whether a failure has been escalated.
     #[must_use]
     pub fn has_escalated(&self) -> bool {
         self.inner.escalated.load(Ordering::Acquire)
     }
 
-    /// Starts a long-lived actor on the current arbiter under a supervisor that survives its panics.
+    /// Starts a long-lived actor on the current arbiter under a supervisor that survives its
+    /// panics.
     ///
-    /// `mailbox` bounds the waiting messages (each sender holds one slot more). The factory runs once; after a panic actix calls
-    /// `Supervised::restarting` on the same value, then `Actor::started` again, with spawned futures and intervals gone.
+    /// `mailbox` bounds the waiting messages (each sender holds one slot more). The factory runs
+    /// once; after a panic actix calls `Supervised::restarting` on the same value, then
+    /// `Actor::started` again, with spawned futures and intervals gone.
     pub fn supervise<A>(
         &self,
         name: &'static str,
@@ -123,8 +135,8 @@ impl Supervision {
         supervised::start(self, name, mailbox, factory)
     }
 
-    /// Starts a child on the current arbiter; when it ends, for whatever reason, `parent` gets a [`ChildDown`] with `id`.
-    /// Children of one `kind` share one line in the registry.
+    /// Starts a child on the current arbiter; when it ends, for whatever reason, `parent` gets a
+    /// [`ChildDown`] with `id`. Children of one `kind` share one line in the registry.
     pub fn spawn_linked<C>(
         &self,
         kind: &'static str,
@@ -138,11 +150,12 @@ impl Supervision {
         linked::spawn(self, kind, id, parent, factory)
     }
 
-    /// Starts an OS thread that is restarted when `body` panics, within the same intensity. `body` returns when it is done for
-    /// good; it must tick its beat at least every second or the root takes it for hung.
+    /// Starts an OS thread whose `body` is restarted after a panic, with the same intensity as
+    /// actors. The thread ends when `body` returns. It must tick its heartbeat at least every
+    /// second, or the root considers it hung.
     ///
     /// # Errors
-    /// When the operating system refuses the thread.
+    /// If the operating system cannot create the thread.
     pub fn supervise_thread(
         &self,
         name: &'static str,
@@ -151,11 +164,12 @@ impl Supervision {
         threads::start(self, name, body)
     }
 
-    /// Starts the root: a thread that pings every long-lived actor and reads every beat until the tree is dropped or escalates. It
-    /// calls `lives`, which must not block, after each round until then.
+    /// Starts the root watchdog, a thread that pings every long-lived actor and reads every
+    /// heartbeat until the tree is dropped or escalates. After each round it calls `lives`, which
+    /// must not block.
     ///
     /// # Errors
-    /// When the operating system refuses the thread.
+    /// If the operating system cannot create the thread.
     pub fn start_root(
         &self,
         config: RootConfig,
@@ -164,13 +178,14 @@ impl Supervision {
         root::start(self, config, lives)
     }
 
-    /// Panics the named actor (or one live child of a kind) when planted failures are switched on. Says whether one was hit.
+    /// Makes the named actor, or one live child of that kind, panic if fault injection is enabled.
+    /// Returns whether one was found.
     #[must_use]
     pub fn inject_panic(&self, name: &str, place: PanicPlace) -> bool {
         self.inner.faults.is_on() && self.inner.registry.inject(name, place)
     }
 
-    /// Gives up: the callback runs once, later calls only log.
+    /// Escalates a failure. The first call runs the callback, and later calls only log.
     pub fn escalate(&self, escalation: Escalation) {
         let first = !self.inner.escalated.swap(true, Ordering::AcqRel);
         tracing::error!(actor = %escalation.actor, reason = %escalation.reason, first, "supervision escalates");
@@ -181,8 +196,8 @@ impl Supervision {
     }
 }
 
-/// Implements the two messages that [`Supervision::supervise`] and [`Supervision::spawn_linked`] ask of an actor:
-/// [`Ping`] and [`InjectPanic`].
+/// Implements the two messages that [`Supervision::supervise`] and [`Supervision::spawn_linked`]
+/// ask of an actor: [`Ping`] and [`InjectPanic`].
 #[macro_export]
 macro_rules! answers_supervision {
     ($actor:ty) => {

@@ -1,4 +1,5 @@
-//! A judgehost in miniature for tests: a back end whose programs are scripts, a log and a job source in memory.
+//! A miniature judgehost for tests, with a scripted sandbox backend and an in-memory event log and
+//! job source.
 
 mod doubles;
 mod wall;

@@ -1,6 +1,6 @@
-//! The languages of a pool: which of them work in its sandboxes, and why others do not.
+//! The state of each language in a pool: whether it works in the pool's sandboxes, and if not, why.
 //!
-//! This is the table. [`crate::language_tester`] finds out what goes into it.
+//! [`crate::language_tester`] runs the self-tests that fill this table.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,8 @@ use sandboxes::languages::{
 use sandboxes::root::Host;
 use sandboxes::sandbox::{Slot, Wall};
 
-/// So many self-tests in a row may be broken by failing sandboxes before the language is taken for the cause, and is off until one ends.
+/// After this many consecutive sandbox failures during self-tests, the language is assumed to be
+/// the cause. It is off until a self-test completes.
 pub(crate) const BROKEN_MOST: u32 = 5;
 
 /// What is known about a language.
@@ -22,16 +23,16 @@ pub(crate) const BROKEN_MOST: u32 = 5;
 pub enum ToolchainState {
     /// Its self-test has not ended yet.
     Testing,
-    /// It works.
+    /// The language works.
     On {
-        /// What compiles and runs it.
+        /// The toolchain that compiles and runs it.
         toolchain: Arc<Toolchain>,
-        /// CPU time its toy program took.
+        /// The CPU time that its self-test program took.
         start_up: Duration,
     },
-    /// It does not.
+    /// The language is unavailable.
     Off {
-        /// Why.
+        /// The reason.
         reason: String,
     },
 }
@@ -47,11 +48,11 @@ pub enum NoToolchain {
     Off {
         /// The language.
         id: String,
-        /// What its self-test said.
+        /// The reason from its self-test.
         reason: String,
     },
-    /// Sandboxes failed whenever it was tried out; another attempt may fare better.
-    #[error("language {id} could not be tried out: {reason}")]
+    /// The sandbox failed in every self-test. Another attempt may succeed.
+    #[error("language {id} could not be tested: {reason}")]
     Untried {
         /// The language.
         id: String,
@@ -73,12 +74,12 @@ struct Shared {
     languages: BTreeMap<String, Tested>,
 }
 
-/// What is known and made of toolchains and outlives the server.
+/// The toolchain data that persists across restarts.
 #[derive(Clone, Debug, Default)]
 pub struct Kept {
     /// Results of self-tests.
     pub remembered: Option<Remembered>,
-    /// What toolchains are prepared with.
+    /// The files prepared for toolchains.
     pub prepared: Option<Prepared>,
 }
 
@@ -86,11 +87,12 @@ pub struct Kept {
 pub(crate) struct Tested {
     pub(crate) language: Arc<Language>,
     state: Mutex<ToolchainState>,
-    /// Held while the language is tested, so that this is done only once at a time.
+    /// Held during a self-test, so that only one runs at a time.
     pub(crate) test: tokio::sync::Mutex<()>,
-    /// Self-tests in a row that failing sandboxes broke.
+    /// The number of consecutive self-tests that hit a sandbox failure.
     broken: AtomicU32,
-    /// Whether preparing the toolchain failed, so that it is not tried again before something changes.
+    /// Whether preparing the toolchain failed, so that it is not tried again before something
+    /// changes.
     unprepared: AtomicBool,
     /// Whether its files have changed since its last self-test. It is used meanwhile.
     outdated: AtomicBool,
@@ -103,13 +105,14 @@ impl Tested {
         self.state.lock().clone()
     }
 
-    /// Whether it still has to be tested. That is so also while it is off because its self-tests were broken.
+    /// Whether it still needs a self-test. This includes a language that is off because of sandbox
+    /// failures.
     pub(crate) fn is_open(&self) -> bool {
         let testing = matches!(*self.state.lock(), ToolchainState::Testing);
         testing || self.broken.load(Ordering::Relaxed) > 0 || self.outdated.load(Ordering::Relaxed)
     }
 
-    /// Notes that failing sandboxes broke a self-test, which says nothing about the language, unless it happens again and again.
+    /// Records a sandbox failure during a self-test. Only repeated failures turn the language off.
     pub(crate) fn note_broken(&self, reason: &str) {
         let times = self.broken.fetch_add(1, Ordering::Relaxed) + 1;
         let language = &self.language.id;
@@ -117,16 +120,16 @@ impl Tested {
             language,
             reason,
             times,
-            "the wall broke a self-test: it is done again"
+            "the sandbox failed during a language self-test; retrying"
         );
         let mut state = self.state.lock();
         if times >= BROKEN_MOST && matches!(*state, ToolchainState::Testing) {
-            let reason = format!("its self-test came to nothing {times} times: {reason}");
+            let reason = format!("the sandbox failed during its self-test {times} times: {reason}");
             *state = ToolchainState::Off { reason };
         }
     }
 
-    /// Has it tested again if it is off.
+    /// Schedules another self-test if the language is off.
     pub(crate) fn forget_off(&self) {
         let mut state = self.state.lock();
         if matches!(*state, ToolchainState::Off { .. }) {
@@ -152,7 +155,8 @@ impl Toolchains {
         Self::remembering(catalogue, host, Kept::default())
     }
 
-    /// All languages of `catalogue`. Those whose toolchains have not changed since their last self-test are on at once.
+    /// Creates the table for all languages of `catalogue`. Those whose toolchains have not changed
+    /// since their last self-test are on immediately.
     #[must_use]
     pub fn remembering(catalogue: Catalogue, host: Host, kept: Kept) -> Self {
         let state = |language: &Arc<Language>| {
@@ -210,7 +214,7 @@ impl Toolchains {
         Some((Arc::clone(&tested.language), tested.state()))
     }
 
-    /// Whether the programs of a language are there; its self-test may fail all the same.
+    /// Whether a language's programs are installed. Its self-test may still fail.
     #[must_use]
     pub fn has_programs_of(&self, language: &Arc<Language>) -> bool {
         Toolchain::locate(language, &self.shared.host).is_ok()
@@ -225,7 +229,7 @@ impl Toolchains {
         self.shared.languages.get(&language.id)
     }
 
-    /// Notes the state of a language's files, before its self-test reads them.
+    /// Records the fingerprint of a language's files before its self-test reads them.
     pub(crate) fn begin_test(&self, tested: &Tested) {
         *tested.tested_files.lock() = self.fingerprint(tested);
     }
@@ -235,8 +239,8 @@ impl Toolchains {
         Some(located.fingerprint().to_owned())
     }
 
-    /// Brings a language that is on up to date with its files, and returns whether they had changed.
-    /// The changed toolchain uses nothing that was prepared or compiled for the old one.
+    /// Brings a language that is on up to date with its files, and returns whether they had
+    /// changed. The changed toolchain uses nothing that was prepared or compiled for the old one.
     pub(crate) fn refresh(&self, tested: &Tested) -> bool {
         let mut state = tested.state.lock();
         let ToolchainState::On { toolchain, .. } = &mut *state else {
@@ -254,8 +258,8 @@ impl Toolchains {
         true
     }
 
-    /// Looks at the files of all languages, and returns whether any have changed since the last look.
-    /// A language that is off is tested again after a change. Blocks.
+    /// Looks at the files of all languages, and returns whether any have changed since the last
+    /// look. A language that is off is tested again after a change. Blocks.
     pub(crate) fn look_for_changes(&self) -> bool {
         let mut has_changed = false;
         for tested in self.all() {
@@ -271,7 +275,7 @@ impl Toolchains {
         has_changed
     }
 
-    /// Enters the result of a self-test that has ended.
+    /// Records the result of a completed self-test.
     pub(crate) fn enter(&self, tested: &Tested, result: LanguageState) {
         tested.broken.store(0, Ordering::Relaxed);
         tested.outdated.store(false, Ordering::Relaxed);
@@ -291,7 +295,8 @@ impl Toolchains {
                 }
             }
             LanguageState::Off { reason } => {
-                // Most machines lack most languages. One that is there and fails is worth a look.
+                // Most machines lack most languages, so warn only about one that is installed and
+                // fails.
                 if self.has_programs_of(&tested.language) {
                     tracing::warn!(name: "routine", language, reason, "language is off");
                 } else {
@@ -324,7 +329,7 @@ impl Toolchains {
         matches!(tested.state(), ToolchainState::On { toolchain, .. } if prepared.lacks(&toolchain))
     }
 
-    /// Prepares what is still missing, in sandboxes of `wall`, and has the language use it from now on.
+    /// Prepares the missing files in sandboxes of `wall`, and makes the language use them.
     pub(crate) async fn prepare(
         &self,
         tested: &Tested,
@@ -350,7 +355,7 @@ impl Toolchains {
         };
         if let Err(error) = remembered.remember(toolchain, start_up) {
             let language = &toolchain.language().id;
-            tracing::warn!(language, %error, "failed to keep the result of a self-test");
+            tracing::warn!(language, %error, "failed to store the result of a self-test");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The actor that keeps the counts of the gate right: it follows the log, and compares the counts with the store now and then.
+//! The actor that keeps the gate's counts up to date. It follows the event log and periodically
+//! reconciles the counts with the store.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,29 +10,31 @@ use super::gate::AdmissionGate;
 use crate::answers_supervision;
 use crate::event_log::{EventLog, Piece, follow};
 
-/// How often idle clients are forgotten and gauges reported.
+/// How often idle clients are evicted and gauges are updated.
 const TICK: Duration = Duration::from_secs(1);
-/// How often the counts are compared with the store, at most.
+/// The minimum interval between two reconciliations with the store.
 const RECONCILE: Duration = Duration::from_secs(10);
-/// Events taken over at once, so that pings are answered in between.
+/// Events handled per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 512;
 
-/// Keeps the counts of a gate right. After a panic they are rebuilt from the store.
+/// Keeps the counts of a gate up to date. After a panic it rebuilds them from the store.
 pub struct Admission {
     gate: Arc<AdmissionGate>,
     log: Arc<dyn EventLog>,
-    /// The last event that it has counted.
+    /// The sequence number of the last counted event.
     seq: u64,
 }
 
 impl Admission {
-    /// Follows `log` from its end for `gate`, which has just read from the store what is pending.
+    /// Creates an actor that follows `log` from its end. `gate` must have just read the pending
+    /// submissions from the store.
     pub fn new(gate: Arc<AdmissionGate>, log: Arc<dyn EventLog>) -> Self {
         let seq = log.last_seq();
         Self { gate, log, seq }
     }
 
-    /// It reads all that is pending while requests wait, so with a long backlog it is done less often.
+    /// Reconciling reads all pending submissions and blocks requests, so it runs less often when
+    /// the backlog is long.
     fn reconcile(&mut self, ctx: &mut Context<Self>) {
         let began = std::time::Instant::now();
         self.gate.reconcile();
@@ -59,7 +62,6 @@ impl Supervised for Admission {
     }
 }
 
-/// The log grew.
 impl StreamHandler<Piece> for Admission {
     fn handle(&mut self, piece: Piece, _: &mut Self::Context) {
         self.seq = piece.through;
@@ -67,7 +69,7 @@ impl StreamHandler<Piece> for Admission {
     }
 
     fn finished(&mut self, _: &mut Self::Context) {
-        tracing::debug!("the log ended; admission goes on without it");
+        tracing::debug!("the event log has ended; admission continues without it");
     }
 }
 

@@ -1,6 +1,7 @@
-//! The rate limit of callers who are not signed in, by their address.
+//! Rate limits for unauthenticated requests, by IP address.
 //!
-//! **Invariant**: addresses share 65,536 buckets by chance, so no number of them fills a table or keeps a stranger out.
+//! **Invariant**: addresses are hashed into 65,536 token buckets. Memory use is therefore bounded,
+//! and a new address is never refused because a table is full.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -13,7 +14,7 @@ use super::refusal::Refusal;
 use super::standing::Standing;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
-/// The buckets.
+/// The token buckets of all IP addresses.
 pub struct Addresses {
     limits: BucketLimits,
     began: Instant,
@@ -21,7 +22,7 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// All of them full.
+    /// Creates the buckets, all full.
     #[must_use]
     pub fn new(limits: BucketLimits) -> Self {
         Self {
@@ -31,7 +32,7 @@ impl Addresses {
         }
     }
 
-    /// Counts a request: what is left then, and its refusal if nothing was.
+    /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
     pub fn take(&self, address: IpAddr) -> (Standing, Option<Refusal>) {
         let (place, now) = (Mark::of(network(address)).short(), self.began.elapsed());
         let mut buckets = self.buckets.lock();
@@ -48,7 +49,7 @@ impl Addresses {
     }
 }
 
-/// Who has one address of IPv6 has 2^64.
+/// Reduces an IPv6 address to its /64 prefix, because one client controls the whole prefix.
 #[must_use]
 pub fn network(address: IpAddr) -> IpAddr {
     match address {

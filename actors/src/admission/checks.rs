@@ -1,4 +1,5 @@
-//! All checks of admission together: buckets, quota, breakers and load give one decision. Pure: times are arguments.
+//! Combines rate limits, quotas, circuit breakers and load into one admission decision. Pure: times
+//! are arguments.
 
 use std::time::Duration;
 
@@ -14,13 +15,14 @@ use super::refusal::Refusal;
 use super::shedding::{Shedding, Waiting};
 use crate::breaker::Breaker;
 
-/// When to ask again while nobody knows how fast the queue is worked off.
+/// The retry delay while the drain rate of the queue is unknown.
 const UNMEASURED: Duration = Duration::from_secs(30);
 
-/// What an admitted submission is told.
+/// The result of admitting a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Admitted {
-    /// Whether its tenant is over its share, so that others go first where work is scheduled by share.
+    /// Whether its tenant has exceeded its fair share. Where jobs are scheduled by share, other
+    /// tenants go first.
     pub deferred: bool,
 }
 
@@ -29,16 +31,16 @@ pub struct Admitted {
 pub(super) struct Checks {
     pub(super) clients: Clients,
     pub(super) shedding: Shedding,
-    /// Of the log, once it has failed.
+    /// The event log's circuit breaker, created on the first failure.
     pub(super) breaker: Option<Breaker>,
-    /// Whether the log is the stream of a broker.
+    /// Whether the event log is a RabbitMQ stream.
     pub(super) has_broker: bool,
     pub(super) load: Load,
-    /// Why everything is refused, while it is.
+    /// While this is set, all submissions are refused for this reason.
     pub(super) held: Option<String>,
 }
 
-/// A submission that asks, with all that can be worked out before the lock is taken.
+/// A submission to check, with everything that can be computed before taking the lock.
 pub(super) struct Asking<'a> {
     pub(super) submission: &'a Submission,
     pub(super) client: &'a Client,
@@ -82,7 +84,8 @@ impl Checks {
         if let Some(refusal) = first {
             return Err(refusal);
         }
-        // With the time that the log will show, so that it counts once.
+        // Use the timestamp that the event log will have, so that the submission is counted only
+        // once.
         self.clients.take(
             limits,
             submission.id,
@@ -104,7 +107,7 @@ impl Checks {
         Ok(Admitted { deferred })
     }
 
-    /// What the breaker is called.
+    /// The name of the event log's circuit breaker.
     pub(super) fn log_name(&self) -> &'static str {
         if self.has_broker { "broker" } else { "store" }
     }
@@ -115,11 +118,11 @@ impl Checks {
             (None, None) => return None,
             (Some(reason), _) => Refusal::without_broker(reason),
             (None, Some(_)) if self.has_broker => {
-                Refusal::without_broker("the last ones did not come back from the broker")
+                Refusal::without_broker("recent submissions could not be stored in RabbitMQ; retry later")
             }
             (None, Some(wait)) => Refusal::unavailable(
                 "store_unavailable",
-                "The store fails; submissions are not taken for the moment.",
+                "Submissions cannot be accepted because the store is failing; retry later.",
                 wait,
             ),
         };
@@ -136,7 +139,7 @@ impl Checks {
         let marks = &config.shedding;
         self.shedding.follow(marks, waiting.total);
         self.shedding.refuses(marks, priority, waiting).then(|| {
-            // Who has little waiting is refused only at twice the mark.
+            // A tenant with few waiting submissions is refused only at twice the high-water mark.
             let wait = match waiting.is_longest() {
                 true => self
                     .load
@@ -147,7 +150,7 @@ impl Checks {
                     .time_for(waiting.total - marks.high_water * 2 + 1),
             };
             let wait = wait.unwrap_or(UNMEASURED).max(Duration::from_secs(1));
-            Refusal::unavailable("overloaded", "Too many submissions wait already.", wait)
+            Refusal::unavailable("overloaded", "Too many submissions are queued; retry later.", wait)
         })
     }
 
@@ -156,12 +159,12 @@ impl Checks {
         let expected = self.load.drain().time_for(self.load.ahead_of_run(tenant))?;
         let excess = expected.checked_sub(bound).filter(|it| !it.is_zero())?;
         let seconds = expected.as_secs();
-        let message = format!("The expected wait is {seconds} s, longer than a run is worth.");
+        let message = format!("The expected wait is {seconds} s, which exceeds the limit for runs; retry later.");
         Some(Refusal::unavailable("wait_too_long", message, excess))
     }
 }
 
 fn without_pools(wait: Duration) -> Refusal {
-    let sentence = "The sandboxes for this submission fail for the moment.";
+    let sentence = "The sandboxes for this submission are failing; retry later.";
     Refusal::unavailable("wall_unavailable", sentence, wait)
 }

@@ -1,4 +1,4 @@
-//! Who asks for admission, and which limits apply to it.
+//! The client that requests admission, and the limits that apply to it.
 
 use std::time::Duration;
 
@@ -10,12 +10,12 @@ use super::token_bucket::BucketLimits;
 /// Which limits apply to a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Rule<T> {
-    /// Those of the configuration.
+    /// The configured limits.
     #[default]
     Default,
-    /// None.
+    /// No limits.
     Off,
-    /// These.
+    /// Limits specific to this client.
     Custom(T),
 }
 
@@ -29,18 +29,20 @@ impl<T: Copy> Rule<T> {
     }
 }
 
-/// Who asks, as far as the edges know. Tenant and user are in the submission.
+/// What the API layer knows about the client. The tenant and user are in the submission.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Client {
-    /// Under which name its bucket is kept, if not under the user's: all users of a key with a limit share one.
+    /// The name of its token bucket, if not the user's. All users of an API key with a rate limit
+    /// share one bucket.
     pub key: Option<UserId>,
 
-    /// Bucket of the user, or of the key.
+    /// The rate limit of the user or API key.
     pub bucket: Rule<BucketLimits>,
-    /// Quota of the user.
+    /// The user's quota.
     pub quota: Rule<QuotaLimits>,
-    /// Whether a person waits for the answer, so that it is worth nothing if it comes too late.
+    /// Whether a person is waiting for the result, so that a late result is useless.
     pub is_run: bool,
-    /// When a pool that could judge it is tried again, if the breakers of all such pools are open.
+    /// If the circuit breakers of all suitable pools are open, the time until one of them is
+    /// retried.
     pub pools_back_in: Option<Duration>,
 }

@@ -1,7 +1,9 @@
-//! The users and keys that were heard of lately, with their buckets and quotas. Pure: times are arguments.
+//! The recently active users and API keys, with their token buckets and quotas. Pure: times are
+//! arguments.
 //!
-//! **Invariants**: the table is bounded, and when it is full only strangers are refused; nobody is forgotten whose bucket is not full; a
-//! quota counts each submission once, whether this gateway admitted it, the log showed it, or the store had it.
+//! **Invariants**: the table is bounded, and only new clients are refused when it is full. A client
+//! is evicted only if its bucket is full. A quota counts each submission once, whether this gateway
+//! admitted it, saw it in the event log or read it from the store.
 
 use std::time::Duration;
 
@@ -15,19 +17,20 @@ use super::refusal::Refusal;
 use super::standing::Standing;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
-/// How long a client keeps its place without asking.
+/// How long an idle client stays in the table.
 const KEPT: Duration = Duration::from_secs(60);
-/// The same for one that came once only, while places are scarce: longer than a submission takes into the store.
+/// How long a client that made only one request stays while the table is filling up. This is longer
+/// than it takes to store a submission.
 const BRIEFLY: Duration = Duration::from_secs(1);
 
-/// One moment on both clocks.
+/// One instant on both the monotonic clock and the wall clock.
 #[derive(Clone, Copy)]
 pub(super) struct Moment {
     pub(super) now: Duration,
     pub(super) wall: Timestamp,
 }
 
-/// The limits that hold for a request, each with whom it counts for.
+/// The limits that apply to a request, each with the user or API key that it is counted for.
 #[derive(Clone, Copy)]
 pub(super) struct Limits {
     pub(super) tenant: Mark,
@@ -66,20 +69,19 @@ struct Known {
 #[derive(Default)]
 struct Counted {
     log: QuotaLog,
-    /// How many submissions it keeps.
+    /// How many submissions the log keeps.
     depth: usize,
-    /// How many were asked of the store.
+    /// How many submissions were requested from the store.
     recalled: usize,
 }
 
-/// The table.
 #[derive(Default)]
 pub(super) struct Clients {
     known: ByMark<Known>,
     has_quotas: bool,
 }
 
-/// Refuses one more of `what` where a quota is used up.
+/// Returns a refusal if the quota is used up. `what` names the counted things in the message.
 pub(super) fn beyond(
     log: &QuotaLog,
     limits: &QuotaLimits,
@@ -100,7 +102,8 @@ impl Clients {
         self.known.len()
     }
 
-    /// Begins to count for a user what the log shows, if there is a place. Whether the store has to be asked for what came before.
+    /// Starts counting a user's submissions from the event log, if the table has space. Returns
+    /// whether earlier submissions must be read from the store.
     pub(super) fn count_for(
         &mut self,
         user: Mark,
@@ -119,7 +122,7 @@ impl Clients {
         counted.recalled < depth
     }
 
-    /// Takes over the newest `depth` submissions that the store has of a user.
+    /// Adds the user's newest `depth` submissions, as read from the store.
     pub(super) fn recall(
         &mut self,
         user: Mark,
@@ -134,7 +137,7 @@ impl Clients {
         }
     }
 
-    /// Counts a submission against its user's quota, where one is counted.
+    /// Counts a submission against its user's quota, if that quota is tracked.
     pub(super) fn note(&mut self, user: impl FnOnce() -> Mark, at: Timestamp, id: SubmissionId) {
         if self.has_quotas
             && let Some(counted) = self.counted(user())
@@ -143,7 +146,7 @@ impl Clients {
         }
     }
 
-    /// Refuses who has no token.
+    /// Refuses the request if the client's bucket is empty.
     pub(super) fn check_bucket(&self, limits: &Limits, now: Duration) -> Option<Refusal> {
         let (holder, limits) = limits.bucket?;
         let wait = self.known.get(&holder)?.bucket.wait(&limits, now)?;
@@ -154,24 +157,24 @@ impl Clients {
         ))
     }
 
-    /// Refuses who has used its quota.
+    /// Refuses the request if the user's quota is used up.
     pub(super) fn check_quota(&self, limits: &Limits, wall: Timestamp) -> Option<Refusal> {
         let (user, limits) = limits.quota?;
         beyond(self.log(user)?, &limits, wall, "submissions")
     }
 
-    /// Refuses a stranger who would need a place while there is none.
+    /// Refuses a new client that needs an entry while the table is full.
     pub(super) fn check_room(&self, limits: &Limits, most: usize) -> Option<Refusal> {
         let is_stranger = |(holder, _)| !self.known.contains_key(&holder);
         let lacks = self.len() >= most && limits.bucket.is_some_and(is_stranger)
             || limits
                 .quota
                 .is_some_and(|(user, _)| self.log(user).is_none());
-        let sentence = "Too many clients are active at once.";
+        let sentence = "Too many clients are active; retry later.";
         lacks.then(|| Refusal::unavailable("too_many_clients", sentence, Duration::from_secs(5)))
     }
 
-    /// Takes a token and a part of the quota, which the checks said are there.
+    /// Takes a token and one unit of the quota. The checks must have passed.
     pub(super) fn take(&mut self, limits: &Limits, id: SubmissionId, at: Moment) {
         let holder = limits.bucket.map(|(holder, _)| holder);
         if let Some((holder, limits)) = limits.bucket {
@@ -185,7 +188,7 @@ impl Clients {
         }
     }
 
-    /// Gives back what [`Clients::take`] took.
+    /// Refunds what [`Clients::take`] took.
     pub(super) fn give_back(&mut self, limits: &Limits, id: SubmissionId) {
         if let Some((holder, limits)) = limits.bucket
             && let Some(known) = self.known.get_mut(&holder)
@@ -197,7 +200,7 @@ impl Clients {
         }
     }
 
-    /// What is left of each limit.
+    /// Returns how much of each limit remains.
     pub(super) fn standings(&self, limits: &Limits, at: Moment) -> Vec<Standing> {
         let mut all = Vec::from_iter(limits.bucket.map(|(holder, limits)| {
             let bucket = self.known.get(&holder).map(|known| known.bucket);
@@ -211,7 +214,8 @@ impl Clients {
         all
     }
 
-    /// Forgets those who have been silent. A crowd of strangers makes room among itself, and takes nobody's place who came again.
+    /// Evicts idle clients. When space is scarce, one-time clients are evicted early, so a flood of
+    /// them never displaces a returning client.
     pub(super) fn forget_idle(&mut self, most: usize, now: Duration) {
         let is_scarce = self.len() >= most / 2;
         self.known.retain(|_, known| {
@@ -247,7 +251,8 @@ mod tests {
     use crate::store::samples::id;
 
     proptest! {
-        /// Three gateways that read one log late, forget, and are started anew. The model counts what each could know.
+        /// Three gateways read one event log with a delay, evict clients and restart. The model
+        /// counts the submissions that each gateway could know of.
         #[test]
         fn a_quota_counts_over_all_gateways(
             (per_minute, per_day) in (1..5u32, 1..12u32),
@@ -295,7 +300,7 @@ mod tests {
                     log.push((wall, id(number)));
                 }
             }
-            // A gateway answers only when it has read its own submission back.
+            // A gateway responds only after it has read its own submission from the event log.
             for (at, id) in &log[std::mem::replace(read, log.len())..] {
                 clients.note(|| user, *at, *id);
             }

@@ -1,4 +1,4 @@
-//! Every number of admission, with the defaults of the design.
+//! The settings of admission control and their defaults.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,25 +12,27 @@ use crate::breaker::BreakerConfig;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct AdmissionConfig {
-    /// Rate limit of each user.
+    /// The rate limit for each user's submissions.
     pub user_bucket: BucketLimits,
-    /// Requests of each address that are not signed in.
+    /// The rate limit for unauthenticated requests from each IP address.
     pub address_bucket: BucketLimits,
     /// Ignored.
     pub ip_bucket: BucketLimits,
-    /// Quota of each user; see `http.quotas`.
+    /// The submission quota of each user; see `http.quotas`.
     pub quota: QuotaLimits,
-    /// Shedding of load.
+    /// Load shedding: when to refuse submissions because too many are queued.
     pub shedding: SheddingConfig,
-    /// Circuit breakers of the store, the broker and each pool.
+    /// The circuit breakers of the store, the broker and each pool.
     pub breaker: BreakerConfig,
-    /// Shares of tenants, in a cluster.
+    /// Fair sharing between the tenants of a cluster.
     pub fairness: FairnessConfig,
-    /// Longest expected wait of a run with `wait`, in seconds.
+    /// A run with `wait` is refused if its expected time in the queue exceeds this many seconds.
     pub run_wait_seconds: f64,
-    /// Users and keys that are remembered at most; a stranger is refused while all of them are active.
+    /// The maximum number of users and API keys whose limits are tracked. New clients are refused
+    /// while this many are active.
     pub remembered_clients: usize,
-    /// Seconds to wait for the store before it counts as failing.
+    /// The timeout for storing a submission, in seconds. A timeout counts as a failure of the
+    /// store.
     pub store_timeout_seconds: u64,
 }
 

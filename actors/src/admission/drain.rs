@@ -1,16 +1,19 @@
-//! How fast waiting work drains: verdicts per second of busy time, with a memory of about half a minute. Pure.
+//! Measures how fast the queue drains, in verdicts per second of busy time, with a half-life of 30
+//! seconds. Pure.
 //!
-//! Idle time is left out: two verdicts in an idle minute say nothing about how long a queue would take.
+//! Idle time is excluded, because two verdicts in an idle minute say nothing about how long a queue
+//! would take.
 
 use std::time::Duration;
 
-/// Busy time after which a verdict counts half.
+/// The busy time after which a verdict has half its weight.
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
-/// Less time is left to pass with the next: a power costs more than all else of an admission.
+/// Shorter intervals are added to the next one, because `powf` costs more than the rest of an
+/// admission.
 const STEP: Duration = Duration::from_millis(1);
 
-/// The rate; `now` is monotonic time.
+/// The measured drain rate. `now` is always monotonic time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DrainRate {
     verdicts: f64,
@@ -30,7 +33,7 @@ impl DrainRate {
         }
     }
 
-    /// Takes note of how much is outstanding from now on.
+    /// Records the number of outstanding submissions from now on.
     pub fn outstanding(&mut self, count: usize, now: Duration) {
         if (count > 0) != (self.outstanding > 0) || now >= self.at + STEP {
             self.pass(now);
@@ -38,7 +41,7 @@ impl DrainRate {
         self.outstanding = count;
     }
 
-    /// Takes note of a verdict.
+    /// Records a verdict.
     pub fn verdict(&mut self, now: Duration) {
         if now >= self.at + STEP {
             self.pass(now);
@@ -46,7 +49,7 @@ impl DrainRate {
         self.verdicts += 1.0;
     }
 
-    /// How long until `count` verdicts were reached; `None` while nothing was measured.
+    /// Estimates the time for `count` verdicts. Returns `None` if nothing has been measured yet.
     #[must_use]
     pub fn time_for(&self, count: usize) -> Option<Duration> {
         let rate = self.per_second()?;

@@ -1,17 +1,21 @@
-//! Fair shares between tenants: who is over its share, and how slots divide among demands (max-min). Pure.
+//! Fair sharing between tenants: detects tenants that exceed their share, and divides slots by
+//! max-min fairness. Pure.
 //!
-//! The dynamic threshold of a shared buffer: a tenant goes direct while its outstanding work is below `alpha` times what is left of
-//! the buffer, so that one tenant alone may use much and many tenants share. Over it, its work is accepted but deferred.
+//! The share is the dynamic threshold of a shared buffer. A tenant's submissions are queued
+//! directly while its outstanding work is below `alpha` times the free part of the buffer. A single
+//! tenant can therefore use a lot, and many tenants share. Above the threshold, submissions are
+//! accepted but deferred.
 
 use serde::{Deserialize, Serialize};
 
-/// The threshold.
+/// The threshold above which a tenant's submissions are deferred.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct FairnessConfig {
-    /// Part of the free buffer that one tenant may fill; what is beyond waits until its earlier submissions are judged.
+    /// The fraction of the free buffer that one tenant may fill. Its further submissions wait until
+    /// its earlier ones are judged.
     pub alpha: f64,
-    /// Size of the buffer: submissions of all tenants without a verdict.
+    /// The size of the shared buffer, counted in unjudged submissions of all tenants.
     pub buffer: usize,
 }
 
@@ -24,7 +28,8 @@ impl Default for FairnessConfig {
     }
 }
 
-/// Whether a tenant with `outstanding` of `total` submissions goes direct; else its next one is deferred.
+/// Whether the next submission of a tenant with `outstanding` of `total` submissions is queued
+/// directly instead of deferred.
 #[must_use]
 pub fn goes_direct(config: &FairnessConfig, outstanding: usize, total: usize) -> bool {
     let free = config.buffer.saturating_sub(total) as f64;
@@ -32,8 +37,8 @@ pub fn goes_direct(config: &FairnessConfig, outstanding: usize, total: usize) ->
     outstanding == 0 || (outstanding as f64) < config.alpha * free
 }
 
-/// Divides `capacity` among `demands`, max-min fair: nobody gets more than asked, and nobody could get more without taking from
-/// one who has no more than it.
+/// Divides `capacity` among `demands` by max-min fairness. No share exceeds its demand, and no
+/// share can grow without shrinking one that is equal or smaller.
 #[must_use]
 pub fn max_min(demands: &[usize], capacity: usize) -> Vec<usize> {
     let mut order: Vec<usize> = (0..demands.len()).collect();
@@ -44,7 +49,7 @@ pub fn max_min(demands: &[usize], capacity: usize) -> Vec<usize> {
         shares[*index] = demands[*index].min(share);
         left -= shares[*index];
     }
-    // What did not divide evenly goes to the largest demands, one each.
+    // The remainder goes to the largest demands, one each.
     for index in order.iter().rev() {
         let extra = (demands[*index] - shares[*index]).min(left).min(1);
         shares[*index] += extra;

@@ -1,7 +1,8 @@
-//! Decides whether a submission is admitted: all checks under one short lock.
+//! Decides whether a submission is admitted. All checks run under one briefly held lock.
 //!
-//! **Invariants**: nothing is taken from a bucket or quota unless all checks agree, so a refused request costs its sender nothing. A
-//! refusal names the longest of all waits, so that the same request passes after it. Nothing blocks under the lock.
+//! **Invariants**: tokens and quota are taken only if all checks pass, so a refused request costs
+//! the client nothing. A refusal has the longest retry delay of all failed checks, so that the same
+//! request passes after it. Nothing blocks under the lock.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -26,12 +27,13 @@ use crate::breaker::{Breaker, BreakerState};
 use crate::clock::Clock;
 use crate::store::{PendingJudgement, Store};
 
-/// Positions are used for so long for each submission that waits: some hundred times what working them out takes.
+/// How long queue positions are cached, per waiting submission. This is a few hundred times the
+/// cost of computing them.
 const LINE_LASTS: Duration = Duration::from_micros(50);
-/// Up to this length they are worked out anew for a submission that has just come.
+/// Up to this queue length, positions are recomputed for a newly arrived submission.
 const SHORT_LINE: usize = 4096;
 
-/// What the gate needs to know to give back what it took.
+/// Identifies an admitted submission, so that the gate can refund its token and quota.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ticket {
     pub(super) submission: SubmissionId,
@@ -51,28 +53,28 @@ impl Ticket {
     }
 }
 
-/// How something behind a breaker went.
+/// The outcome of an operation that a circuit breaker guards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It worked.
+    /// The operation succeeded.
     Succeeded,
-    /// It failed by itself, not because of what it was asked.
+    /// The operation failed for a reason that is unrelated to the request.
     Failed,
 }
 
-/// The state of admission, for `GET /api/v1/system`.
+/// The state of admission control, as reported by `GET /api/v1/system`.
 #[derive(Clone, Debug, PartialEq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GateStatus {
-    /// Accepted and without a verdict.
+    /// The number of accepted submissions without a verdict.
     pub outstanding: usize,
-    /// Tenants that have something outstanding.
+    /// The number of tenants with outstanding submissions.
     pub tenants: usize,
-    /// Whether load is shed.
+    /// Whether load shedding is active.
     pub shedding: bool,
-    /// Verdicts per busy second.
+    /// Verdicts per second of busy time.
     pub drain_per_second: Option<f64>,
-    /// Breakers by name.
+    /// The name and state of each circuit breaker.
     pub breakers: Vec<(String, BreakerState)>,
 }
 
@@ -82,14 +84,15 @@ pub struct AdmissionGate {
     clock: Arc<dyn Clock>,
     store: Store,
     checks: Mutex<Checks>,
-    /// The positions of those that wait, and until when they are used.
+    /// The expiry time of the cached queue positions, and the positions.
     line: Mutex<(Duration, HashMap<u128, usize>)>,
-    /// By priority, and by whether it was deferred: finding a counter by its name costs as much as deciding.
+    /// Cached counters, by priority and by whether the submission was deferred. Looking up a
+    /// counter by name costs as much as the whole decision.
     admitted: [[OnceLock<metrics::Counter>; 2]; 3],
 }
 
 impl AdmissionGate {
-    /// A gate whose outstanding work is what the store says is pending.
+    /// Creates a gate that counts the store's pending submissions as outstanding.
     pub fn new(config: AdmissionConfig, store: &Store, clock: Arc<dyn Clock>) -> Self {
         let gate = Self {
             config,
@@ -103,14 +106,15 @@ impl AdmissionGate {
         gate
     }
 
-    /// Its configuration.
+    /// Returns the configuration.
     #[must_use]
     pub fn config(&self) -> &AdmissionConfig {
         &self.config
     }
 
-    /// Runs all checks and, if they agree, takes tokens and quota and counts the submission as outstanding. The caller then stores the
-    /// submission, and calls [`AdmissionGate::cancel`] if that certainly failed.
+    /// Runs all checks. If they pass, takes a token and quota and counts the submission as
+    /// outstanding. The caller then stores the submission, and calls [`AdmissionGate::cancel`] if
+    /// that definitely failed.
     ///
     /// # Errors
     /// The [`Refusal`] for the client.
@@ -136,7 +140,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         Ok(admitted)
     }
 
-    /// Admits work that is no submission. It shares the bucket with them, and has a quota of the same size, of which `earlier` is used.
+    /// Admits work other than a submission. It shares the token bucket with submissions and has a
+    /// separate quota of the same size. `earlier` has the times at which that quota was used.
     pub fn check_other(
         &self,
         tenant: &TenantId,
@@ -171,7 +176,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         Ok(())
     }
 
-    /// Only quotas need the time of day.
+    /// Reads the clocks. Only quotas need the wall clock.
     fn moment(&self, limits: &Limits) -> Moment {
         Moment {
             now: self.clock.monotonic(),
@@ -179,7 +184,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         }
     }
 
-    /// Reads a user's last day from the store when it is not in memory: quotas outlive the process.
+    /// Loads a user's submissions of the last day from the store unless they are in memory, so that
+    /// quotas survive a restart.
     fn recall(&self, submission: &Submission, user: Mark, depth: usize, at: Moment) {
         let most = self.config.remembered_clients;
         if !self
@@ -194,13 +200,14 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let stored = self
             .store
             .received_since(&submission.tenant, &submission.user, since, depth);
-        // If the store cannot be read, nobody is refused by quota; its breaker takes care of it.
+        // If the store cannot be read, the quota is not enforced. The store's circuit breaker
+        // handles that case.
         if let Ok(times) = stored {
             self.checks.lock().clients.recall(user, depth, &times);
         }
     }
 
-    /// What is left of each limit of a user.
+    /// Returns how much of each of a user's limits remains.
     #[must_use]
     pub fn standings(&self, tenant: &TenantId, user: &UserId, client: &Client) -> Vec<Standing> {
         let limits = Limits::of(&self.config, tenant, user, client);
@@ -208,7 +215,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         self.checks.lock().clients.standings(&limits, at)
     }
 
-    /// Where a submission waits, if it does.
+    /// Returns the queue position of a submission, or `None` if it is not waiting.
     #[must_use]
     pub fn place(&self, id: SubmissionId) -> Option<Place> {
         let now = self.clock.monotonic();
@@ -238,7 +245,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         self.checks.lock().load.waiting(Mark::of(tenant)).of_tenant
     }
 
-    /// Gives back what [`AdmissionGate::check`] took, for a submission that certainly was not stored.
+    /// Refunds what [`AdmissionGate::check`] took, for a submission that definitely was not stored.
     pub fn cancel(&self, ticket: &Ticket, client: &Client) {
         let limits = Limits::of(&self.config, &ticket.tenant, &ticket.user, client);
         let now = self.clock.monotonic();
@@ -247,7 +254,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         checks.clients.give_back(&limits, ticket.submission);
     }
 
-    /// Feeds the breaker of the log: the store's, or in a cluster the broker's.
+    /// Reports an outcome to the event log's circuit breaker, which guards the store or, in a
+    /// cluster, the broker.
     pub fn report(&self, outcome: Outcome) {
         let mut checks = self.checks.lock();
         if outcome == Outcome::Succeeded && checks.breaker.is_none() {
@@ -270,7 +278,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         }
     }
 
-    /// Follows the log: what was accepted anywhere counts against its user's quota, and is outstanding until its verdict.
+    /// Applies events from the log. A submission accepted by any gateway counts against its user's
+    /// quota and is outstanding until its verdict.
     pub fn observe(&self, events: &[Arc<Sequenced>]) {
         let now = self.clock.monotonic();
         let Checks { load, clients, .. } = &mut *self.checks.lock();
@@ -283,7 +292,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
                     clients.note(|| tenant.and(one.user.as_str()), one.received_at, one.id);
                 }
                 Event::JudgingStarted { .. } => load.begin(id, now),
-                // It says nothing of how fast judging is.
+                // A cancellation must not count towards the drain rate.
                 Event::Judged(report) if report.cancellation().is_some() => {
                     load.remove(id, now);
                 }
@@ -293,30 +302,34 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         }
     }
 
-    /// Takes note that a judgehost has begun a submission, which the log of a cluster does not say.
+    /// Records that a judgehost has started a submission. A cluster's event log has no event for
+    /// this.
     pub fn begun(&self, id: SubmissionId) {
         let now = self.clock.monotonic();
         self.checks.lock().load.begin(id, now);
     }
 
-    /// Refuses everything while something that every submission needs is away: the broker of a cluster. `None` lets in again.
+    /// Refuses all submissions with `reason` while a cluster's broker is unavailable. `None`
+    /// resumes admission.
     pub fn hold(&self, reason: Option<String>) {
         let mut checks = self.checks.lock();
         (checks.has_broker, checks.held) = (true, reason);
     }
 
-    /// Takes over what the store says is pending; heals every count that a lost answer or a panic left wrong.
+    /// Reconciles the counts with the store's pending submissions. This fixes counts that a lost
+    /// response or a panic left wrong.
     pub fn reconcile(&self) {
         match self.store.pending() {
             Ok(pending) => self.take_over(&pending),
-            Err(error) => tracing::warn!(%error, "failed to read what is pending"),
+            Err(error) => tracing::warn!(%error, "failed to read the pending submissions"),
         }
     }
 
     fn take_over(&self, pending: &[PendingJudgement]) {
         const ON_ITS_WAY: Duration = Duration::from_secs(10);
         let now = self.clock.monotonic();
-        // Before the lock is taken, which every request needs: there may be some hundred thousand.
+        // Hash before taking the lock that every request needs, because there may be hundreds of
+        // thousands.
         let marked = |one: &PendingJudgement| {
             (
                 one.judgement.submission,
@@ -333,7 +346,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         }
     }
 
-    /// Forgets full buckets and idle users, updates load shedding, and sets the gauges. Called regularly by the actor.
+    /// Evicts idle clients with full buckets, updates load shedding and sets the gauges. The actor
+    /// calls this periodically.
     pub fn tick(&self) {
         let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
@@ -357,7 +371,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         }
     }
 
-    /// Its state.
+    /// Returns the current state.
     #[must_use]
     pub fn status(&self) -> GateStatus {
         let now = self.clock.monotonic();

@@ -1,5 +1,5 @@
-//! In which order the waiting submissions will begin if no other comes: priorities by their weights, tenants in turns. An estimate that
-//! every gateway can make; it knows nothing of pools. Pure.
+//! Estimates the order in which waiting submissions will start if no others arrive: priorities by
+//! weight, tenants in turn. Every gateway can compute the estimate, because it ignores pools. Pure.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -10,16 +10,17 @@ use super::load::Member;
 use super::marks::ByMark;
 use crate::job_source::Weights;
 
-/// Where a submission waits.
+/// A submission's position in the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// 1 for the next to begin.
+    /// The position, where 1 is the next submission to start.
     pub position: usize,
-    /// `None` while nothing was measured.
+    /// The estimated wait, or `None` if no drain rate has been measured yet.
     pub wait: Option<Duration>,
 }
 
-/// The position of each. The first `direct` of a tenant go by their arrival, as they do in the queues of a broker.
+/// Computes the position of each submission. The first `direct` submissions of a tenant are ordered
+/// by arrival, as in the broker's queues.
 pub(super) fn positions(mut waiting: Vec<(u128, Member)>, direct: usize) -> HashMap<u128, usize> {
     let weights = Weights::default();
     waiting.sort_unstable_by_key(|(_, member)| member.number);

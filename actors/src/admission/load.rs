@@ -1,5 +1,5 @@
-//! What is outstanding: accepted and without a verdict, by priority and tenant. Counts reservations too, so that a burst that is
-//! not durable yet is seen by the next request.
+//! Counts outstanding submissions (accepted and without a verdict) by priority and tenant.
+//! Submissions that are not durable yet are included, so that the next request sees a burst.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use super::drain::DrainRate;
 use super::marks::{ByMark, Mark};
 use super::shedding::Waiting;
 
-/// With so many that have not begun, every slot is taken to be busy.
+/// With this many submissions waiting, all slots are assumed to be busy.
 const BACKLOG: usize = 8;
 
 /// One outstanding submission.
@@ -20,7 +20,7 @@ const BACKLOG: usize = 8;
 pub(super) struct Member {
     pub(super) tenant: Mark,
     pub(super) priority: Priority,
-    /// In the order of arrival.
+    /// The sequence number in order of arrival.
     pub(super) number: u64,
     has_begun: bool,
     added_at: Duration,
@@ -29,9 +29,11 @@ pub(super) struct Member {
 /// The outstanding submissions.
 #[derive(Default)]
 pub(super) struct Load {
-    /// The tenants of runs that somebody waits for and that have not begun: a few seconds of work.
+    /// The tenant of each synchronous run that has not started. These amount to a few seconds of
+    /// work.
     awaited: BTreeMap<u128, Mark>,
-    /// By [`SubmissionId::number`]: a hash table of a long backlog misses the cache for each one, and grows while all requests wait.
+    /// Keyed by [`SubmissionId::number`]. With a long backlog, a hash table would cause a cache
+    /// miss for each submission and would block all requests while it grows.
     members: BTreeMap<u128, Member>,
     tenants: ByMark<usize>,
     low: usize,
@@ -39,11 +41,11 @@ pub(super) struct Load {
     high: usize,
     begun: usize,
     arrivals: u64,
-    /// Verdicts while anything is outstanding.
+    /// The rate of verdicts while any submission is outstanding.
     drain: DrainRate,
-    /// Verdicts while there is a backlog: what all slots together can do.
+    /// The rate of verdicts while there is a backlog, which is the capacity of all slots together.
     capacity: DrainRate,
-    /// Arrivals meanwhile that shedding would let pass.
+    /// The rate of arrivals during a backlog that load shedding would not refuse.
     passing: DrainRate,
 }
 
@@ -72,7 +74,8 @@ impl Load {
         }
     }
 
-    /// What waits, as a submission of `tenant` arrives. The arriving tenant counts even with nothing waiting.
+    /// Returns the counts that an arriving submission of `tenant` sees. That tenant is counted even
+    /// if it has nothing waiting.
     pub(super) fn waiting(&self, tenant: Mark) -> Waiting {
         let of_tenant = self.tenants.get(&tenant).copied();
         Waiting {
@@ -83,12 +86,13 @@ impl Load {
         }
     }
 
-    /// Takes note that somebody waits for a run that was just added.
+    /// Records that a client is waiting for the run that was just added.
     pub(super) fn awaits(&mut self, id: SubmissionId, tenant: Mark) {
         self.awaited.insert(id.number(), tenant);
     }
 
-    /// How many would begin before such a run: those of its tenant, and a turn of every other tenant for each.
+    /// Estimates how many submissions would start before a new synchronous run: the tenant's own
+    /// runs, plus one turn of every other tenant for each.
     pub(super) fn ahead_of_run(&self, tenant: Mark) -> usize {
         let own = self.awaited.values().filter(|of| **of == tenant).count();
         ((own + 1) * self.waiting(tenant).tenants - 1).min(self.total() - self.begun)
@@ -101,13 +105,13 @@ impl Load {
             .is_some_and(|it| !it.has_begun)
     }
 
-    /// All that have not begun.
+    /// Returns all submissions that have not started.
     pub(super) fn line(&self) -> Vec<(u128, Member)> {
         let waiting = self.members.iter().filter(|(_, it)| !it.has_begun);
         waiting.map(|(id, it)| (*id, *it)).collect()
     }
 
-    /// How fast a queue is worked off.
+    /// Returns the best estimate of how fast the queue drains.
     pub(super) fn drain(&self) -> &DrainRate {
         match self.capacity.per_second() {
             Some(_) => &self.capacity,
@@ -115,10 +119,12 @@ impl Load {
         }
     }
 
-    /// How long until `count` fewer are outstanding while load is shed: those who are not refused keep coming.
+    /// Estimates the time until `count` fewer submissions are outstanding during load shedding.
+    /// Submissions that are not shed keep arriving.
     pub(super) fn time_to_shed(&self, count: usize) -> Option<Duration> {
         let refilled = self.passing.per_second().unwrap_or(0.0) / self.drain().per_second()?;
-        // Where they alone fill the judge no time is right, and a client should ask again some day.
+        // If those arrivals alone use all capacity, the queue never shrinks. Cap the estimate so
+        // that the client still retries.
         Some(
             self.drain()
                 .time_for(count)?
@@ -126,7 +132,7 @@ impl Load {
         )
     }
 
-    /// Adds a submission; one that is known stays as it is.
+    /// Adds a submission unless it is already known.
     pub(super) fn add(
         &mut self,
         id: SubmissionId,
@@ -155,7 +161,7 @@ impl Load {
         self.changed(now);
     }
 
-    /// Takes note that a judgehost has a submission.
+    /// Records that a judgehost has started a submission.
     pub(super) fn begin(&mut self, id: SubmissionId, now: Duration) {
         if let Some(member) = self
             .members
@@ -169,7 +175,7 @@ impl Load {
         }
     }
 
-    /// Takes out a submission that was judged.
+    /// Removes a submission that was judged.
     pub(super) fn judged(&mut self, id: SubmissionId, now: Duration) {
         let had_backlog = self.has_backlog();
         if self.remove(id, now) {
@@ -180,7 +186,7 @@ impl Load {
         }
     }
 
-    /// Takes a submission out; says whether it was there.
+    /// Removes a submission and returns whether it was present.
     pub(super) fn remove(&mut self, id: SubmissionId, now: Duration) -> bool {
         let Some(member) = self.members.remove(&id.number()) else {
             return false;
@@ -198,8 +204,8 @@ impl Load {
         true
     }
 
-    /// Drops what the store does not say is `owed`. What is younger than `patience` is kept: it may be on its way, or newer than what the
-    /// store said.
+    /// Removes submissions that are not in `owed`, the store's pending set. Those younger than
+    /// `patience` are kept, because they may not be stored yet or may be newer than the set.
     pub(super) fn keep_only(&mut self, owed: &BTreeSet<u128>, patience: Duration, now: Duration) {
         let young = |member: &Member| now.saturating_sub(member.added_at) < patience;
         let gone = self

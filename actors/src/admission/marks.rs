@@ -1,15 +1,15 @@
-//! Names as numbers: hashed once, before the lock is taken, with a key that nobody outside knows. Two of a million share a mark once in
-//! forty million starts.
+//! Hashes tenant and user names to 64 bits with a secret random key, once, before the lock is
+//! taken. With a million names, a collision occurs in one of forty million process starts.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, Hash, Hasher, RandomState};
 use std::sync::LazyLock;
 
-/// Stands for a tenant or a user.
+/// The hash of a tenant's or user's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Mark(u64);
 
-/// A map that hashes nothing again.
+/// A map that uses its keys as hashes directly.
 pub(super) type ByMark<T> = HashMap<Mark, T, BuildHasherDefault<AsItIs>>;
 
 impl Mark {
@@ -18,12 +18,12 @@ impl Mark {
         Self(KEY.hash_one(name))
     }
 
-    /// That of a name within what this one stands for.
+    /// The hash of `name` within this scope, such as a user within a tenant.
     pub(super) fn and(self, name: &str) -> Self {
         Self(self.0.rotate_left(21) ^ Self::of(name).0)
     }
 
-    /// One of 65,536.
+    /// Reduces the hash to one of 65,536 values.
     pub(super) fn short(self) -> u16 {
         self.0 as u16
     }

@@ -1,4 +1,4 @@
-//! Quotas: so many per minute and per day, in sliding windows. Pure.
+//! Quotas per minute and per day, in sliding windows. Pure.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use super::standing::Standing;
 const MINUTE_MS: i64 = 60_000;
 pub(super) const DAY_MS: i64 = 86_400_000;
 
-/// The quota of one user; 0 means none in that window.
+/// The quota of one user. 0 disables the limit for that window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct QuotaLimits {
-    /// Submissions in any minute; 0: no limit.
+    /// The maximum number of submissions in any minute; 0 means no limit.
     pub per_minute: u32,
-    /// Submissions in any 24 hours; 0: no limit.
+    /// The maximum number of submissions in any 24 hours; 0 means no limit.
     pub per_day: u32,
 }
 
@@ -30,7 +30,7 @@ impl Default for QuotaLimits {
     }
 }
 
-/// Which window is full.
+/// The time window of a quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QuotaWindow {
     /// The minute.
@@ -40,7 +40,7 @@ pub enum QuotaWindow {
 }
 
 impl QuotaLimits {
-    /// How many of a user's newest submissions decide.
+    /// How many of a user's newest submissions are needed to check the quota.
     pub(super) fn depth(self) -> usize {
         self.per_minute.max(self.per_day) as usize
     }
@@ -54,14 +54,16 @@ impl QuotaLimits {
     }
 }
 
-/// When one user's newest submissions came, at whichever gateway; `now` is wall time, since it outlives the process.
+/// The times of one user's newest submissions at any gateway. `now` is wall-clock time, because
+/// quotas survive a restart.
 #[derive(Clone, Debug, Default)]
 pub struct QuotaLog {
     times: VecDeque<(Timestamp, SubmissionId)>,
 }
 
 impl QuotaLog {
-    /// How long until the quota allows one more, and which window says so; `None` when it does now. Changes nothing.
+    /// Returns the time until the quota allows another submission, and the limiting window. Returns
+    /// `None` if it allows one now.
     #[must_use]
     pub fn wait(&self, limits: &QuotaLimits, now: Timestamp) -> Option<(Duration, QuotaWindow)> {
         let full = self.standings(limits, now).filter(|(_, it)| it.left == 0);
@@ -69,7 +71,7 @@ impl QuotaLog {
             .max_by_key(|(wait, _)| *wait)
     }
 
-    /// What is left in each window that has a limit.
+    /// Returns how much remains in each window that has a limit.
     pub fn standings(
         &self,
         limits: &QuotaLimits,
@@ -95,7 +97,7 @@ impl QuotaLog {
         })
     }
 
-    /// Takes note of a submission, once however often it is told, and keeps the newest `depth`.
+    /// Records a submission, ignoring duplicates, and keeps the newest `depth`.
     pub fn note(&mut self, at: Timestamp, id: SubmissionId, depth: usize) {
         if let Err(place) = self.times.binary_search(&(at, id)) {
             self.times.insert(place, (at, id));
@@ -103,7 +105,7 @@ impl QuotaLog {
         self.times.drain(..self.times.len().saturating_sub(depth));
     }
 
-    /// Takes one back.
+    /// Removes a submission, which refunds its quota.
     pub fn give_back(&mut self, id: SubmissionId) {
         self.times.retain(|(_, noted)| *noted != id);
     }

@@ -1,4 +1,5 @@
-//! The submit path: idempotency, gate, durable append, receipt.
+//! The submit path: checks idempotency, asks the gate, appends to the event log and returns a
+//! receipt.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,18 +15,18 @@ use super::refusal::{Refusal, RefusalKind};
 use crate::event_log::{EventLog, LogError};
 use crate::store::{Known, Store, StoreError, content_of};
 
-/// The promise that a submission is durable and ends in exactly one verdict.
+/// Confirms that a submission is durable and will get exactly one verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// The submission: an earlier one when the request was a repetition.
+    /// The submission's id. For a repeated request, this is the id of the earlier submission.
     pub submission: SubmissionId,
-    /// Its place in the log; follow it with `since` one below.
+    /// Its sequence number in the event log. To follow the submission, pass one less as `since`.
     pub seq: u64,
     /// Whether the request repeated an earlier one.
     pub repeated: bool,
 }
 
-/// Takes submissions in, from whatever edge they come.
+/// Accepts submissions from every interface.
 #[derive(Clone)]
 pub struct Reception {
     gate: Arc<AdmissionGate>,
@@ -34,7 +35,7 @@ pub struct Reception {
 }
 
 impl Reception {
-    /// A reception before `log`.
+    /// Creates a reception that appends to `log`.
     pub fn new(gate: Arc<AdmissionGate>, log: Arc<dyn EventLog>, store: &Store) -> Self {
         Self {
             gate,
@@ -43,17 +44,17 @@ impl Reception {
         }
     }
 
-    /// The gate it asks.
+    /// Returns the admission gate.
     #[must_use]
     pub fn gate(&self) -> &Arc<AdmissionGate> {
         &self.gate
     }
 
-    /// Takes a validated submission. Resolves when it is durable.
+    /// Accepts a validated submission. Resolves when it is durable.
     ///
     /// # Errors
-    /// The [`Refusal`] for the client. After `store_timeout` and `store_failed` the submission may have been stored: repeat it with
-    /// the same idempotency key.
+    /// The [`Refusal`] for the client. After `store_timeout` and `store_failed` the submission may
+    /// have been stored, so the client should retry with the same idempotency key.
     pub async fn accept(
         &self,
         submission: Box<Submission>,
@@ -64,7 +65,7 @@ impl Reception {
         }
         if !self.store.has_room() {
             let message =
-                "The disk of this server is almost full; nothing new is taken until there is room.";
+                "The disk of this server is almost full; submissions are refused until space is freed.";
             let again = Duration::from_secs(30);
             return Err(Refusal::unavailable("store_full", message, again));
         }
@@ -80,7 +81,8 @@ impl Reception {
             && let Some(known) = self.known(&tenant, &key)?
             && known.submission != id
         {
-            // Two requests with one key met, and the fold took the other.
+            // Two concurrent requests had the same idempotency key, and the store kept the other
+            // one.
             self.gate.cancel(&ticket, client);
             return repeated(known, content, id);
         }
@@ -91,10 +93,11 @@ impl Reception {
         })
     }
 
-    /// The receipt of the submission that this one repeats; `None` when it is new.
+    /// Returns the receipt of the earlier submission that this one repeats, or `None` if it is new.
     ///
     /// # Errors
-    /// The [`Refusal`] when its idempotency key was used for something else, or the store cannot be read.
+    /// The [`Refusal`] if the idempotency key was used for different content, or the store cannot
+    /// be read.
     pub fn earlier(&self, submission: &Submission) -> Result<Option<Receipt>, Refusal> {
         let Some(key) = &submission.idempotency_key else {
             return Ok(None);
@@ -134,7 +137,7 @@ impl Reception {
             Ok(Err(LogError::Failed(reason))) => {
                 tracing::error!(submission = %ticket.submission, reason, "failed to store a submission");
                 self.gate.report(Outcome::Failed);
-                let message = "The store failed; whether the submission was taken is unknown.";
+                let message = "The store failed; the submission may or may not have been stored.";
                 Err(Refusal::unavailable(
                     "store_failed",
                     message,
@@ -142,9 +145,9 @@ impl Reception {
                 ))
             }
             Err(_) => {
-                tracing::error!(submission = %ticket.submission, "the store did not answer in time");
+                tracing::error!(submission = %ticket.submission, "timed out while storing a submission");
                 self.gate.report(Outcome::Failed);
-                let message = "The store did not answer in time; whether the submission was taken is unknown.";
+                let message = "The store timed out; the submission may or may not have been stored.";
                 Err(Refusal::unavailable(
                     "store_timeout",
                     message,
@@ -157,7 +160,7 @@ impl Reception {
     fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, Refusal> {
         self.store.known(tenant, key).map_err(|error: StoreError| {
             tracing::error!(%error, "failed to read an idempotency key");
-            let message = "The store cannot be read for the moment.";
+            let message = "The store cannot be read; retry later.";
             Refusal::unavailable("store_unavailable", message, Duration::from_secs(1))
         })
     }

@@ -1,32 +1,32 @@
-//! Why a submission was not taken, for people and for programs.
+//! The reason why a submission was refused, as a code and a message.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
 
-/// What kind of answer a refusal is; the edges map it to their own codes.
+/// The category of a refusal. Each interface maps it to its own status codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalKind {
-    /// This client sends too much.
+    /// This client has exceeded a rate limit or quota.
     TooManyRequests,
-    /// The system cannot take it now, whoever sends it.
+    /// The system cannot accept the submission now, regardless of the client.
     Unavailable,
     /// The request contradicts an earlier one.
     Conflict,
 }
 
-/// A refusal.
+/// A refused request, with the reason and a retry delay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// Stable, for programs.
+    /// A stable, machine-readable error code.
     pub code: &'static str,
-    /// What kind of answer it is.
+    /// The category.
     pub kind: RefusalKind,
-    /// One sentence for people.
+    /// A human-readable sentence.
     pub message: String,
-    /// When the same request would pass, as far as is known; `None` when waiting does not help.
+    /// The estimated time until the same request would pass, or `None` if waiting does not help.
     pub retry_after: Option<Duration>,
 }
 
@@ -38,16 +38,16 @@ impl fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
-/// When to ask again while the broker is away, which usually comes back within seconds.
+/// The retry delay while the broker is unavailable. It usually recovers within seconds.
 const HELD_RETRY: Duration = Duration::from_secs(2);
 
 impl Refusal {
-    /// While the broker takes nothing.
+    /// Creates the refusal for an unavailable broker.
     #[must_use]
     pub fn without_broker(reason: &str) -> Self {
         Self::unavailable(
             "broker_unavailable",
-            format!("Submissions are not taken for the moment: {reason}."),
+            format!("Submissions cannot be accepted at the moment: {reason}."),
             HELD_RETRY,
         )
     }

@@ -1,20 +1,22 @@
-//! Load shedding with hysteresis: low first, then normal, never high; the longest tenant first. Pure.
+//! Load shedding with hysteresis. It refuses low priority first, then normal, and never high. Pure.
 //!
-//! Above `high_water` waiting it begins, below `low_water` it ends. While it lasts, a submission is refused when its tenant has
-//! at least the mean of all tenants waiting, so a flood sheds itself and not its victims. Normal is touched only when shedding low
-//! does not suffice: when low is less than a tenth of what waits, or half as many again wait as the mark. At twice the mark nobody's
-//! low or normal passes.
+//! Shedding starts above `high_water` waiting submissions and ends below `low_water`. While it is
+//! active, a submission is refused if its tenant has at least the mean number waiting, so a flood
+//! affects only the tenant that causes it. Normal priority is shed only if shedding low priority is
+//! not enough: when less than a tenth of the queue has low priority, or the queue exceeds 1.5 times
+//! `high_water`. At twice `high_water`, low and normal priority are refused for all tenants.
 
 use judging::submissions::Priority;
 use serde::{Deserialize, Serialize};
 
-/// The marks.
+/// The thresholds for load shedding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct SheddingConfig {
-    /// With more waiting submissions than this, those of low and then of normal priority are refused.
+    /// Load shedding starts when more submissions than this are waiting. It refuses low priority
+    /// first, then normal priority.
     pub high_water: usize,
-    /// With fewer than this, all are taken again.
+    /// Load shedding ends when fewer submissions than this are waiting.
     pub low_water: usize,
 }
 
@@ -27,34 +29,35 @@ impl Default for SheddingConfig {
     }
 }
 
-/// What waits, as a submission arrives.
+/// The numbers of waiting submissions when a new one arrives.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Waiting {
-    /// Of all tenants.
+    /// Submissions of all tenants.
     pub total: usize,
-    /// Of them with low priority.
+    /// Submissions with low priority.
     pub low: usize,
-    /// Of the arriving one's tenant.
+    /// Submissions of the new submission's tenant.
     pub of_tenant: usize,
-    /// Tenants that have something waiting.
+    /// The number of tenants with waiting submissions.
     pub tenants: usize,
 }
 
 impl Waiting {
-    /// Whether the arriving one's tenant has at least the mean of all.
+    /// Whether the new submission's tenant has at least the mean number waiting.
     pub(super) fn is_longest(self) -> bool {
         self.of_tenant.saturating_mul(self.tenants.max(1)) >= self.total
     }
 }
 
-/// Whether it sheds.
+/// The state of load shedding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Shedding {
     active: bool,
 }
 
 impl Shedding {
-    /// Follows the number of waiting submissions. Says whether it sheds.
+    /// Updates the state from the number of waiting submissions. Returns whether shedding is
+    /// active.
     pub fn follow(&mut self, config: &SheddingConfig, total: usize) -> bool {
         if total > config.high_water {
             self.active = true;
@@ -64,7 +67,7 @@ impl Shedding {
         self.active
     }
 
-    /// Whether it sheds.
+    /// Whether shedding is active.
     #[must_use]
     pub fn is_active(self) -> bool {
         self.active

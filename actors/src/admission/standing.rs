@@ -1,4 +1,4 @@
-//! What a client is told of a limit, whichever kind it is.
+//! The status of a rate limit or quota, as reported to the client.
 
 use std::time::Duration;
 
@@ -7,12 +7,12 @@ use std::time::Duration;
 pub struct Standing {
     /// `rate`, `minute`, `day` or `address`.
     pub name: &'static str,
-    /// How many it allows in a window.
+    /// The number of requests allowed per window.
     pub limit: u32,
-    /// That window; of a bucket the time in which it fills.
+    /// The length of the window. For a token bucket, this is the time to refill completely.
     pub window: Duration,
-    /// How many would pass now.
+    /// The number of requests that would pass now.
     pub left: u32,
-    /// Until that is one more; zero when nothing is used.
+    /// The time until `left` increases by one; zero if nothing is used.
     pub more_in: Duration,
 }

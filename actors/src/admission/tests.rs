@@ -1,4 +1,4 @@
-//! The gate and the submit path over a real store, with a clock that moves when told to.
+//! Tests of the gate and the submit path with a real store and a manual clock.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -372,7 +372,8 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
             .expect_err("the store fails");
         assert_eq!(refusal.code, "store_failed");
         if n == 2 {
-            // Beyond three panics in five seconds the store thread gives up: the other failures are reported by hand.
+            // The store thread gives up after more than three panics in five seconds, so the other
+            // failures are reported directly.
             break;
         }
     }
@@ -419,7 +420,7 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
         .await
         .expect("it appends");
     while house.reception.gate().status().outstanding != 1 {
-        // Until it is back, the message waits in its mailbox.
+        // The message waits in the mailbox until the actor has restarted.
         addr.send(crate::supervision::Ping)
             .await
             .expect("it comes back");

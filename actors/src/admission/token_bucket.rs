@@ -1,4 +1,5 @@
-//! A token bucket as one moment: when it would be full again (the generic cell rate algorithm). Pure.
+//! A token bucket, stored as the time at which it will be full again (the generic cell rate
+//! algorithm). Pure.
 
 use std::time::Duration;
 
@@ -6,13 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use super::standing::Standing;
 
-/// Size and refill of a bucket.
+/// The size and refill rate of a token bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct BucketLimits {
-    /// So many at once.
+    /// The number of requests allowed in a burst.
     pub burst: u32,
-    /// So many a second after that.
+    /// The sustained rate, in requests per second.
     pub refill_per_second: f64,
 }
 
@@ -26,7 +27,7 @@ impl Default for BucketLimits {
 }
 
 impl BucketLimits {
-    /// The time one token takes; a rate that makes no sense takes an hour.
+    /// The time to refill one token, or one hour if the rate is invalid.
     fn interval(&self) -> Duration {
         let seconds = 1.0 / self.refill_per_second;
         if seconds.is_finite() && seconds > 0.0 {
@@ -44,7 +45,7 @@ pub struct TokenBucket {
 }
 
 impl TokenBucket {
-    /// How long until a token is there; `None` when one is. Changes nothing.
+    /// Returns the time until a token is available, or `None` if one is available now.
     #[must_use]
     pub fn wait(&self, limits: &BucketLimits, now: Duration) -> Option<Duration> {
         let tolerated = limits
@@ -56,12 +57,12 @@ impl TokenBucket {
             .filter(|wait| !wait.is_zero())
     }
 
-    /// Takes a token, which [`TokenBucket::wait`] said is there.
+    /// Takes a token. [`TokenBucket::wait`] must have returned `None`.
     pub fn take(&mut self, limits: &BucketLimits, now: Duration) {
         self.full_at = self.full_at.max(now) + limits.interval();
     }
 
-    /// How much is left.
+    /// Returns how much of the limit remains.
     #[must_use]
     pub fn standing(&self, name: &'static str, limits: &BucketLimits, now: Duration) -> Standing {
         let (interval, missing) = (limits.interval(), self.full_at.saturating_sub(now));
@@ -76,12 +77,12 @@ impl TokenBucket {
         }
     }
 
-    /// Gives a token back.
+    /// Refunds a token.
     pub fn give_back(&mut self, limits: &BucketLimits) {
         self.full_at = self.full_at.saturating_sub(limits.interval());
     }
 
-    /// Whether it is full, so that forgetting it changes nothing.
+    /// Whether the bucket is full, so that it can be evicted without effect.
     #[must_use]
     pub fn is_full(&self, now: Duration) -> bool {
         self.full_at <= now
@@ -111,7 +112,8 @@ mod tests {
     }
 
     proptest! {
-        /// Against the bucket of the textbook: same answers, honest waits, never more than burst + rate x time.
+        /// Compares with a textbook token bucket: the same decisions, exact waits, and never more
+        /// than burst + rate x time.
         #[test]
         fn agrees_with_a_counting_bucket(burst in 1u32..20, rate in 1u32..8, gaps in prop::collection::vec(0u64..2000, 1..200)) {
             // Intervals in whole milliseconds, so that the model is exact.

@@ -1,54 +1,55 @@
-//! How many slots a pool should keep ready: pure, time is an argument.
+//! Computes how many slots a pool should keep ready. Pure: time is an argument.
 //!
-//! `slots = ceil(λ·S/ρ + ready·S/T_drain)`: what the arrivals of λ jobs per second need, each holding a slot for S, at a
-//! utilisation of ρ, and what drains those that wait within T_drain. When waits stay above the objective although that is
-//! satisfied, a quarter more. Up at once, down one step at a time after a long look.
+//! `slots = ceil(λ·S/ρ + ready·S/T_drain)`. The first term serves λ arrivals per second that each
+//! hold a slot for S, at utilisation ρ. The second drains the queue within T_drain. If waits still
+//! stay above the objective, a quarter is added. The number rises immediately, but falls by one
+//! slot at a time after a long period of low demand.
 //!
-//! **Invariants**: the answer lies between `min` and `max`, is never below what is running, and never falls twice within a
-//! `LOOK`.
+//! **Invariants**: the result is between `min` and `max`, is never below the number of running
+//! jobs, and never falls twice within `LOOK`.
 
 use std::time::Duration;
 
-/// Utilisation that is aimed at.
+/// The target utilisation.
 const UTILISATION: f64 = 0.75;
-/// Within this those that wait should be served.
+/// The time within which the queue should drain.
 const DRAIN: Duration = Duration::from_secs(30);
-/// Samples in a row whose waits are too long before slots are added for that.
+/// The number of consecutive samples with excessive waits after which slots are added.
 const TOO_LONG: u32 = 2;
-/// How long little must be needed before a slot is given up.
+/// How long demand must stay low before a slot is removed.
 const LOOK: Duration = Duration::from_secs(300);
-/// What is little: less than this part of what there is.
+/// Demand is low if it is below this fraction of the current slots.
 const LITTLE: f64 = 0.6;
 
-/// What is known about a pool at one moment.
+/// One measurement of a pool.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sample {
     /// Jobs that arrived since the last sample.
     pub arrived: u64,
     /// Time since the last sample.
     pub interval: Duration,
-    /// Mean time a job holds a slot; `None` before one has.
+    /// The mean time that a job holds a slot, or `None` before the first job has ended.
     pub service: Option<Duration>,
-    /// Jobs that wait.
+    /// The number of queued jobs.
     pub ready: usize,
-    /// Slots at work.
+    /// The number of busy slots.
     pub running: usize,
-    /// Of 100 jobs 95 waited no longer.
+    /// The 95th percentile of queue wait.
     pub p95_wait: Duration,
 }
 
-/// Between what the answer may move.
+/// The bounds for the number of ready slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bounds {
-    /// Slots kept ready however little there is to do.
+    /// The minimum number of ready slots.
     pub min: usize,
-    /// Slots there are.
+    /// The total number of slots.
     pub max: usize,
-    /// Slots kept ready beyond those at work.
+    /// The number of slots kept ready in addition to the busy ones.
     pub spare: usize,
 }
 
-/// The memory of the reckoning for one pool.
+/// The autoscaling state of one pool.
 #[derive(Clone, Debug)]
 pub struct Need {
     bounds: Bounds,
@@ -57,21 +58,21 @@ pub struct Need {
     /// Arrivals per second, smoothed.
     rate: f64,
     too_long: u32,
-    /// Since when little was needed.
+    /// The time since which demand has been low.
     little_since: Option<Duration>,
 }
 
-/// What came out.
+/// The result of the calculation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Advice {
-    /// Slots that the formula asks for, whatever the bounds.
+    /// The number of slots according to the formula, ignoring the bounds.
     pub needed: usize,
-    /// Slots to be kept ready.
+    /// The number of slots to keep ready.
     pub live: usize,
 }
 
 impl Need {
-    /// Begins with `min` slots; waits above `slo` are too long.
+    /// Starts with `min` slots. Waits above `slo` count as excessive.
     #[must_use]
     pub fn new(bounds: Bounds, slo: Duration) -> Self {
         let max = bounds.max.max(1);
@@ -90,7 +91,7 @@ impl Need {
         }
     }
 
-    /// Reckons with one more sample; `now` is monotonic.
+    /// Updates the estimate with a new sample. `now` is monotonic time.
     pub fn advise(&mut self, now: Duration, sample: Sample) -> Advice {
         let formula = self.formula(sample);
         let wanted = self
@@ -112,7 +113,7 @@ impl Need {
     fn formula(&mut self, sample: Sample) -> usize {
         let seconds = sample.interval.as_secs_f64();
         if seconds > 0.0 {
-            // Half of the new, half of the old: one burst neither counts for ever nor is forgotten at once.
+            // A moving average with equal weights, so that a burst fades gradually.
             self.rate = f64::midpoint(self.rate, sample.arrived as f64 / seconds);
         }
         let service = sample.service.unwrap_or_default().as_secs_f64();
@@ -127,7 +128,7 @@ impl Need {
         slots
     }
 
-    /// A quarter more when waits stay too long.
+    /// Adds a quarter to the current slots if waits stay excessive.
     fn with_waits(&mut self, sample: Sample, formula: usize) -> usize {
         if sample.p95_wait <= self.slo {
             self.too_long = 0;
@@ -141,7 +142,7 @@ impl Need {
         formula.max(self.current + self.current.div_ceil(4))
     }
 
-    /// Gives up one slot when little was needed for long.
+    /// Removes one slot if demand has been low for long enough.
     fn perhaps_fall(&mut self, now: Duration, wanted: usize, running: usize) {
         if wanted as f64 >= LITTLE * self.current as f64 {
             self.little_since = None;
@@ -184,7 +185,7 @@ mod tests {
 
     #[test]
     fn the_formula() {
-        // 6 jobs per second of 1 s at 75 %, and 60 that wait drained within 30 s.
+        // 6 jobs per second of 1 s each at 75% utilisation, and 60 queued jobs drained within 30 s.
         let mut need = need(1, 100);
         let busy = Sample {
             arrived: 60,
@@ -253,7 +254,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever happens: within the bounds, never below what runs, and never two steps down within a look.
+        /// The result stays within the bounds, is never below the running jobs, and never falls
+        /// twice within `LOOK`.
         #[test]
         fn holds_its_promises(
             min in 0usize..6, max in 1usize..12, spare in 0usize..3,

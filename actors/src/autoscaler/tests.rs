@@ -1,4 +1,4 @@
-//! The actor with a pool before it: slots come with the work.
+//! Tests of the autoscaler actor with a pool.
 
 use super::*;
 use crate::testing::{Package, World};
@@ -25,7 +25,7 @@ async fn slots_come_with_the_work_and_the_work_is_done() {
     let ids: Vec<_> = (0..4)
         .map(|_| world.submit("echo", "sum\n1? gate go"))
         .collect();
-    // One at work and one spare, two at work and one spare, and so on.
+    // One busy slot and one spare, then two busy slots and one spare, and so on.
     while world.pool.report().busy < 4 {
         tokio::task::yield_now().await;
     }

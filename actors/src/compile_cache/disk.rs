@@ -1,9 +1,10 @@
-//! Compiled programs on disk, addressed by what they were made from: one directory per entry, below 256 shards. Files belong
-//! to the daemon's user and are read-only, so that a program may be executed from here by descriptor and never changed by one.
+//! Stores compiled programs on disk, keyed by a hash of their inputs. Each entry is a directory in
+//! one of 256 shards. Files are read-only and belong to the daemon's user, so a program can be
+//! executed by file descriptor but cannot be modified through one.
 //!
-//! **Invariant**: an entry appears by one `rename`, complete; an entry whose content does not match its manifest is removed
-//! and reported as absent. The sum of all sizes stays below the bound after every insert, and gives way where the disk's last room is
-//! for verdicts.
+//! **Invariants**: an entry appears complete, by a single `rename`. An entry that does not match
+//! its manifest is removed and reported as absent. After every insert the total size is within the
+//! bound, and entries are evicted if the disk space reserved for verdicts is at risk.
 
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -19,9 +20,10 @@ use crate::room::{self, Room};
 
 /// Entries kept open: enough for every problem of a contest and its validators.
 const OPEN_ENTRIES: usize = 128;
-/// Bytes of open entries that are held in memory (class files, scripts); executables are only descriptors.
+/// The maximum size of open entries held in memory (class files, scripts). Executables only use a
+/// file descriptor.
 const OPEN_BYTES: u64 = 32 << 20;
-/// How often the time of the last use is written down.
+/// How often the time of last use is written to disk.
 const TOUCH_EVERY: Duration = Duration::from_secs(600);
 
 /// The cache on disk. [`DiskCache::get_open`] costs a `stat`; everything else may block for long.
@@ -47,11 +49,13 @@ struct Entry {
     open: Option<(Artifact, Stamp)>,
 }
 
-/// What changes when somebody writes to or replaces an executable; `None` for entries that are held in memory.
+/// File metadata that changes when an executable is modified or replaced; `None` for entries held
+/// in memory.
 type Stamp = Option<(u64, i64, i64, u64)>;
 
 impl DiskCache {
-    /// Opens or makes the cache in `root` and forgets what exceeds `bound_bytes`, least recently used first.
+    /// Opens or creates the cache in `root`. Evicts the least recently used entries until it fits
+    /// in `bound_bytes`.
     pub(crate) fn open(root: &Path, bound_bytes: u64) -> io::Result<Self> {
         fs::create_dir_all(root)?;
         let cache = Self {
@@ -63,7 +67,7 @@ impl DiskCache {
         Ok(cache)
     }
 
-    /// The entry if it is open already and was not tampered with since.
+    /// Returns the entry if it is already open and has not been modified since.
     pub(crate) fn get_open(&self, key: &str) -> Option<Artifact> {
         let mut index = self.index.lock();
         index.clock += 1;
@@ -78,7 +82,7 @@ impl DiskCache {
         Some(artifact.clone())
     }
 
-    /// The entry, opened and held against its hashes; a damaged one is removed. Blocks.
+    /// Opens the entry and verifies its hashes. A damaged entry is removed. Blocks.
     pub(crate) fn get(&self, key: &str) -> Option<Artifact> {
         if let Some(artifact) = self.get_open(key) {
             return Some(artifact);
@@ -99,7 +103,7 @@ impl DiskCache {
         }
     }
 
-    /// Stores a program and gives it back opened. Blocks.
+    /// Stores a program and returns it opened. Blocks.
     pub(crate) fn insert(&self, key: &str, compiled: &Compiled) -> Result<Artifact, ArtifactError> {
         self.remove(key);
         let place = self.entry_dir(key);
@@ -127,19 +131,19 @@ impl DiskCache {
         Ok(opened.0)
     }
 
-    /// Forgets every entry: the disk is full.
+    /// Removes every entry, to free a full disk.
     pub(crate) fn clear(&self) {
         let keys: Vec<String> = self.index.lock().entries.keys().cloned().collect();
         keys.iter().for_each(|key| self.remove(key));
     }
 
-    /// Entries and their bytes.
+    /// Returns the number of entries and their total size in bytes.
     pub(crate) fn size(&self) -> (usize, u64) {
         let index = self.index.lock();
         (index.entries.len(), index.total_bytes)
     }
 
-    /// Takes note that an entry was used and is open.
+    /// Marks an entry as used and open.
     fn opened(&self, key: &str, opened: (Artifact, Stamp)) {
         let mut index = self.index.lock();
         index.clock += 1;
@@ -167,7 +171,8 @@ impl DiskCache {
         let _ = fs::remove_dir_all(self.entry_dir(key));
     }
 
-    /// Removes the least recently used until the bound holds and verdicts have their reserve of the disk, but never `keep`.
+    /// Evicts the least recently used entries, except `keep`, until the cache fits its bound and
+    /// the disk has its reserve for verdicts.
     fn evict(&self, index: &mut Index, keep: &str) {
         let is_disk_short = || room::at(&self.root, room::RESERVE) < Room::Plenty;
         while index.total_bytes > self.bound_bytes || is_disk_short() {
@@ -190,7 +195,7 @@ impl DiskCache {
 
 fn open_verified(dir: &Path) -> Result<(Artifact, Stamp), ArtifactError> {
     let artifact = Artifact::open(dir)?;
-    // Taken first: a change while the content is read shows later.
+    // Take the stamp first, so that a change during verification is detected later.
     let stamp = stamp_of(&artifact).map_err(|source| ArtifactError::Io {
         step: "stat",
         path: dir.to_owned(),
@@ -244,7 +249,7 @@ fn close_oldest(index: &mut Index) {
     }
 }
 
-/// Lists the entries below `root` in the order of their last use; what a crash left half made is removed.
+/// Indexes the entries in `root` by last use, and removes incomplete ones that a crash left.
 fn scan(root: &Path) -> io::Result<Index> {
     let mut found = Vec::new();
     for shard in fs::read_dir(root)?.flatten() {
@@ -362,7 +367,7 @@ mod tests {
         assert!(cache.get(&key("a")).is_some());
         assert!(cache.get(&key("c")).is_some());
         assert!(cache.size().1 <= 2_500);
-        // A smaller bound holds at once after a restart.
+        // A smaller bound applies immediately after a restart.
         assert_eq!(DiskCache::open(dir.path(), 100).unwrap().size(), (0, 0));
     }
 

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use super::{EventLog, LogError};
 use crate::store::Shared;
 
-/// The log of one machine: a tree of the store, appended by the store thread.
+/// The event log of a single server: a tree in the store that the store thread appends to.
 #[derive(Clone)]
 pub struct EmbeddedEventLog {
     shared: Arc<Shared>,
@@ -48,5 +48,5 @@ impl EventLog for EmbeddedEventLog {
 }
 
 fn restarted() -> LogError {
-    LogError::Failed("the store thread failed before it answered".to_owned())
+    LogError::Failed("the store thread failed before it responded".to_owned())
 }

@@ -1,4 +1,4 @@
-//! Following the log: what it has after a number, then what it gets.
+//! Follows the event log: reads the events after a sequence number, then new ones as they arrive.
 
 use std::sync::Arc;
 
@@ -8,19 +8,19 @@ use tokio::sync::watch;
 
 use super::EventLog;
 
-/// Events next to each other in the log.
+/// A batch of consecutive events.
 #[derive(Clone, Debug)]
 pub struct Piece {
-    /// At least one.
+    /// The events; never empty.
     pub events: Vec<Arc<Sequenced>>,
-    /// How far the log has been read with them.
+    /// The sequence number up to which the log has been read.
     pub through: u64,
 }
 
-/// Everything after `since`, in pieces of at most `limit` events, as long as there is a log.
+/// Streams all events after `since` in batches of at most `limit`, until the log is closed.
 ///
-/// An actor that adds it to its context answers its mailbox between two pieces, however fast the log grows. A log that cannot be read is
-/// tried again when it grows.
+/// The stream yields between batches, so an actor still handles its mailbox however fast the log
+/// grows. A failed read is retried when the log grows.
 pub fn follow(
     log: Arc<dyn EventLog>,
     since: u64,
@@ -46,7 +46,7 @@ pub fn follow(
 struct Reader {
     log: Arc<dyn EventLog>,
     watch: watch::Receiver<u64>,
-    /// The last number it has seen.
+    /// The last sequence number read.
     seq: u64,
     limit: usize,
 }
@@ -64,7 +64,7 @@ impl Reader {
                 return None;
             }
         };
-        // Nothing there: what it has not seen was deleted meanwhile.
+        // An empty result means that the unread events have been deleted.
         self.seq = events.last().map_or(newest, |last| last.seq);
         let through = self.seq;
         (!events.is_empty()).then_some(Piece { events, through })
@@ -84,7 +84,7 @@ mod tests {
     use crate::event_log::LogError;
     use crate::store::samples::accepted;
 
-    /// A log that has always grown since it was read.
+    /// A log that always has more events.
     struct Endless(watch::Sender<u64>);
 
     impl EventLog for Endless {
@@ -111,7 +111,8 @@ mod tests {
         }
     }
 
-    /// Once an actor that followed such a log answered nobody, and the server took itself for dead.
+    /// An actor that follows such a log must still respond to pings, or the server considers itself
+    /// hung.
     #[tokio::test]
     async fn others_have_their_turn_however_fast_a_log_grows() {
         let log: Arc<dyn EventLog> = Arc::new(Endless(watch::Sender::new(0)));

@@ -1,11 +1,14 @@
-//! The pending submissions of the store as a queue: 6:3:1 by priority, and within one tenants take turns.
+//! A job queue over the store's pending submissions. Priorities are served 6:3:1, and tenants take
+//! turns within a priority.
 //!
-//! It holds ids only and reads the submission when it is taken. It follows the log by its sequence number whenever it is asked, so
-//! nothing has to be told twice and nothing is lost when somebody else panics.
+//! The queue holds only ids and reads a submission when it is taken. It catches up with the event
+//! log on every query, so it needs no separate notifications and loses nothing if another actor
+//! panics.
 //!
-//! **Invariants**: a judgement is at most once in the queue or with a taker; what was pending when it was opened comes back
-//! with its started attempts counted, and ends as a judge error when they are used up. Submissions that were being judged when the
-//! program died go behind those that were not: the one that kills us must not take its neighbours' attempts.
+//! **Invariants**: a judgement is queued or taken at most once. Judgements that were pending at
+//! startup are requeued with their started attempts counted, and end as a judge error when the
+//! attempts are used up. Submissions that were being judged during a crash are queued last, so that
+//! one that crashes the server does not use up the attempts of the others.
 
 use std::sync::Arc;
 
@@ -25,10 +28,10 @@ use crate::store::{PendingJudgement, Store, StoreError};
 
 /// Attempts before a submission ends as a judge error.
 pub const MAX_ATTEMPTS: u32 = 3;
-/// Events read at once while following the log.
+/// Events read per batch while following the log.
 const CHUNK: usize = 1024;
 
-/// The jobs of one machine.
+/// The job queue of a single server.
 pub struct EmbeddedJobSource {
     store: Store,
     log: EmbeddedEventLog,
@@ -38,10 +41,11 @@ pub struct EmbeddedJobSource {
 }
 
 impl EmbeddedJobSource {
-    /// Opens the queue over what is pending. Submissions whose attempts are used up get their judge error now.
+    /// Builds the queue from the pending submissions. Those whose attempts are used up get a judge
+    /// error now.
     ///
     /// # Errors
-    /// [`StoreError`] when the pending submissions cannot be read.
+    /// [`StoreError`] if the pending submissions cannot be read.
     pub fn open(store: &Store, weights: Weights, classify: Classify) -> Result<Self, StoreError> {
         let log = store.log();
         let wake = Arc::new(Notify::new());
@@ -56,7 +60,7 @@ impl EmbeddedJobSource {
         let (fresh, suspect): (Vec<_>, Vec<_>) =
             owed.into_iter().partition(|one| one.attempts == 0);
         for one in fresh.iter().chain(&suspect) {
-            // One that cannot be read is told when its turn comes.
+            // An unreadable submission is reported when it is taken.
             let submission = store.submission(one.judgement.submission).ok().flatten();
             let pool = submission.map_or(PoolKind::Container, |submission| classify(&submission));
             let join = match one.attempts {
@@ -68,12 +72,12 @@ impl EmbeddedJobSource {
         if !spent.is_empty() {
             tracing::error!(
                 count = spent.len(),
-                "submissions ended the program too often: judge error"
+                "the server stopped too often while judging these submissions; they get a judge error"
             );
             let now = store.clock().now();
             let judge_error = |one: &PendingJudgement| {
                 let reason = format!(
-                    "{} attempts were started and none ended: it may be what ends the program",
+                    "{} attempts were started and none ended: this submission may be crashing the server",
                     one.attempts
                 );
                 Event::Judged(Box::new(VerdictReport::unjudged(
@@ -83,7 +87,7 @@ impl EmbeddedJobSource {
                 )))
             };
             let reports = spent.iter().map(judge_error).collect();
-            // Enqueued by the call; it is durable before anything that is appended after it.
+            // The call itself enqueues the events, so they are durable before any later append.
             drop(log.append(reports));
         }
         Ok(Self {
@@ -95,7 +99,8 @@ impl EmbeddedJobSource {
         })
     }
 
-    /// Reads what the log has now; what it gets meanwhile is for the next time, else this might never end.
+    /// Reads the log up to its current end. Later events are left for the next call, so that this
+    /// one terminates.
     fn follow(&self, queue: &mut Queue) {
         let newest = self.log.last_seq();
         while queue.cursor < newest {
@@ -155,16 +160,17 @@ impl JobSource for EmbeddedJobSource {
                 }
                 Err(error) if error.is_of_a_record() => {
                     tracing::error!(%judgement, %error, "a pending submission is damaged: judge error");
-                    let reason = format!("what was handed in is damaged on this disk: {error}");
+                    let reason = format!("the stored submission is damaged: {error}");
                     let report =
                         VerdictReport::unjudged(judgement, reason, self.store.clock().now());
                     let appended = self.log.append(vec![Event::Judged(Box::new(report))]);
                     if let Some(Err(error)) = appended.now_or_never() {
-                        tracing::warn!(%error, %judgement, "its verdict has to wait");
+                        tracing::warn!(%error, %judgement, "failed to append the judge error; requeuing the submission");
                         self.queue.lock().push_front(judgement, attempt);
                         return None;
                     }
-                    // Forgotten with its verdict; should that not become durable, it comes back after a restart.
+                    // The verdict removes the job from the queue. If the verdict does not become
+                    // durable, the job returns after a restart.
                 }
                 Err(error) => {
                     tracing::error!(%judgement, %error, "failed to read a pending submission");
@@ -223,7 +229,7 @@ mod tests {
 
     const ALL: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 
-    /// Submissions of `vm` go to machines, all others to containers.
+    /// Sends submissions of the user `vm` to the microVM pool and all others to the container pool.
     fn classify() -> Classify {
         Arc::new(|submission| match submission.user.0.as_str() {
             "vm" => PoolKind::Microvm,
@@ -290,7 +296,7 @@ mod tests {
             .append(events.collect())
             .await
             .expect("it appends");
-        // As it was followed, and as it is read again after a restart.
+        // Check both a queue that followed the log and one that is rebuilt as after a restart.
         for source in [early, source(&store)] {
             let order: Vec<_> = taken(&source).into_iter().map(|(id, _)| id).collect();
             assert_eq!(order, [1, 7, 2, 8, 3, 4, 5, 6].map(first));
@@ -315,7 +321,7 @@ mod tests {
         let take = |source: &EmbeddedJobSource, pools: &[PoolKind]| {
             source.take(pools).map(|job| job.judgement)
         };
-        // As it was followed, and as it is read again after a restart.
+        // Check both a queue that followed the log and one that is rebuilt as after a restart.
         for source in [early, source(&store)] {
             assert_eq!((source.waiting(&vm), source.waiting(&container)), (2, 2));
             assert_eq!(take(&source, &[PoolKind::Trusted]), None);
@@ -394,7 +400,7 @@ mod tests {
         store.excuse();
         store.close();
         for _ in 0..2 {
-            // A start that fails later on takes the excuse from nobody.
+            // Excused attempts stay excused, even if a startup fails later on.
             let store = open(dir.path());
             assert_eq!(taken(&source(&store)), [(first(2), 1), (first(1), 2)]);
             store.close();
@@ -448,7 +454,7 @@ mod tests {
             .await
             .expect("it appends");
         store.close();
-        // Twice more the program dies while 1 is being judged.
+        // The server crashes twice more while submission 1 is being judged.
         for attempt in 2..=3 {
             let store = open(dir.path());
             let source = source(&store);

@@ -1,4 +1,5 @@
-//! Within the turns of one tenant, runs that somebody waits for go first. The turns stay what they are, so no other tenant notices. Pure.
+//! Lets synchronous runs overtake other jobs of the same tenant. The tenant's turns do not change,
+//! so other tenants are unaffected. Pure.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -7,9 +8,9 @@ use judging::ids::TenantId;
 /// A turn, and the job that came with it.
 #[derive(Debug)]
 pub(super) struct Ticket<T> {
-    /// `None` for a turn that nobody else may use.
+    /// `None` if no other job may use this turn.
     tenant: Option<TenantId>,
-    /// `None` if it has gone ahead.
+    /// `None` if the job has moved ahead.
     job: Option<T>,
 }
 
@@ -22,7 +23,8 @@ impl<T> Ticket<T> {
     }
 }
 
-/// By tenant: those that go ahead, and those whose turns they have used. Together they are as many as its tickets without a job.
+/// For each tenant, the jobs that move ahead and the jobs they have overtaken. Their total equals
+/// the number of the tenant's tickets without a job.
 pub(super) struct Overtaking<T>(HashMap<TenantId, (VecDeque<T>, VecDeque<T>)>);
 
 impl<T> Default for Overtaking<T> {
@@ -32,7 +34,7 @@ impl<T> Default for Overtaking<T> {
 }
 
 impl<T> Overtaking<T> {
-    /// The ticket of a job that gets the next turn of its tenant.
+    /// Creates the ticket for a job that takes its tenant's next turn.
     pub(super) fn ahead(&mut self, tenant: &TenantId, job: T) -> Ticket<T> {
         self.0.entry(tenant.clone()).or_default().0.push_back(job);
         Ticket {
@@ -41,7 +43,7 @@ impl<T> Overtaking<T> {
         }
     }
 
-    /// The job that gets the turn of a ticket.
+    /// Returns the job that runs in this ticket's turn.
     pub(super) fn serve(&mut self, ticket: Ticket<T>) -> Option<T> {
         let Some((tenant, (mut ahead, mut overtaken))) =
             ticket.tenant.and_then(|it| self.0.remove_entry(&it))

@@ -1,4 +1,5 @@
-//! Which judgements wait for which pool. Priorities are served 6:3:1, and within one priority tenants take turns. Pure.
+//! The queue of judgements for each pool. Priorities are served 6:3:1, and tenants take turns
+//! within a priority. Pure.
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
@@ -27,7 +28,7 @@ fn index(pool: PoolKind) -> usize {
     }
 }
 
-/// Judgements that come one after the other lie side by side, so that a long queue costs a newcomer no miss of the cache.
+/// Consecutive judgements get adjacent keys, so inserting into a long queue causes no cache miss.
 fn key(judgement: JudgementId) -> (u128, u32) {
     (judgement.submission.number(), judgement.generation)
 }
@@ -39,36 +40,35 @@ struct Waiting {
     attempt: u32,
 }
 
-/// Where a judgement joins those that wait.
+/// Where a judgement is inserted into the queue.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Join<'a> {
-    /// When it is the turn of its tenant.
+    /// In a new turn, after its tenant's other jobs.
     InTurn(&'a TenantId),
-    /// With the next turn of its tenant.
+    /// In its tenant's next turn, before that tenant's other jobs.
     Ahead(&'a TenantId),
-    /// Behind all of its class.
+    /// After all jobs of the same priority.
     Last,
 }
 
-/// The queue.
 pub(super) struct Queue {
-    /// How far the log was followed.
+    /// The sequence number up to which the event log has been read.
     pub(super) cursor: u64,
     choice: Choice,
-    /// By pool, then by class, then by turn. Turns are counted over all pools, so pools that are asked together are served as if they had
-    /// one queue.
+    /// Indexed by pool, then priority, then turn. Turns are numbered across all pools, so pools
+    /// that are queried together behave like one queue.
     waiting: [[BTreeMap<Turn, Ticket<Waiting>>; 3]; 3],
     /// By pool, then by class.
     overtaking: [[Overtaking<Waiting>; 3]; 3],
     depths: [QueueDepth; 3],
     /// By class.
     shares: [Shares; 3],
-    /// Everything that waits or was taken and is not settled, by [`key`].
+    /// All unsettled judgements, whether waiting or taken, by [`key`].
     known: BTreeMap<(u128, u32), Place>,
 }
 
 impl Queue {
-    /// An empty one, at this place of the log.
+    /// Creates an empty queue at this position in the event log.
     pub(super) fn new(weights: Weights, cursor: u64) -> Self {
         Self {
             cursor,
@@ -96,7 +96,7 @@ impl Queue {
         self.depths[index(pool)]
     }
 
-    /// Queues a judgement that nobody knows yet.
+    /// Queues a judgement unless it is already known.
     pub(super) fn push(
         &mut self,
         pool: PoolKind,
@@ -135,7 +135,7 @@ impl Queue {
         self.count(place, 1);
     }
 
-    /// Puts a taken judgement back, before all others of its class.
+    /// Requeues a taken judgement before all others of its priority.
     pub(super) fn push_front(&mut self, judgement: JudgementId, attempt: u32) {
         let Some(place) = self
             .known
@@ -152,7 +152,7 @@ impl Queue {
         self.count(place, 1);
     }
 
-    /// Takes the next one for these pools.
+    /// Takes the next judgement for these pools.
     pub(super) fn pop(&mut self, pools: &[PoolKind]) -> Option<(JudgementId, u32)> {
         let pools: Vec<usize> = pools.iter().map(|pool| index(*pool)).collect();
         let waits = |class: usize| {
@@ -171,7 +171,7 @@ impl Queue {
             let Some(next) = self.overtaking[pool][class].serve(ticket) else {
                 continue;
             };
-            // A judgement that was settled while it waited is still here, and is passed over.
+            // Skip a judgement that was settled while it waited.
             if let Some(place) = self
                 .known
                 .get_mut(&key(next.judgement))
@@ -186,7 +186,7 @@ impl Queue {
         }
     }
 
-    /// Forgets what has its verdict.
+    /// Removes a judgement that has a verdict.
     pub(super) fn forget(&mut self, judgement: JudgementId) {
         if let Some(place) = self.known.remove(&key(judgement))
             && place.waiting

@@ -1,8 +1,10 @@
-//! Whose turn it is within one class: tenants take turns, however many submissions each of them has waiting. Pure.
+//! Fair queueing within one priority: tenants take turns, regardless of how many submissions each
+//! has waiting. Pure.
 //!
-//! Start-time fair queueing with a cost of one per job: what a tenant hands in starts where the tenant's last one ends, or now if that is
-//! over. Who comes with one submission while another has a thousand waiting is next but one; with one tenant it is first come first
-//! served.
+//! This is start-time fair queueing with a cost of one per job. A new job starts in the round after
+//! its tenant's last job, or in the current round if that is later. A tenant with one submission is
+//! therefore served second even if another has a thousand waiting. With a single tenant, the order
+//! is first come, first served.
 //!
 //! Source: P. Goyal, H. M. Vin, H. Cheng, Start-time Fair Queuing (SIGCOMM 1996).
 
@@ -10,34 +12,33 @@ use std::collections::HashMap;
 
 use judging::ids::TenantId;
 
-/// Tenants remembered beyond those that wait, before the ones whose turn is over are forgotten.
+/// Tenants with no future turn are evicted when there are this many more tenants than waiting jobs.
 const SPARE: usize = 64;
 
-/// A place in the order of a class: the smallest is served first.
+/// A position in the queue of one priority. The smallest is served first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Turn {
-    /// In which round.
     round: u64,
-    /// Within it in order of arrival.
+    /// Orders the turns within a round.
     arrival: u64,
 }
 
-/// The rounds of one class.
+/// The fair-queueing state of one priority.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shares {
     /// The round that is being served.
     now: u64,
-    /// The newest round that was given to anybody.
+    /// The highest round assigned so far.
     last: u64,
     arrivals: u64,
-    /// The round after the newest one of each tenant.
+    /// For each tenant, the round after its last assigned one.
     next: HashMap<TenantId, u64>,
 }
 
 impl Shares {
-    /// The turn of a submission that arrives now; `waiting` others wait.
+    /// Assigns a turn to a new submission. `waiting` is the number of jobs already queued.
     pub(super) fn arrive(&mut self, tenant: &TenantId, waiting: usize) -> Turn {
-        // Round 0 is for those who come back.
+        // Round 0 is reserved for requeued jobs.
         let now = self.now.max(1);
         if self.next.len() > waiting + SPARE {
             self.next.retain(|_, next| *next > now);
@@ -51,12 +52,12 @@ impl Shares {
         self.turn(round)
     }
 
-    /// The turn behind everybody who waits.
+    /// Assigns a turn after all waiting jobs.
     pub(super) fn behind_all(&mut self) -> Turn {
         self.turn(self.last + 1)
     }
 
-    /// The turn before everybody who waits.
+    /// Assigns a turn before all waiting jobs.
     pub(super) fn before_all(&mut self) -> Turn {
         self.arrivals += 1;
         Turn {
@@ -65,7 +66,7 @@ impl Shares {
         }
     }
 
-    /// A turn has come.
+    /// Records that a turn was served.
     pub(super) fn served(&mut self, turn: Turn) {
         self.now = self.now.max(turn.round);
     }
@@ -89,7 +90,7 @@ mod tests {
         TenantId(name.to_string())
     }
 
-    /// Serves everything that arrived, in order.
+    /// Serves the next job and returns its tenant.
     fn serve(shares: &mut Shares, waiting: &mut Vec<(Turn, usize)>) -> Option<usize> {
         let (at, _) = waiting.iter().enumerate().min_by_key(|(_, one)| one.0)?;
         let (turn, whose) = waiting.remove(at);
@@ -138,7 +139,8 @@ mod tests {
     }
 
     proptest! {
-        /// As long as two tenants both wait, neither is served more than once oftener than the other, from wherever one looks.
+        /// While two tenants both have jobs waiting, they are served almost equally often, from any
+        /// starting point.
         #[test]
         fn those_who_wait_take_turns(arrivals in prop::collection::vec(0usize..3, 1..60), served in 0usize..40) {
             let mut shares = Shares::default();

@@ -1,9 +1,12 @@
-//! Which priority is served next: 6:3:1 among those that wait. Pure.
+//! Chooses which priority class is served next, in the ratio 6:3:1 among classes with waiting jobs.
+//! Pure.
 //!
-//! Smooth weighted choice: each waiting class earns its weight per pick, the richest is served and pays what all earned. A class
-//! that does not wait earns nothing and loses what it had, so an idle class saves up no claim; what it owes it keeps while others
-//! compete, so that coming and going is no way to be served more often. A class that is served alone gets back what it was owed:
-//! work that comes more rarely than its share never waits for a second turn.
+//! This is smooth weighted round-robin. On each pick, every waiting class gains its weight as
+//! credit. The class with the most credit is served and pays the sum of those gains. An idle class
+//! loses its positive credit, so it cannot save up turns. It keeps negative credit while other
+//! classes compete, so it gains nothing by leaving and returning. While one class is served alone,
+//! the negative credit of the others is paid off, so a class that uses less than its share never
+//! waits for a second turn.
 
 use judging::submissions::Priority;
 
@@ -31,7 +34,7 @@ impl Default for Weights {
     }
 }
 
-/// The memory of the choice.
+/// The state of the weighted round-robin.
 #[derive(Clone, Debug)]
 pub struct Choice {
     weights: [i64; 3],
@@ -39,7 +42,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Nobody was served yet.
+    /// Creates the initial state, in which no class has credit.
     #[must_use]
     pub fn new(weights: Weights) -> Self {
         // A weight of zero would starve its class.
@@ -94,7 +97,8 @@ mod tests {
         assert_eq!(choice.next([false; 3]), None);
     }
 
-    /// Seen once: debts were forgiven to whoever stopped waiting for a moment, and `low` waited for 16 picks of 15.
+    /// If a class lost its negative credit by being idle for a moment, `low` would wait for 16
+    /// picks in a round of 15.
     #[test]
     fn who_comes_and_goes_keeps_its_debts() {
         let mut choice = Choice::new(Weights {
@@ -114,8 +118,8 @@ mod tests {
         assert!(waited.is_some(), "low is served within a round");
     }
 
-    /// Seen once: with one slot on `low`, every seventh urgent submission waited for two of those, because urgent ones kept their debts
-    /// although `low` was served alone in between.
+    /// If `high` kept its negative credit while `low` is served alone on one slot, every seventh
+    /// urgent submission would wait for two low-priority jobs.
     #[test]
     fn what_is_urgent_and_rare_is_always_next() {
         let mut choice = Choice::new(Weights::default());
@@ -147,8 +151,9 @@ mod tests {
                 prop_assert!(pick != Priority::High || high, "only who waits is served");
                 prop_assert!(pick != Priority::Normal || normal, "only who waits is served");
                 without = if pick == Priority::Low { 0 } else { without + 1 };
-                // Low is passed over only while another has as much, which is its weight at most; from a round of debt it climbs there
-                // in less than two rounds. (With 6:3:1 the longest of all ways is 14 picks.)
+                // Low is skipped only while another class has at least as much credit, which is at
+                // most that class's weight. From one round of negative credit, low reaches that in
+                // less than two rounds. With 6:3:1 the worst case is 14 picks.
                 prop_assert!(without <= 2 * round, "low starved for {without} picks of {round}");
             }
         }

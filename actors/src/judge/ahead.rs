@@ -1,5 +1,5 @@
-//! Compiles what a package brings (validators, graders) on an idle slot while its first submission is compiled: else that one would
-//! wait for both, one after the other.
+//! Compiles a package's validators and graders on an idle slot while its first submission is
+//! compiling. Otherwise that submission would wait for both compilations in sequence.
 
 use judging::packages::ProblemPackage;
 
@@ -7,10 +7,11 @@ use super::environment::Environment;
 use super::jury;
 use crate::pool::SlotLease;
 
-/// Never ends by itself: whoever needs the programs waits for them at the compile cache.
+/// Never returns. A judgement that needs the programs waits for them in the compile cache.
 pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &SlotLease) -> ! {
     let made = &env.made_ahead.0;
-    // A slot that had to be given back for another pool's might not come back while others wait for what it was to compile.
+    // Compiling in another pool releases the slot. It might not be reacquired while other
+    // judgements wait for these programs.
     let compiles_here = env.pools.compiler_for(lease.pool().kind()).is_none();
     if compiles_here
         && jury::sources(package).next().is_some()
@@ -18,7 +19,8 @@ pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &Sl
         && let Some(idle) = lease.pool().try_lease_idle()
     {
         for source in jury::sources(package) {
-            // What fails here is reported where it is needed. Boxed: it is rare, and every judgement has room for it otherwise.
+            // Errors are reported later, when the program is needed. The future is boxed because
+            // this is rare and would enlarge every judgement's future.
             let _ = Box::pin(jury::program(env, package, "a program", source, &idle)).await;
         }
         made.lock().insert(package.hash);

@@ -1,16 +1,18 @@
-//! Submissions that are the answers themselves (2025-09 `submit-answer`): which file answers which testcase. Nothing is run.
+//! Matches the files of an output-only submission (2025-09 `submit-answer`) to testcases. No
+//! program is run.
 //!
-//! The format leaves open how the files are called. Taken are, with the extension `.ans`, `.out` or `.txt` or none: the name of
-//! the testcase (`secret-group1-03.ans`, with `-`, `_` or `.` in place of `/`), the same without `secret` or `sample`, and its
-//! last part (`03.out`) where no other testcase ends so. A lone file, whatever it is called, answers the only testcase, or the
-//! only secret one. What has no answer is wrong.
+//! The format does not specify the file names. A name may have the extension `.ans`, `.out`, `.txt`
+//! or none. Its stem can be the testcase's name (`secret-group1-03.ans`, with `-`, `_` or `.`
+//! instead of `/`), that name without `secret` or `sample`, or its last component (`03.out`) if
+//! that is unique. A single file with any name answers the only testcase, or the only secret one. A
+//! testcase without an answer is judged wrong.
 
 use judging::answers;
 use judging::packages::{MOST_HANDED_IN, ProblemPackage};
 use judging::submissions::SourceFile;
 use sandboxes::outcome::Captured;
 
-/// What such submissions are in.
+/// The language id of output-only submissions.
 pub const ANSWERS: &str = "text";
 
 /// Extensions an answer may have.
@@ -23,9 +25,9 @@ pub(super) struct Answers {
 }
 
 impl Answers {
-    /// Finds out which of `files` answers which testcase of `package`.
+    /// Matches `files` to the testcases of `package`.
     pub(super) fn new(package: &ProblemPackage, files: &[SourceFile]) -> Self {
-        // More answers than a submission may have files come packed.
+        // If there are more answers than a submission may have files, they arrive packed into one.
         let unpacked = match files {
             [file] if answers::is_packed(&file.content) => {
                 answers::unpack(package, &file.content, MOST_HANDED_IN).ok()
@@ -87,7 +89,7 @@ fn assigned(testcases: &[&str], files: &[&str]) -> Vec<Option<usize>> {
     answers
 }
 
-/// A file's name without its extension, as [`plain`] has it.
+/// Returns a file's name without its extension, normalised by [`plain`].
 fn stem(file: &str) -> String {
     let stem = EXTENSIONS
         .iter()
@@ -95,7 +97,7 @@ fn stem(file: &str) -> String {
     plain(stem.unwrap_or(file))
 }
 
-/// With one spelling for all that may stand between the parts of a path.
+/// Normalises all accepted separators to `-`.
 fn plain(name: &str) -> String {
     name.replace(['/', '_', '.'], "-")
 }
@@ -120,7 +122,7 @@ mod tests {
             &["secret-a-1.ans", "a_2.out", "3.txt", "sample.1.ans"],
             &[Some(3), Some(0), Some(1), Some(2)],
         );
-        // Two testcases end in 1: which one is not said.
+        // Two testcases end in 1, so that name is ambiguous.
         check(&testcases, &["1.ans", "3"], &[None, None, None, Some(1)]);
         check(&testcases, &["other.ans"], &[None; 4]);
     }

@@ -33,10 +33,11 @@ use super::sources_check::SourcesCheck;
 use crate::job_source::Job;
 use crate::pool::{MemoryLease, SlotLease};
 
-/// How long a run must take for spreading testcases over other slots to be worth a sandbox on each.
+/// The minimum run time at which running testcases on further slots outweighs creating a sandbox on
+/// each.
 const WORTH_SPREADING: Duration = Duration::from_millis(20);
 
-/// A submission, the slot to judge it on, and how.
+/// A submission, the slot to judge it on, and the options.
 pub(super) struct Attempt<'a> {
     pub(super) env: &'a Environment,
     pub(super) job: &'a Job,
@@ -47,7 +48,8 @@ pub(super) struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    /// Judges the submission. When it is compiled, `time_limit` finds the time limit of its language.
+    /// Judges the submission. After compilation, `time_limit` is called to get the time limit for
+    /// its language.
     pub(super) async fn judge(
         &self,
         reporter: &mut Reporter<'_>,
@@ -63,7 +65,8 @@ impl<'a> Attempt<'a> {
         let _busy = Busy::begin();
         let submission = &self.job.submission;
         reporter.pool(lease.pool());
-        // Programs of a jury may print the answers; contestants hand in the answers themselves.
+        // Jury submissions may be programs that print the answers. Contestants submit the answers
+        // themselves.
         let prints_answers = options.is_jurys && submission.language.as_str() != ANSWERS;
         if package.kind.submit_answer && !prints_answers {
             return self.judge_answers(reporter).await;
@@ -109,7 +112,7 @@ impl<'a> Attempt<'a> {
         reporter.compiled(report);
     }
 
-    /// Judges a submission that is the answers itself: there is nothing to compile and nothing to run.
+    /// Judges an output-only submission, which is neither compiled nor run.
     async fn judge_answers(&self, reporter: &mut Reporter<'_>) -> Result<Ending, Trouble> {
         let limits = RunLimits {
             cpu: Duration::ZERO,
@@ -165,7 +168,7 @@ impl<'a> Attempt<'a> {
         })
     }
 
-    /// What was submitted, together with the package's programs that judge it.
+    /// Combines the submission with the package's validators and grader.
     async fn with_jury(
         &self,
         submitted: Submitted,
@@ -194,7 +197,8 @@ impl<'a> Attempt<'a> {
         })
     }
 
-    /// Runs the testcases that the rules ask for: on the slot in hand, and on idle ones when runs are long and nobody waits.
+    /// Runs the testcases that the grading rules require on the leased slot. Also uses idle slots
+    /// if runs are long and no other job is waiting.
     async fn run(&self, prepared: &Prepared<'_>) -> Result<Ending, Trouble> {
         let all_testcases = self.options.all_testcases;
         let runs = JudgementRuns::new(
@@ -223,7 +227,8 @@ impl<'a> Attempt<'a> {
     }
 }
 
-/// Runs testcases on idle slots too, while it is worth it. It never ends by itself: the slot in hand knows when all is judged.
+/// Runs testcases on additional idle slots while that is worthwhile. Never returns: the main slot
+/// detects when judging is complete.
 async fn help(prepared: &Prepared<'_>, runs: &JudgementRuns<'_>, lease: &SlotLease) -> ! {
     let mut helpers: FuturesUnordered<LocalBoxFuture<'_, ()>> = FuturesUnordered::new();
     loop {
@@ -241,7 +246,8 @@ async fn help(prepared: &Prepared<'_>, runs: &JudgementRuns<'_>, lease: &SlotLea
     }
 }
 
-/// Runs testcases on one more slot. If that fails, it has given its testcases back, and the slot in hand runs them.
+/// Runs testcases on one additional slot. On failure its testcases are requeued, and the main slot
+/// runs them.
 async fn helper(
     prepared: &Prepared<'_>,
     runs: &JudgementRuns<'_>,
@@ -251,7 +257,7 @@ async fn helper(
     let _busy = Busy::begin();
     runs.helpers.set(runs.helpers.get() + 1);
     if let Err(error) = SlotRuns::new(prepared, runs, &lease, true).work().await {
-        tracing::warn!(%error, "a helping slot failed");
+        tracing::warn!(%error, "failed to run testcases on an additional slot");
     }
     runs.helpers.set(runs.helpers.get() - 1);
 }

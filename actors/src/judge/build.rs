@@ -1,4 +1,5 @@
-//! Compiles programs through the cache: in the pool of a lease, or in the one that compiles for it.
+//! Compiles programs through the cache, either in the leased slot's pool or in the pool that
+//! compiles for it.
 
 use sandboxes::languages::{CompileBounds, Sources, Toolchain};
 
@@ -8,11 +9,12 @@ use crate::compile_cache::{Build, BuildError};
 use crate::pool::{PoolHandle, SlotLease, Urgency};
 use crate::toolchains::ToolchainState;
 
-/// Sandboxes that may fail before the attempt has failed.
+/// The attempt fails after this many sandbox failures.
 const TRIES: u32 = 3;
 
-/// Builds on `lease`, or in the pool that compiles for the pool of `lease`, if there is one. That pool must have the very same version
-/// of the toolchain, because a program may need files that came with its compiler.
+/// Compiles on `lease`, or in the pool that compiles for its pool, if there is one. That pool must
+/// have exactly the same toolchain version, because a program may need files that came with its
+/// compiler.
 pub(super) async fn build(
     env: &Environment,
     toolchain: &Toolchain,
@@ -28,7 +30,8 @@ pub(super) async fn build(
     build_on(env, toolchain, sources, bounds, lease).await
 }
 
-/// Builds in the pool `compiler`, while `lease` is set aside; `None` if that pool has no such toolchain, or another version of it.
+/// Compiles in the pool `compiler` and releases `lease` meanwhile. Returns `None` if that pool
+/// lacks the toolchain or has another version.
 async fn build_in(
     env: &Environment,
     compiler: &PoolHandle,
@@ -80,7 +83,8 @@ async fn build_in(
     built.map_err(|_| AttemptError::Closed)?
 }
 
-/// Builds on `lease`, in a fresh sandbox after each that fails, up to [`TRIES`].
+/// Compiles on `lease`. Retries in a fresh sandbox after a sandbox failure, up to [`TRIES`]
+/// attempts.
 pub(super) async fn build_on(
     env: &Environment,
     toolchain: &Toolchain,
@@ -99,7 +103,7 @@ pub(super) async fn build_on(
         match env.cache.build(toolchain, sources, &bounds, lease).await {
             Ok(build) => return Ok(build),
             Err(BuildError::Wall(error)) if tries < TRIES => {
-                tracing::warn!(%error, tries, "compiling again in a fresh sandbox");
+                tracing::warn!(%error, tries, "the sandbox failed during compilation; retrying in a fresh one");
                 tries += 1;
             }
             Err(BuildError::Wall(error)) => return Err(AttemptError::Wall(error)),

@@ -24,7 +24,7 @@ use crate::pool::{PoolBounds, SlotLease};
 /// Extensions of source files that are only included in others, so that no language lists them.
 const HEADERS: [&str; 7] = ["h", "hh", "hpp", "hxx", "inc", "ipp", "tcc"];
 
-/// What became of a submission's sources.
+/// The result of compiling a submission.
 pub(super) enum Compiled {
     Ready {
         artifact: Artifact,
@@ -54,7 +54,7 @@ pub(super) async fn compile(
     }
 }
 
-/// The files of a submission, without what editors put before them.
+/// Returns the files of a submission without byte order marks.
 pub(super) fn sources_of(submission: &Submission) -> Sources {
     let own = submission
         .files
@@ -79,8 +79,8 @@ pub(super) fn included(
     Ok(sources.with_includes(includes))
 }
 
-/// Included files that are not code, to be put into the directory that a compiled program starts in (2025-09, "Working directory"). A
-/// script has them among its sources.
+/// Returns the included files that are not code. They belong in a compiled program's working
+/// directory (2025-09, "Working directory"). A script already has them among its sources.
 pub(super) fn data_files(
     env: &Environment,
     package: &ProblemPackage,
@@ -120,14 +120,15 @@ pub(super) async fn jury_submission(
     let named = named.and_then(|name| catalogue.get(name));
     let language = named.or_else(|| catalogue.detect_submission(&sources.files));
     let Some(language) = language else {
-        let reason = format!("nobody knows the language of {}", submission.name);
+        let reason = format!("cannot detect the language of {}", submission.name);
         return Err(Trouble::Hopeless(reason));
     };
     Ok((lease.toolchain(&language.id).await?, sources))
 }
 
-/// The files that are compiled together with submissions in a language: those for the language itself, else those for another
-/// implementation of it, else the default ones (2025-09, "Included files").
+/// The files that are compiled together with submissions in a language: those for the language
+/// itself, else those for another implementation of it, else the default ones (2025-09, "Included
+/// files").
 fn includes(
     env: &Environment,
     package: &ProblemPackage,

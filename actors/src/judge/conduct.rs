@@ -16,10 +16,11 @@ use super::report::{Ending, Reporter};
 use crate::job_source::Job;
 use crate::pool::SlotLease;
 
-/// Judges `job`, on the slot of `lease` if its pool is the right one. The slot is free again when this resolves.
+/// Judges `job`, on the slot of `lease` if it is in the right pool. The slot is released before
+/// this resolves.
 ///
 /// # Errors
-/// [`AttemptError`]: there is no verdict, and another attempt may come to one.
+/// [`AttemptError`] if there is no verdict but another attempt may succeed.
 pub(super) async fn conduct(
     env: &Environment,
     job: &Job,
@@ -52,7 +53,7 @@ async fn place_and_judge(
         .await;
     }
     let package = job.package_in(&env.library);
-    let gone = || Trouble::Hopeless(format!("problem {} is gone", submission.problem));
+    let gone = || Trouble::Hopeless(format!("problem {} no longer exists", submission.problem));
     let package = package.ok_or_else(gone)?;
     reporter.package(&package);
     if let Some(missing) = package.unsupported().first() {
@@ -77,7 +78,7 @@ async fn place_and_judge(
     let time_limit = async |language: &str| match attempt.options.time_limit {
         Some(limit) => Ok(limit),
         None => {
-            // Boxed: measuring is rare, and its state is as large as that of judging.
+            // Boxed because measuring is rare and its future is as large as that of judging.
             let limits = Box::pin(measure::time_limits(env, &package, &placed.lease)).await?;
             Ok(limits.of(language))
         }

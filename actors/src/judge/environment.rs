@@ -1,4 +1,4 @@
-//! What all judgements of a judgehost share.
+//! The state that all judgements on a judgehost share.
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use crate::job_source::JobSource;
 use crate::pool::Pools;
 use crate::problems::ProblemLibrary;
 
-/// The packages whose programs have been compiled ahead since this process began.
+/// The packages whose programs have been precompiled since this process started.
 #[derive(Debug, Default)]
 pub struct MadeAhead(pub(super) Mutex<HashSet<ContentHash>>);
 
@@ -27,27 +27,27 @@ pub struct Environment {
     pub library: ProblemLibrary,
     /// Compiled programs.
     pub cache: CompileCache,
-    /// Where slots come from.
+    /// The pools that provide slots.
     pub pools: Pools,
-    /// Where events go.
+    /// The event log.
     pub events: Arc<dyn EventLog>,
-    /// Where jobs come from and are settled.
+    /// The job queue.
     pub jobs: Arc<dyn JobSource>,
-    /// The time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
-    /// testlib's header, for programs of packages that include it and do not bring it.
+    /// The path of testlib's header, for package programs that include it but do not ship it.
     pub testlib: Option<PathBuf>,
     /// Time limits being measured.
     pub measuring: Measuring,
-    /// Packages whose programs need not be compiled ahead any more.
+    /// Packages whose programs have already been precompiled.
     pub made_ahead: MadeAhead,
-    /// Options of single submissions.
+    /// Judging options for individual submissions.
     pub options: OptionsBySubmission,
     /// Which dialogues of interactive problems are recorded.
     pub transcripts: Transcripts,
 }
 
-/// Makes sure that the time limit of a package is measured only once at a time.
+/// Prevents concurrent measurements of the same package's time limit.
 #[derive(Debug, Default)]
 pub struct Measuring {
     locks: Mutex<HashMap<ContentHash, Weak<tokio::sync::Mutex<()>>>>,

@@ -1,4 +1,4 @@
-//! Why judging, or a step of it, came to no verdict about the program. Nothing that a submission does is an error.
+//! Internal errors that prevent a verdict. A submission's behaviour never causes one.
 
 use std::io;
 
@@ -7,13 +7,13 @@ use sandboxes::sandbox::{WallError, in_full};
 use crate::compile_cache::BuildError;
 use crate::toolchains::NoToolchain;
 
-/// Why an attempt to judge ended without a verdict. Another attempt may fare better.
+/// An error that ended a judging attempt without a verdict. Another attempt may succeed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AttemptError {
     /// Three sandboxes in a row failed.
-    #[error("the wall failed: {}", in_full(.0))]
+    #[error("the sandbox failed: {}", in_full(.0))]
     Wall(WallError),
-    /// A compiled program could not be kept.
+    /// A compiled program could not be stored.
     #[error("{}", in_full(.0))]
     Build(BuildError),
     /// A file of the package could not be read.
@@ -22,20 +22,20 @@ pub(crate) enum AttemptError {
     /// The output of a run could not be read.
     #[error("failed to compare an output: {0}")]
     Output(io::Error),
-    /// Sandboxes failed whenever a language was tried out.
+    /// The sandbox failed in every self-test of a language.
     #[error(transparent)]
     Untried(NoToolchain),
-    /// The pool gives out no more slots.
+    /// The pool no longer leases slots.
     #[error("the pool is closed")]
     Closed,
 }
 
-/// Why there is no verdict about the program, and whether to try again.
+/// A failure to reach a verdict, classified by whether a retry can help.
 #[derive(Debug)]
 pub(crate) enum Trouble {
-    /// Another attempt may come to one.
+    /// Another attempt may succeed.
     Attempt(AttemptError),
-    /// No attempt will: the judgement ends as JE, with this reason for staff.
+    /// A retry cannot help. The judgement ends as JE, with this reason for staff.
     Hopeless(String),
 }
 

@@ -1,4 +1,5 @@
-//! Translates between judging and sandboxes: what a run did into evidence, a problem's limits into those of runs.
+//! Converts between the types of `judging` and `sandboxes`: run outcomes to evidence, and problem
+//! limits to sandbox limits.
 
 use std::time::Duration;
 
@@ -11,16 +12,18 @@ use sandboxes::sandbox::Limits;
 
 use crate::pool::{PoolBounds, PoolHandle};
 
-/// How much of a run's standard error is kept. A runtime's report of a full heap is found anywhere in it.
+/// How much of a run's standard error is kept. All of it is searched for a runtime's out-of-memory
+/// message.
 const STDERR_BYTES: u64 = 4 << 10;
-/// How much of a validator's standard error is read. A checker's status follows its debugging output.
+/// How much of a validator's standard error is read. A checker's status follows its debugging
+/// output.
 const VALIDATOR_STDERR_BYTES: u64 = 4 << 20;
-/// Processes and threads of a run beyond what its language needs to start at all.
+/// The processes and threads that a run may use in addition to those its language needs to start.
 const PROCESSES: u32 = 64;
 /// Open files of a run.
 const OPEN_FILES: u32 = 256;
 
-/// The evidence of a run; `None` for one that was cancelled, which proves nothing.
+/// Returns the evidence of a run, or `None` if the run was cancelled.
 pub(super) fn evidence(outcome: &Outcome) -> Option<Evidence> {
     let stop = match outcome.stop {
         None => None,
@@ -79,8 +82,8 @@ fn run_limits(
     }
 }
 
-/// The limits that the sandbox enforces. They allow a tenth more CPU time than the verdict does, so that a run just above the limit ends
-/// and shows how much it needs. The verdict is still made with the limit itself.
+/// Returns the limits that the sandbox enforces. They allow 10% extra CPU time, so that a run just
+/// above the limit finishes and shows how much it needs. The verdict still uses the exact limit.
 pub(super) fn enforced_limits(limits: &RunLimits, processes: u32) -> Limits {
     let wall = (limits.cpu * 2).max(limits.cpu + Duration::from_secs(1));
     Limits {

@@ -1,4 +1,5 @@
-//! What a validator leaves in its feedback directory. Only files with known names are read, each up to its cap.
+//! Reads a validator's feedback directory. Only files with known names are read, each up to a size
+//! limit.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -24,13 +25,13 @@ pub(super) struct Feedback {
     pub(super) team_message: Option<String>,
     pub(super) score: Option<String>,
     pub(super) score_multiplier: Option<String>,
-    /// Whether a checker took part, which gives points instead of writing score files.
+    /// Whether a checker was involved. Checkers report points instead of writing score files.
     pub(super) is_of_checker: bool,
     /// The points of a checker, if it gave any.
     pub(super) points: Option<Points>,
     /// Whether two validators gave different scores.
     pub(super) scores_differ: bool,
-    /// An invisible character in a rejected output, which the contestant is told about.
+    /// An invisible character in a rejected output. It is reported to the contestant.
     pub(super) invisible: Option<Invisible>,
     /// The input of the next pass.
     pub(super) next_pass: Option<Arc<File>>,
@@ -38,8 +39,9 @@ pub(super) struct Feedback {
     pub(super) attachments: Vec<Attachment>,
 }
 
-/// The files to take out of the directory. The input of the next pass may have `next_pass_bytes`, and is removed from the directory,
-/// because the next pass begins without it (2025-09, "Multi-pass validation").
+/// Lists the files to collect from the directory. The input of the next pass is limited to
+/// `next_pass_bytes`. It is removed from the directory, because the next pass starts without it
+/// (2025-09, "Multi-pass validation").
 pub(super) fn wanted(next_pass_bytes: u64) -> Vec<WantedFile> {
     let named = |name: &str, most_bytes, remove| WantedFile {
         name: name.to_owned(),
@@ -67,7 +69,8 @@ impl Feedback {
             };
             let len = usize::try_from(file.len.min(known.cap_bytes)).unwrap_or(0);
             let mut bytes = vec![0; len];
-            // The file is a copy that was taken out of the sandbox. One that cannot be read is treated as missing.
+            // The file is a copy that was taken out of the sandbox. One that cannot be read is
+            // treated as missing.
             if file.file.read_exact_at(&mut bytes, 0).is_ok() {
                 contents.insert(file.path.clone(), (file, bytes));
             }
@@ -93,9 +96,9 @@ impl Feedback {
                         name: known.name.to_owned(),
                         content: match whole {
                             true => bytes.clone(),
-                            // A part of a picture would be of no use.
+                            // A truncated image would be useless.
                             false => {
-                                format!("{} bytes, too many to be kept", file.len).into_bytes()
+                                format!("{} bytes, too large to store", file.len).into_bytes()
                             }
                         },
                     })
@@ -137,7 +140,7 @@ impl Feedback {
     }
 }
 
-/// The longest beginning of `text` within `bytes`, not cut inside a character.
+/// Truncates `text` to at most `bytes` bytes at a character boundary.
 pub(super) fn cut(text: &str, bytes: usize) -> &str {
     &text[..text.floor_char_boundary(bytes)]
 }

@@ -1,5 +1,5 @@
-//! Input validators (legacy and 2025-09, "Input validators"): each is run on every input, and must accept it. This is a check of packages
-//! and no part of judging.
+//! Runs input validators (legacy and 2025-09, "Input validators"). Each one must accept every
+//! input. This is part of verifying a package, not of judging.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub struct BadInput {
     pub testcase: String,
     /// The input validator.
     pub validator: String,
-    /// How it ended and what it said.
+    /// How the validator ended, and its output.
     pub reason: String,
 }
 
@@ -37,7 +37,7 @@ pub struct BadInput {
 pub struct NotRun {
     /// The input validator.
     pub validator: String,
-    /// Why not.
+    /// Why it could not be run.
     pub reason: String,
 }
 
@@ -46,15 +46,15 @@ pub struct NotRun {
 pub struct InputReport {
     /// Inputs that a validator does not accept.
     pub rejected: Vec<BadInput>,
-    /// Validators that have checked nothing.
+    /// Validators that could not be run.
     pub not_run: Vec<NotRun>,
 }
 
-/// Runs every input validator of `package` over every input of it. Each validator takes a slot when
-/// no submission wants one.
+/// Runs every input validator of `package` on every input. Each validator leases a slot when no
+/// submission needs one.
 ///
 /// # Errors
-/// When sandboxes fail or a file cannot be read.
+/// If sandboxes fail or a file cannot be read.
 pub async fn check_inputs(
     env: &Environment,
     package: &ProblemPackage,
@@ -122,8 +122,8 @@ async fn check_with(
     Ok(())
 }
 
-/// Runs a validator on one input, in a directory with the testcase's files. Its "arguments are the input_validator_args followed by the
-/// args of the testcase being validated".
+/// Runs a validator on one input, in a directory with the testcase's files. Its "arguments are the
+/// input_validator_args followed by the args of the testcase being validated".
 async fn run(
     sandbox: &mut SandboxHandle,
     validator: &JuryProgram,
@@ -144,7 +144,8 @@ async fn run(
     sandbox.run(run).await
 }
 
-/// Why an input is not accepted; `None` when it is. A testlib validator accepts with 0, all others with 42.
+/// Returns why an input was rejected, or `None` if it was accepted. A testlib validator accepts
+/// with exit code 0, all others with 42.
 fn refusal(
     validator: &JuryProgram,
     outcome: Result<Outcome, WallError>,

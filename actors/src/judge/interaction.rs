@@ -1,9 +1,10 @@
-//! Interactive problems: a pass is a dialogue between the submission and its validator. Both run on one slot, each in a sandbox of its
-//! own, and are joined by pipes.
+//! Judges interactive problems, where each pass is a dialogue between the submission and its
+//! validator. Both run on one slot in separate sandboxes, connected by pipes.
 //!
-//! The dialogue that is judged runs without a recorder, which would change how long things take. For the transcript, the first testcase
-//! that is not accepted is run once more, by default, and the transcript says that it is of that run. **Invariant**: a run for the
-//! transcript never changes a verdict.
+//! The judged dialogue is not recorded, because recording affects timing. By default, the first
+//! rejected testcase is run again to record a transcript, which is labelled as a second run.
+//!
+//! **Invariant**: a run for the transcript never changes a verdict.
 
 pub(super) mod conditions;
 mod decision;
@@ -33,11 +34,12 @@ use super::pass::{Pass, PassEnding, Turn};
 use super::slot_runs::{REPEATED_WALL_FACTOR, SlotRuns, unexecutable};
 use crate::sandbox::SandboxHandle;
 
-/// How much is kept of the messages of one pass.
+/// The size limit for the transcript of one pass.
 const TRANSCRIPT_BYTES: usize = 64 << 10;
-/// A validator may write this many times more to the submission than it may leave for staff, which stops only runaway programs.
+/// A validator may send the submission this multiple of its own output limit. This only stops
+/// runaway validators.
 const VALIDATOR_TALK: u64 = 16;
-/// How long a submission may at least wait in all for a validator that sleeps before it answers.
+/// The minimum total time that a submission may wait for a validator that sleeps before responding.
 const ANSWERS_WAIT: Duration = Duration::from_secs(10);
 
 /// The exit codes by which a validator accepts and rejects.
@@ -49,7 +51,7 @@ struct Codes {
 impl Codes {
     fn of(role: Option<TestlibRole>) -> Self {
         match role {
-            // With 7 it accepts and gives points.
+            // Exit code 7 accepts and reports points.
             Some(TestlibRole::Interactor) => Self {
                 accept: &[0, 7],
                 reject: 1,
@@ -99,7 +101,7 @@ impl SlotRuns<'_> {
         Ok(judged)
     }
 
-    /// One pass: a dialogue with each validator that is asked, until one does not accept.
+    /// Runs one pass: a dialogue with each applicable validator, until one does not accept.
     pub(super) async fn dialogue_pass(
         &mut self,
         sandbox: &mut SandboxHandle,
@@ -132,16 +134,17 @@ impl SlotRuns<'_> {
             self.check_after(&checkers, turn, &mut pass.ending).await?;
         }
         Ok(last.unwrap_or_else(|| {
-            let reason = "an interactive problem needs an output validator that talks".to_owned();
+            let reason = "an interactive problem needs an interactive output validator".to_owned();
             let ending = PassEnding::Judged(Decision::JudgeError(reason), Feedback::default());
             Pass {
                 ending,
-                ..unexecutable("nobody to talk to")
+                ..unexecutable("no interactive validator")
             }
         }))
     }
 
-    /// Asks testlib checkers about the output that an interactor has written for them, if the interactor accepted.
+    /// Runs testlib checkers on the output that the interactor wrote for them, if the interactor
+    /// accepted.
     async fn check_after(
         &mut self,
         checkers: &[usize],
@@ -186,7 +189,7 @@ impl SlotRuns<'_> {
         let limits = &prepared.enforced;
         let ours = prepared
             .run_of(turn)
-            .ok_or_else(|| WallError::Lost("there is no program to talk to".to_owned()))?;
+            .ok_or_else(|| WallError::Lost("an interactive problem needs a submitted program".to_owned()))?;
         prepared.furnish(sandbox, turn.testcase).await?;
         let codes = Codes::of(validators.convention(validator).testlib_role());
         let (validators_sandbox, mut theirs) = validators.prepare(validator, turn).await?;
@@ -197,7 +200,7 @@ impl SlotRuns<'_> {
             answers: ANSWERS_WAIT.max(prepared.limits.cpu * 4),
             validator: theirs.limits.wall,
         };
-        // `talk` watches both and stops them in time; these bounds hold should it fail.
+        // `talk` enforces the real limits. These are a fallback in case it fails.
         let guard = bounds.wall + bounds.answers + bounds.validator * 2;
         theirs.limits = Limits {
             wall: guard,
@@ -240,13 +243,13 @@ impl SlotRuns<'_> {
         let (decision, mut feedback) = validators.conclude(validator, talked.validator).await?;
         if silent {
             let said = feedback.judge_message.get_or_insert_default();
-            said.push_str("\n(the validator gave no verdict in time and was taken to reject)");
+            said.push_str("\n(the validator gave no verdict in time, which counts as a rejection)");
         }
         let first = talked.validator_first && !silent;
         self.pass_of(submission, decision, feedback, first, conditions)
     }
 
-    /// What the dialogue comes to, from how both programs ended.
+    /// Derives the result of a pass from how both programs ended.
     fn pass_of(
         &self,
         submission: Outcome,
@@ -256,7 +259,7 @@ impl SlotRuns<'_> {
         conditions: &mut Conditions,
     ) -> Result<Pass, RunError> {
         let Some(mut evidence) = evidence(&submission) else {
-            let reason = "a run was cancelled that nobody cancelled".to_owned();
+            let reason = "a run was cancelled unexpectedly".to_owned();
             return Err(WallError::Lost(reason).into());
         };
         let limit = self.prepared.limits.cpu;
@@ -266,7 +269,8 @@ impl SlotRuns<'_> {
             failed,
         ) {
             (Decides::Submission, Some(failed)) => {
-                // If both sleep, the submission is idle. If they were at work when time was up, the host may have been busy.
+                // If both programs sleep, the submission is idle. If they were active at the
+                // timeout, the host may have been overloaded.
                 let at_work = evidence.stop == Some(judging::evidence::Stop::WallLimit);
                 conditions.doubtful = at_work || self.is_doubtful(&evidence, Some(&failed));
                 PassEnding::Failed(failed)
@@ -289,7 +293,8 @@ impl SlotRuns<'_> {
     }
 }
 
-/// Whether the validator gave no verdict in time. The reference implementation of the legacy formats takes that for a rejection.
+/// Whether the validator timed out without a verdict. The reference implementation of the legacy
+/// formats treats that as a rejection.
 fn gave_no_verdict(talked: &Talked) -> bool {
     let stop = talked.validator.as_ref().map(|outcome| outcome.stop);
     matches!(
@@ -302,7 +307,8 @@ fn assume_rejection(talked: &mut Talked, code: i32) {
     if let Ok(outcome) = &mut talked.validator {
         outcome.stop = None;
         outcome.exit = Exit::Code(code);
-        // What an interactor has printed so far is no status, and must not contradict this one.
+        // The interactor's output so far is not a status line and must not contradict this exit
+        // code.
         outcome.stderr.splice(..0, *b"wrong answer ");
     }
 }

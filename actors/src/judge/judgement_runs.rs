@@ -1,5 +1,5 @@
-//! The runs of one judgement, shared by the slots that make them: which testcase is next, and the result of each. Results may come in
-//! any order; their events are appended in judging order.
+//! Tracks the runs of one judgement across slots: which testcase is next, and the result of each.
+//! Results can arrive in any order, but their events are appended in judging order.
 
 use std::cell::{Cell, RefCell};
 
@@ -21,7 +21,8 @@ pub(super) struct Judged {
     pub(super) fault: Option<String>,
 }
 
-/// The state that all slots of a judgement share. They run on one thread, and never hold a borrow while they wait.
+/// The state that all slots of a judgement share. They run on one thread, and never hold a borrow
+/// while they wait.
 pub(super) struct JudgementRuns<'a> {
     judgement: JudgementId,
     grading: RefCell<Grading>,
@@ -37,7 +38,7 @@ pub(super) struct JudgementRuns<'a> {
     pub(super) helpers: Cell<usize>,
 }
 
-/// Judges one testcase after the other, from results that come in any order.
+/// Replays results that arrive in any order as if the testcases were judged sequentially.
 struct InOrder {
     replay: Grading,
     awaiting: Option<usize>,
@@ -77,7 +78,7 @@ impl<'a> JudgementRuns<'a> {
         }
     }
 
-    /// Takes the next testcase to run; `None` when none is to be begun now.
+    /// Takes the next testcase to run, or returns `None` if none can start now.
     pub(super) fn next(&self) -> Option<usize> {
         if self.fault.borrow().is_some() {
             return None;
@@ -88,14 +89,14 @@ impl<'a> JudgementRuns<'a> {
         next
     }
 
-    /// Gives back a testcase that was begun and not judged.
+    /// Requeues a testcase that was started but not judged.
     pub(super) fn give_back(&self, testcase: usize) {
         self.grading.borrow_mut().give_back(testcase);
         self.begun.set(self.begun.get().saturating_sub(1));
         self.changed.notify_waiters();
     }
 
-    /// Whether a testcase that was begun still matters.
+    /// Whether the result of a started testcase is still needed.
     pub(super) fn still_needs(&self, testcase: usize) -> bool {
         self.fault.borrow().is_none() && self.grading.borrow().still_needs(testcase)
     }
@@ -123,7 +124,7 @@ impl<'a> JudgementRuns<'a> {
         self.grading.borrow().next_grader()
     }
 
-    /// Records the answer of a grader.
+    /// Records the result of a grader.
     pub(super) fn record_grader(&self, group: usize, reply: GraderReply) {
         self.grading.borrow_mut().record_grader(group, reply);
         let mut order = self.order.borrow_mut();
@@ -150,12 +151,12 @@ impl<'a> JudgementRuns<'a> {
         !self.recorded.replace(true)
     }
 
-    /// How many testcases nobody has begun.
+    /// How many testcases have not been started.
     pub(super) fn waiting(&self) -> usize {
         self.testcases.saturating_sub(self.begun.get())
     }
 
-    /// Whether other slots are at work too.
+    /// Whether additional slots are running testcases.
     pub(super) fn has_helpers(&self) -> bool {
         self.helpers.get() > 0
     }
@@ -165,7 +166,8 @@ impl<'a> JudgementRuns<'a> {
         self.slowest.get()
     }
 
-    /// The grade and the runs, as if testcases had been judged one after the other, and the reason if the package is at fault.
+    /// The grade and the runs, as if testcases had been judged one after the other, and the reason
+    /// if the package is at fault.
     pub(super) fn finish(self) -> (Option<Grade>, Vec<RunReport>, Option<String>) {
         let InOrder {
             mut done, reported, ..
@@ -181,8 +183,9 @@ impl<'a> JudgementRuns<'a> {
 }
 
 impl InOrder {
-    /// Reports each result that is next in judging order. Returns why the package is at fault, but only if that is the verdict: a
-    /// validator may have failed on a testcase that judging in order never reaches.
+    /// Reports each result that is next in judging order. Returns why the package is at fault, but
+    /// only if that is the verdict: a validator may have failed on a testcase that judging in order
+    /// never reaches.
     fn advance(&mut self, judgement: JudgementId, progress: &mut Progress) -> Option<String> {
         loop {
             let turn = self.awaiting.take().or_else(|| self.replay.take_next())?;
@@ -192,7 +195,7 @@ impl InOrder {
             };
             self.replay.record(turn, judged.result);
             self.reported.push(turn);
-            // Attachments come with the verdict.
+            // Attachments are only sent with the verdict.
             let run = RunReport {
                 attachments: Vec::new(),
                 ..judged.report.clone()

@@ -1,5 +1,5 @@
-//! Makes the programs of a package ready to run: output validators, graders, static validators, input validators. They are compiled
-//! through the same cache and in the same sandboxes as submissions.
+//! Compiles a package's own programs: output validators, graders, static validators and input
+//! validators. They use the same cache and sandboxes as submissions.
 
 use std::fs;
 use std::io;
@@ -23,24 +23,24 @@ use crate::compile_cache::Build;
 use crate::pool::{Pools, SlotLease};
 use crate::toolchains::{NoToolchain, ToolchainState};
 
-/// testlib is this one header.
+/// The single header that testlib consists of.
 const TESTLIB: &str = "testlib.h";
-/// Where compilers find it, if the host has it installed.
+/// The paths where compilers find testlib if it is installed on the host.
 const INSTALLED: [&str; 2] = ["/usr/include/testlib.h", "/usr/local/include/testlib.h"];
 
 /// A program of a package, compiled.
 pub(super) struct JuryProgram {
-    /// What it is called in the package.
+    /// Its name in the package.
     pub(super) name: String,
-    /// How it is called and how it reports.
+    /// Its calling convention: the arguments it takes and how it reports results.
     pub(super) convention: Convention,
     pub(super) program: Program,
     /// The bounds of its runs.
     pub(super) limits: Limits,
 }
 
-/// Compiles `source`; `what` says in messages which program it is, such as "the grader". If it does not compile, nothing can be judged
-/// with the package.
+/// Compiles `source`. `what` names the program in messages, such as "the grader". If it does not
+/// compile, the package cannot be used for judging.
 pub(super) async fn program(
     env: &Environment,
     package: &ProblemPackage,
@@ -55,7 +55,7 @@ pub(super) async fn program(
     }
     let toolchain = match env.pools.catalogue().detect_program(&sources.files) {
         Some(language) => lease.toolchain(&language.id).await,
-        None => return Err(hopeless("is in a language that nobody knows")),
+        None => return Err(hopeless("is in an unknown language")),
     };
     let toolchain: Arc<Toolchain> = toolchain.map_err(|none| match none {
         NoToolchain::Untried { .. } => Trouble::from(none),
@@ -124,19 +124,20 @@ pub(super) fn validator_hash(package: &ProblemPackage) -> Option<ContentHash> {
     }
 }
 
-/// The programs that judging with `package` takes.
+/// Returns the programs that are needed to judge with `package`.
 pub(super) fn sources(package: &ProblemPackage) -> impl Iterator<Item = &ProgramSource> {
     let validators = match &package.validation {
         Validation::Custom { validators, .. } => validators.as_slice(),
         Validation::Default(_) => &[],
     };
-    // Answers have no sources to look at.
+    // Output-only submissions have no sources for a static validator.
     let of_sources = package.static_validator.iter();
     let of_sources = of_sources.filter(|_| !package.kind.submit_answer);
     validators.iter().chain(&package.grader).chain(of_sources)
 }
 
-/// A program of `package` that no pool here can compile or run, because it is in a language that none has; `None` when there is none.
+/// Names a program of `package` whose language is not available in any pool on this machine, if
+/// there is one.
 #[must_use]
 pub fn misses_language(pools: &Pools, package: &ProblemPackage) -> Option<String> {
     sources(package).find_map(|source| {
@@ -170,8 +171,8 @@ pub(super) fn may_work_elsewhere(
         || (source.includes_testlib && add_testlib(env.testlib.as_deref(), &mut sources).is_err())
 }
 
-/// Why the output validators of `package` cannot be compiled on this machine, when what they miss is testlib, which no package
-/// can be blamed for. `configured` is where the header is said to be.
+/// Returns the reason if the output validators of `package` need testlib and this machine lacks it,
+/// which is not the package's fault. `configured` is the configured path of the header.
 #[must_use]
 pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Option<String> {
     let Validation::Custom { validators, .. } = &package.validation else {
@@ -184,15 +185,15 @@ pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Op
     })
 }
 
-/// Where testlib's header is on this machine: the one that is configured, else the one compilers find.
+/// Returns the path of testlib's header: the configured one, or else the installed one.
 ///
 /// # Errors
-/// What is wrong with the one that is configured, or that there is none.
+/// A message if the configured header cannot be read, or if none is configured or installed.
 pub fn testlib_here(configured: Option<&Path>) -> Result<PathBuf, String> {
     let Some(path) = configured else {
         let mut installed = INSTALLED.iter().map(PathBuf::from);
         return installed.find(|path| path.exists()).ok_or_else(|| {
-            format!("there is no {TESTLIB} here: checkers and interactors that include it and do not bring it cannot be compiled")
+            format!("{TESTLIB} is not installed: checkers and interactors that include it but do not ship it cannot be compiled")
         });
     };
     match fs::File::open(path) {
@@ -204,8 +205,8 @@ pub fn testlib_here(configured: Option<&Path>) -> Result<PathBuf, String> {
     }
 }
 
-/// The sources of a program in a package, read from disk: they are small, and read once per judgement. Constants are put in
-/// (2025-09, "Constants").
+/// Reads the sources of a package's program from disk and substitutes constants (2025-09,
+/// "Constants"). They are small and are read once per judgement.
 pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Result<Sources> {
     let mut files = Vec::with_capacity(source.files.len());
     for file in &source.files {
@@ -222,7 +223,8 @@ pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Resu
     })
 }
 
-/// Gives a program testlib, unless it brings its own: the one that is configured, else the one the compiler finds.
+/// Makes testlib available to a program that does not ship it. The configured header takes
+/// precedence over the installed one.
 fn add_testlib(configured: Option<&Path>, sources: &mut Sources) -> Result<(), String> {
     let is_testlib =
         |file: &SourceFile| file.name == TESTLIB || file.name.ends_with(&format!("/{TESTLIB}"));
@@ -232,7 +234,7 @@ fn add_testlib(configured: Option<&Path>, sources: &mut Sources) -> Result<(), S
     let Some(path) = configured else {
         let installed = INSTALLED.iter().any(|path| Path::new(path).exists());
         return installed.then_some(()).ok_or_else(|| {
-            format!("includes {TESTLIB}, which is neither in the package nor installed: say where it is with judging.testlib")
+            format!("includes {TESTLIB}, which is neither in the package nor installed: set judging.testlib to its path")
         });
     };
     let content = fs::read(path).map_err(|error| {

@@ -1,8 +1,10 @@
-//! Measures the time limits of packages that name none: the slowest run of the jury's accepted submissions gives the limit, which is then
-//! stored.
+//! Measures the time limit of packages that do not specify one. The limit is derived from the
+//! slowest run of the jury's accepted submissions, and is then stored.
 //!
-//! The [`LimitMeasurer`] does this in the background. A judgement that needs a limit before that measures it on its own slot.
-//! **Invariant**: a package is measured once at a time, and not again when its limit is known.
+//! The [`LimitMeasurer`] does this in the background. A judgement that needs the limit sooner
+//! measures it on its own slot.
+//!
+//! **Invariant**: a package is never measured concurrently, and not again once its limit is known.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -32,7 +34,7 @@ use crate::supervision::Supervision;
 
 /// The time limit while the real one is being measured: longer than any accepted submission takes.
 pub const PROVISIONAL: Duration = Duration::from_secs(60);
-/// Messages that may wait; measuring once too often does no harm.
+/// The mailbox capacity. A redundant request to measure is harmless.
 const MAILBOX: usize = 16;
 
 /// The time limits of a package, measured on `lease` if they are not known yet.
@@ -47,7 +49,8 @@ pub(super) async fn time_limits(
     let lock = env.measuring.lock(package.hash);
     let _guard = match lock.try_lock() {
         Ok(guard) => guard,
-        // Another judgement is measuring, and may need a slot of this pool to compile. So this one is given up while waiting.
+        // Another judgement is measuring and may need a slot of this pool to compile, so release
+        // this slot while waiting.
         Err(_) => {
             let waited = lease.set_aside(lock.lock()).await;
             waited.map_err(|_| AttemptError::Closed)?
@@ -71,7 +74,7 @@ pub(super) async fn time_limits(
     tracing::info!(name: "routine", problem = %package.id, slowest = ?slowest.all, ?limits, "measured a time limit");
     let remembered = env.library.limits();
     if let Err(error) = remembered.remember(package.hash, limits.clone()) {
-        tracing::warn!(problem = %package.id, %error, "failed to write down a time limit");
+        tracing::warn!(problem = %package.id, %error, "failed to store a time limit");
     }
     Ok(limits)
 }
@@ -79,9 +82,9 @@ pub(super) async fn time_limits(
 /// The slowest runs of accepted submissions.
 #[derive(Default)]
 struct Slowest {
-    /// Of each in the fastest implementation of its language.
+    /// The slowest run of all submissions, each in the fastest implementation of its language.
     all: Duration,
-    /// For each language that has a faster implementation: of those in the language itself.
+    /// For each language that has a faster implementation, the slowest run in the language itself.
     own: BTreeMap<String, Duration>,
 }
 
@@ -106,7 +109,7 @@ async fn slowest_accepted(
             }
             Err(Trouble::Attempt(error)) => return Err(error.into()),
             Err(Trouble::Hopeless(reason)) => {
-                tracing::warn!(problem = %package.id, submission = submission.name, reason, "not measured");
+                tracing::warn!(problem = %package.id, submission = submission.name, reason, "skipped a jury submission while measuring the time limit");
                 reasons.push(format!("{}: {reason}", submission.name));
             }
         }
@@ -126,8 +129,8 @@ async fn slowest_accepted(
     Err(Trouble::Hopeless(reason))
 }
 
-/// Checks that a time limit can be measured, by judging accepted submissions until one keeps its
-/// promise. Returns why none does, if so.
+/// Checks that a time limit can be measured, by judging accepted submissions until one gets its
+/// expected verdict. If none does, returns the reasons.
 pub(super) async fn why_unmeasurable(
     env: &Environment,
     package: &Arc<ProblemPackage>,
@@ -137,7 +140,7 @@ pub(super) async fn why_unmeasurable(
     for (submission, promised) in bounding(package) {
         match measure(env, package, submission, promised, lease).await {
             Ok(Times { all: Some(_), .. }) => return Ok(None),
-            Ok(_) => reasons.push(format!("{}: no run counts", submission.name)),
+            Ok(_) => reasons.push(format!("{}: none of its runs bounds the time limit", submission.name)),
             Err(Trouble::Hopeless(why)) => reasons.push(format!("{}: {why}", submission.name)),
             Err(Trouble::Attempt(error)) => return Err(error),
         }
@@ -154,14 +157,17 @@ fn bounding(package: &ProblemPackage) -> impl Iterator<Item = (&JurySubmission, 
 
 /// The slowest runs of one submission.
 struct Times {
-    /// In the fastest implementation of its language; `None` when none of its runs bounds the limit.
+    /// In the fastest implementation of its language; `None` when none of its runs bounds the
+    /// limit.
     all: Option<Duration>,
-    /// In its own language, when that is another one.
+    /// The language and the time in the submission's own implementation, if that is not the
+    /// fastest.
     own: Option<(String, Duration)>,
 }
 
-/// The slowest run of one submission among those that bound the limit. If its language has a faster implementation, with which juries
-/// measure, that gives the limit of all languages, and the submission's own language may get a longer one.
+/// Measures the slowest run of one submission among those that bound the limit. If its language has
+/// a faster implementation that juries use for measuring, that one determines the limit for all
+/// languages. The submission's own language may then get a longer limit.
 async fn measure(
     env: &Environment,
     package: &Arc<ProblemPackage>,
@@ -182,7 +188,7 @@ async fn measure(
     };
     let faster = match &own.stand_in {
         None => None,
-        // If it is not installed here, the submission's own language has to do.
+        // If it is not installed, measure with the submission's own language.
         Some(other) => lease.toolchain(other).await.ok(),
     };
     if let Some(faster) = faster {
@@ -204,8 +210,8 @@ async fn measure(
     Ok(Times { all, own: None })
 }
 
-/// Judges a job under a limit that is long enough, and returns its slowest run among those that bound the limit, without the time factor of
-/// its language. A submission that does not get the verdicts that its package promises is not used.
+/// Judges a job with a generous limit. Returns the slowest of the runs that bound the limit,
+/// divided by the time factors. A submission that does not get its expected verdicts is not used.
 async fn judged(
     env: &Environment,
     package: &Arc<ProblemPackage>,
@@ -245,7 +251,7 @@ async fn judged(
     Ok(slowest.map(|slowest| slowest.div_f64(factor)))
 }
 
-/// A jury submission as a job. It is not stored, and has no events.
+/// Creates a job for a jury submission. The job is not stored and emits no events.
 fn job(env: &Environment, package: &ProblemPackage, language: String, sources: Sources) -> Job {
     let files = sources.files.into_iter().map(|file| SourceFile {
         name: file.name,
@@ -292,7 +298,7 @@ pub struct LimitMeasurer {
 }
 
 impl LimitMeasurer {
-    /// Starts it under supervision on the current arbiter; it begins at once.
+    /// Starts the actor under supervision on the current arbiter. It begins measuring immediately.
     pub fn start(env: Arc<Environment>, supervision: &Supervision) -> Addr<Self> {
         let measurer = Self { env, sweep: None };
         supervision.supervise("measurer", MAILBOX, |_| measurer)
@@ -313,7 +319,7 @@ impl LimitMeasurer {
 
 async fn sweep(env: Arc<Environment>) {
     for package in env.library.list() {
-        // Answers have no time limit.
+        // Output-only problems have no time limit.
         if package.kind.submit_answer || env.library.time_limit(&package).is_some() {
             continue;
         }

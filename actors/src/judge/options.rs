@@ -1,7 +1,8 @@
-//! Options for judging single submissions. `gavel verify` has all testcases run, and sets a time limit while the package's own is still
-//! being found.
+//! Judging options for individual submissions. `gavel verify` uses them to run all testcases, and
+//! to set a time limit while the package's own is still being measured.
 //!
-//! **Invariant**: options live as long as their [`HeldOptions`] and are never stored: after a restart a submission is judged as usual.
+//! **Invariant**: options exist only as long as their [`HeldOptions`] and are never stored. After a
+//! restart the submission is judged with the defaults.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,27 +14,30 @@ use parking_lot::Mutex;
 /// Which dialogues of interactive problems are recorded for staff.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Transcripts {
-    /// None.
+    /// No dialogues are recorded.
     Off,
     /// The first testcase of a judgement that is not accepted is run once more, with a recorder.
     #[default]
     Rejected,
-    /// Every judged run: slower, and the transcript is of the judged run itself.
+    /// Every judged run is recorded. This is slower, but the transcript shows the judged run
+    /// itself.
     Always,
 }
 
-/// How one submission is judged; the default is how every other one is.
+/// Options for judging one submission. Ordinary submissions use the defaults.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct JudgingOptions {
-    /// Runs also the testcases that cannot change the verdict.
+    /// Whether to also run the testcases that cannot change the verdict.
     pub all_testcases: bool,
-    /// CPU limit of a run instead of the problem's, before the language's factor.
+    /// Overrides the problem's CPU time limit. The language's time factor still applies.
     pub time_limit: Option<Duration>,
-    /// Stops a run at this many times its time limit instead of a little above it, to show how much too slow it is.
+    /// Stops a run at this multiple of its time limit instead of slightly above it, to show how
+    /// slow it is.
     pub stop_at: Option<f64>,
-    /// It is the jury's own: it may be in any language, and its code is limited only where the package itself says so.
+    /// Whether this is a jury submission. It may use any language, and has a code size limit only
+    /// if the package sets one.
     pub is_jurys: bool,
-    /// Which dialogues are recorded; `None` for what the configuration says.
+    /// Which dialogues are recorded; `None` uses the configured setting.
     pub transcripts: Option<Transcripts>,
 }
 
@@ -51,7 +55,7 @@ pub struct HeldOptions {
 }
 
 impl OptionsBySubmission {
-    /// Sets the options of a submission that is still to be handed in.
+    /// Sets the options of a submission before it is submitted.
     #[must_use]
     pub fn hold(&self, submission: SubmissionId, options: JudgingOptions) -> HeldOptions {
         self.shared.lock().insert(submission, options);

@@ -1,7 +1,6 @@
-//! Reads and keeps what a run wrote.
+//! Reads a run's output, attaches it to reports, and applies the default output validator.
 //!
-//! Applies the default output validator to the output of a run. Small outputs are compared at once, large ones piece by piece on a thread
-//! that may block.
+//! Small outputs are compared inline. Large ones are streamed on a blocking thread.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -16,7 +15,8 @@ use sandboxes::outcome::{Captured, Outcome, Stop};
 
 use crate::problems::{Answer, OpenTestcase};
 
-/// Outputs up to this size are compared at once: it takes about 0.1 ms, and using another thread would not be worth it.
+/// Outputs up to this size are compared inline. That takes about 0.1 ms, which does not justify
+/// another thread.
 const INLINE_BYTES: u64 = 64 << 10;
 
 /// Compares `output` with the answer of `testcase`.
@@ -49,7 +49,7 @@ pub(super) fn invisible_in(
 
 /// Standard output and error of a run as attachments, of `most` bytes together.
 pub(super) fn kept(outcome: &Outcome, most: u64) -> io::Result<Vec<Attachment>> {
-    // Each gets half at least.
+    // Each stream may use at least half.
     let for_errors = (outcome.stderr.len() as u64).min(most - outcome.stdout.len.min(most / 2));
     let stdout = outcome.stdout.start(most - for_errors)?;
     let is_cut =

@@ -1,5 +1,5 @@
-//! One pass over a testcase: a run whose output is judged afterwards, or a dialogue. Both take a [`Turn`] and give a [`Pass`];
-//! `slot_runs/passes.rs` decides whether there is another.
+//! One pass over a testcase: a run whose output is judged afterwards, or a dialogue. Both take a
+//! [`Turn`] and give a [`Pass`]; `slot_runs/passes.rs` decides whether there is another.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -13,15 +13,15 @@ use judging::validators::Decision;
 use super::feedback::Feedback;
 use crate::problems::OpenTestcase;
 
-/// What a pass begins with.
+/// The input of a pass.
 #[derive(Clone)]
 pub(super) struct Turn<'a> {
     pub(super) testcase: &'a Testcase,
     pub(super) files: &'a Arc<OpenTestcase>,
     /// 1 for the first pass; most problems have no other.
     pub(super) number: u32,
-    /// The input of the submission and of its validators: the testcase's in the first pass, then what the validator wrote into
-    /// `nextpass.in`.
+    /// The input of the submission and of its validators: the testcase's in the first pass, then
+    /// what the validator wrote into `nextpass.in`.
     pub(super) input: Arc<File>,
 }
 
@@ -37,11 +37,11 @@ impl<'a> Turn<'a> {
     }
 }
 
-/// What one pass came to.
+/// The result of one pass.
 pub(super) struct Pass {
     /// How the submission ran.
     pub(super) evidence: Evidence,
-    /// What decided it.
+    /// How the pass ended.
     pub(super) ending: PassEnding,
     /// Files for staff.
     pub(super) attachments: Vec<Attachment>,
@@ -49,7 +49,7 @@ pub(super) struct Pass {
 
 /// How a pass ended.
 pub(super) enum PassEnding {
-    /// The submission ended badly, so its output was not judged.
+    /// The submission's run failed, so its output was not validated.
     Failed(RunVerdict),
     /// The decision and the feedback of the validators.
     Judged(Decision, Feedback),

@@ -1,5 +1,5 @@
-//! Chooses the slot that a submission is judged on: one of the pool it should go to, or of the next pool in the chain of fallbacks that
-//! can take it.
+//! Chooses the slot for a submission: in its preferred pool, or else in the first fallback pool
+//! that can run it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,12 +15,12 @@ use crate::toolchains::NoToolchain;
 /// A slot to judge on.
 pub(super) struct Placed {
     pub(super) lease: SlotLease,
-    /// Why it is not in the pool that the submission should have gone to, if so.
+    /// If the slot is not in the preferred pool, the reason.
     pub(super) fallback: Option<String>,
 }
 
-/// Whether a judgement counts among those that its first pool judges at once; shared with the scheduler. A judgement that has to wait for
-/// another pool to recover gives up its seat for good.
+/// Whether a judgement counts towards the concurrency limit of its first pool; shared with the
+/// scheduler. A judgement that must wait for another pool to recover gives up its seat permanently.
 #[derive(Clone, Default)]
 pub(crate) struct Seat {
     given_up: Arc<AtomicBool>,
@@ -32,8 +32,8 @@ impl Seat {
     }
 }
 
-/// Finds the slot: the one of `lease` if its pool is the right one, else another of the right pool. If all pools that could take the
-/// submission are failing, it waits for them.
+/// Finds a slot. Uses `lease` if it is in the right pool, and otherwise leases another one. If all
+/// suitable pools are failing, waits for them to recover.
 pub(super) async fn place(
     env: &Environment,
     job: &Job,
@@ -47,7 +47,7 @@ pub(super) async fn place(
         .pools
         .wanted(&submission.full_user(), submission.language.as_str(), asked);
     let path = env.pools.path(wanted);
-    // A run without a problem takes what its pool has.
+    // A run without a problem is capped to the pool's memory limit instead.
     let asked = asked.filter(|_| package.is_some());
     let (mut reasons, mut failing) = (Vec::new(), Vec::new());
     for (index, kind) in path.iter().enumerate() {
@@ -62,7 +62,7 @@ pub(super) async fn place(
         if !pool.works() && others.any(|other| env.pools.get(*other).is_some_and(PoolHandle::works))
         {
             failing.push((pool, reasons.len()));
-            reasons.push(in_pool(*kind, "its wall failed too often in a row"));
+            reasons.push(in_pool(*kind, "its sandbox backend failed too often in a row"));
             continue;
         }
         match slot_in(pool, job, package, &mut lease).await? {
@@ -90,7 +90,8 @@ fn placed(lease: SlotLease, reasons: &[String]) -> Placed {
     Placed { lease, fallback }
 }
 
-/// A slot of this pool, the one in hand or the next that is free; or why the pool cannot run the submission.
+/// Returns a slot of this pool, either the one already held or the next free one. The inner error
+/// says why the pool cannot run the submission.
 async fn slot_in(
     pool: &PoolHandle,
     job: &Job,
@@ -119,7 +120,7 @@ async fn slot_in(
     }
 }
 
-/// The pool of a kind, or why it cannot take a submission that asks for so much memory.
+/// Returns the pool of this kind, or why it cannot run a submission that needs `memory_bytes`.
 fn able(
     env: &Environment,
     kind: PoolKind,

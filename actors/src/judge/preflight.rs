@@ -1,5 +1,5 @@
-//! Finds out whether a package can be judged with, before it is served: its own programs have to
-//! compile, and it needs a time limit or a submission from which to measure one.
+//! Checks that a package is usable before it is served. Its own programs must compile, and it needs
+//! a time limit or a submission from which to measure one.
 
 use std::sync::Arc;
 
@@ -21,10 +21,10 @@ pub struct Unjudgeable {
     pub message: String,
 }
 
-/// Checks what needs no sandbox.
+/// Runs the checks that need no sandbox.
 ///
 /// # Errors
-/// Why the package cannot be judged with anywhere.
+/// The reason if no machine could judge with the package.
 pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
     if let Some(rule) = package.unfit_validators() {
         return Err(unjudgeable(package, "package_rule", rule));
@@ -39,11 +39,12 @@ pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
     Ok(())
 }
 
-/// Compiles the package's programs and, if it names no time limit, judges an accepted submission.
-/// It takes a slot when no submission wants one. Returns a warning if this machine cannot tell.
+/// Compiles the package's programs and, if it has no time limit, judges an accepted submission.
+/// Leases a slot when no submission needs one. Returns a warning if this machine cannot complete
+/// the check.
 ///
 /// # Errors
-/// Why the package cannot be judged with.
+/// The reason if the package cannot be used for judging.
 pub async fn try_out(
     env: &Environment,
     package: &Arc<ProblemPackage>,
@@ -55,7 +56,7 @@ pub async fn try_out(
         return Ok(None);
     }
     let not_checked =
-        |error: AttemptError| Ok(Some(format!("its programs were not tried: {error}")));
+        |error: AttemptError| Ok(Some(format!("its programs were not checked: {error}")));
     let Ok(lease) = env.pools.first().lease(Urgency::Background).await else {
         return not_checked(AttemptError::Closed);
     };

@@ -1,4 +1,5 @@
-//! A submission that is ready to be run on testcases, with its limits and with the package's programs that judge it.
+//! A submission that is ready to be run on testcases, with its limits and with the package's
+//! programs that judge it.
 
 use std::fs::File;
 use std::io;
@@ -22,11 +23,11 @@ use crate::pool::PoolHandle;
 use crate::problems::ProblemLibrary;
 use crate::sandbox::SandboxHandle;
 
-/// What was handed in.
+/// The content of a submission.
 pub(super) enum Submitted {
     /// A program, compiled.
     Program(Box<Program>),
-    /// The answers themselves.
+    /// The answers of an output-only submission.
     Answers(Answers),
 }
 
@@ -35,9 +36,9 @@ pub(super) struct Prepared<'a> {
     pub(super) package: &'a ProblemPackage,
     pub(super) library: &'a ProblemLibrary,
     pub(super) submitted: Submitted,
-    /// The limits that verdicts are made with.
+    /// The limits that determine verdicts.
     pub(super) limits: RunLimits,
-    /// The limits that sandboxes enforce: a little above the others.
+    /// The limits that the sandbox enforces, which are slightly higher.
     pub(super) enforced: Limits,
     /// The package's output validators; `None` for the default one.
     pub(super) validators: Option<Vec<JuryProgram>>,
@@ -48,8 +49,8 @@ pub(super) struct Prepared<'a> {
 }
 
 impl Prepared<'_> {
-    /// Whether the first run of a testcase may be started while another one is under way: the testcase needs no preparation in the
-    /// sandbox, and the submission talks to no validator.
+    /// Whether a testcase's first run can be queued while another is running. This requires that
+    /// the testcase needs no files in the sandbox and that the problem is not interactive.
     pub(super) fn starts_ahead(&self, testcase: &Testcase) -> bool {
         matches!(self.submitted, Submitted::Program(_))
             && !self.package.kind.interactive
@@ -58,7 +59,8 @@ impl Prepared<'_> {
             && testcase.static_validation.is_none()
     }
 
-    /// Memory that the programs on one slot may use at once. The submission and a validator take turns, except in a dialogue.
+    /// The peak memory that the programs on one slot may use. The submission and a validator run in
+    /// turn, except in a dialogue.
     pub(super) fn memory_bytes(&self, pool: &PoolHandle) -> u64 {
         let programs = self.validators.iter().flatten().chain(&self.grader);
         let jury = programs.map(|program| program.limits.memory_bytes).max();
@@ -68,7 +70,7 @@ impl Prepared<'_> {
         pool.memory_of(&sandboxes, self.package.kind.interactive)
     }
 
-    /// Follows the options of a single submission.
+    /// Applies a submission's judging options.
     pub(super) fn apply(&mut self, options: JudgingOptions) {
         if let Some(times) = options.stop_at {
             self.stop_at(times);
@@ -78,7 +80,8 @@ impl Prepared<'_> {
         }
     }
 
-    /// Stops runs at `times` their CPU limit instead of a little above it. Verdicts are still made with the limit itself.
+    /// Stops runs at `times` their CPU limit instead of slightly above it. Verdicts still use the
+    /// exact limit.
     fn stop_at(&mut self, times: f64) {
         let times = times.clamp(1.0, 10.0);
         let enforced = &mut self.enforced;
@@ -99,7 +102,7 @@ impl Prepared<'_> {
         })
     }
 
-    /// Files that the submission finds in the directory it starts in, beside those of a testcase.
+    /// The files in the submission's working directory, in addition to those of a testcase.
     fn beside(&self) -> &[PlacedFile] {
         match &self.submitted {
             Submitted::Program(program) => program.beside(),
@@ -107,8 +110,8 @@ impl Prepared<'_> {
         }
     }
 
-    /// Puts the files of a testcase, and those of the submission that it finds by relative paths, into the directory that the next run
-    /// starts in. Does nothing if there are none.
+    /// Places the testcase's files, and the submission's files that it opens by relative path, in
+    /// the next run's working directory. Does nothing if there are none.
     pub(super) async fn furnish(
         &self,
         sandbox: &mut SandboxHandle,
@@ -126,7 +129,7 @@ impl Prepared<'_> {
         Ok(sandbox.furnish(files, writable).await?)
     }
 
-    /// The verdict of a run that ended badly.
+    /// Returns the verdict of a failed run, or `None` if the run succeeded.
     pub(super) fn run_verdict(&self, evidence: &Evidence, outcome: &Outcome) -> Option<RunVerdict> {
         match &self.submitted {
             Submitted::Program(program) => {
@@ -149,7 +152,7 @@ impl Prepared<'_> {
     }
 }
 
-/// The files of a testcase, for the directory that the submission starts in.
+/// Opens a testcase's files for the submission's working directory.
 pub(super) fn input_files(testcase: &Testcase) -> io::Result<Vec<PlacedFile>> {
     let files = testcase.files.iter().map(|(path, source)| {
         let file = File::open(source).map_err(|error| {

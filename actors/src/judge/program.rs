@@ -25,7 +25,7 @@ impl Program {
         Self::of(toolchain, toolchain.run_plan(artifact, memory_bytes))
     }
 
-    /// The program that is started as planned.
+    /// Creates a program from an existing run plan.
     pub(super) fn of(toolchain: &Toolchain, plan: RunPlan) -> Self {
         Self {
             plan,
@@ -34,12 +34,12 @@ impl Program {
         }
     }
 
-    /// The program with other files in the directory it starts in.
+    /// Adds data files for the program's working directory.
     pub(super) fn among(self, data: Vec<PlacedFile>) -> Self {
         Self { data, ..self }
     }
 
-    /// The verdict of a run that ended badly; `processes` is its limit on processes and threads.
+    /// Returns the verdict of a failed run. `processes` is its limit on processes and threads.
     pub(super) fn verdict(
         &self,
         evidence: &Evidence,
@@ -54,14 +54,15 @@ impl Program {
         }
     }
 
-    /// The verdict that replaces any other failure, including a wrong answer, if the runtime has
-    /// reported that it ran out of memory or threads. Never ask this about a run that succeeded.
+    /// Returns the verdict that replaces any other failure, including a wrong answer, if the
+    /// runtime reported that it ran out of memory or threads. Never call this for a run that
+    /// succeeded.
     pub(super) fn shortage_verdict(&self, outcome: &Outcome, processes: u32) -> Option<RunVerdict> {
         Some(match self.shortage(outcome)? {
             Shortage::Memory | Shortage::MemoryEndedThread => RunVerdict {
                 verdict: Verdict::Mle,
                 cause: Cause::Memory,
-                message: "its run-time system ran out of memory".to_owned(),
+                message: "its runtime ran out of memory".to_owned(),
             },
             Shortage::Threads => RunVerdict {
                 verdict: Verdict::Rte,
@@ -77,24 +78,26 @@ impl Program {
         })
     }
 
-    /// What its runtime has said it ran out of.
+    /// Returns the resource that the runtime reported as exhausted.
     pub(super) fn shortage(&self, outcome: &Outcome) -> Option<Shortage> {
         self.toolchain.language().run.shortage(outcome)
     }
 
-    /// Searches standard output for the runtime's messages, for a run whose errors went there.
+    /// Searches standard output for the runtime's error messages, for a run whose standard error
+    /// was redirected there.
     pub(super) fn search_joined_errors(&self, outcome: &mut Outcome) -> io::Result<()> {
         let rule = &self.toolchain.language().run;
         outcome.markers_found |= rule.find_markers(&outcome.stdout.bytes()?);
         Ok(())
     }
 
-    /// What it needs in its sandbox before the first run.
+    /// The files to place in its sandbox before the first run.
     pub(super) fn files(&self) -> Vec<PlacedFile> {
         self.plan.place.clone()
     }
 
-    /// The files in the directory it starts in: its sources, if it is a script of several files, else those of the package.
+    /// The files in its working directory: its sources if it is a script with several files, and
+    /// otherwise the package's data files.
     pub(super) fn beside(&self) -> &[PlacedFile] {
         let scripts = self.toolchain.language().artifact == ArtifactRule::Sources;
         match &self.plan.place[..] {
@@ -103,17 +106,17 @@ impl Program {
         }
     }
 
-    /// Processes and threads it needs to start at all.
+    /// The number of processes and threads that it needs to start.
     pub(super) fn processes(&self) -> u32 {
         self.plan.processes
     }
 
-    /// Size of files its run-time system makes for itself, bytes.
+    /// The size of the files that its runtime creates, in bytes.
     pub(super) fn file_bytes(&self) -> u64 {
         self.plan.file_bytes
     }
 
-    /// One run of it; `args` follow its own.
+    /// Creates one run of the program. `args` are appended to its own arguments.
     pub(super) fn run(
         &self,
         args: &[String],

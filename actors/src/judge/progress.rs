@@ -1,5 +1,5 @@
-//! Events of a running judgement, collected for a moment and appended to the log together. Nothing waits until they are durable: the
-//! verdict is appended after them, and that is waited for.
+//! Batches the events of a running judgement and appends them to the event log. These appends are
+//! not awaited, because the verdict is appended after them and is awaited.
 
 use std::cell::RefCell;
 use std::future::Future;
@@ -12,9 +12,10 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::event_log::EventLog;
 
-/// How long an event may wait for others: too short to notice, but longer than ten trivial testcases take.
+/// How long an event may wait in a batch. This is too short to notice, but longer than ten trivial
+/// testcases take.
 const DELAY: Duration = Duration::from_millis(20);
-/// Events appended together at most.
+/// The maximum number of events in a batch.
 const BATCH: usize = 32;
 
 /// The events of one judgement that are not appended yet.
@@ -35,7 +36,7 @@ impl Progress {
         }
     }
 
-    /// Drops all events: for runs that are no judgement of a submission.
+    /// Creates an instance that discards all events, for runs that do not judge a real submission.
     pub(super) fn silent() -> Self {
         Self {
             log: None,
@@ -45,7 +46,8 @@ impl Progress {
         }
     }
 
-    /// Adds an event; it is appended within [`DELAY`] as long as the judgement waits through [`during`].
+    /// Adds an event; it is appended within [`DELAY`] as long as the judgement waits through
+    /// [`during`].
     pub(super) fn add(&mut self, event: Event) {
         if self.log.is_none() {
             return;
@@ -66,7 +68,8 @@ impl Progress {
         if self.waiting.is_empty() {
             return;
         }
-        // They are appended although the future is dropped. If a busy log refuses them, nothing is lost: the verdict holds every run.
+        // Dropping the future does not cancel the append. If a busy log refuses the events, nothing
+        // is lost, because the verdict includes every run.
         if let Some(log) = &self.log {
             drop(log.append(std::mem::take(&mut self.waiting)));
         }
@@ -90,7 +93,8 @@ pub(super) async fn during<T>(progress: &RefCell<Progress>, work: impl Future<Ou
                     sleep_until(due).await;
                     progress.borrow_mut().flush();
                 }
-                // Everything runs on one thread, so nothing is added between the look above and this wait.
+                // Everything runs on one thread, so no event is added between the check above and
+                // this wait.
                 None => added.notified().await,
             }
         }

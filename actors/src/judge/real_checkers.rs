@@ -1,13 +1,15 @@
-//! Checkers of other judges in native sandboxes: from what they print to verdict and score.
+//! Tests that the output of other judges' checkers results in the right verdict and score, in
+//! native sandboxes.
 
 use judging::verdicts::Verdict::{self, Ac, Je, Wa};
 
 use crate::testing::{Package, World};
 
-/// Follows CMS: the score is what the submission printed, if the answer is the second argument.
+/// A CMS checker. It expects the answer as its second argument and reports the submission's output
+/// as the score.
 const CMS: &str =
     "import sys\nassert open(sys.argv[2]).read() == '1'\nprint(open(sys.argv[3]).read())\n";
-/// Follows testlib: gives as many points as the submission printed, or accepts `ok`.
+/// A testlib checker. It awards as many points as the submission printed, or accepts `ok`.
 const POINTS: &str = "import sys\nsaid = open(sys.argv[2]).read().strip()\n\
     print('ok' if said == 'ok' else 'points ' + said, file=sys.stderr)\nsys.exit(0 if said == 'ok' else 7)\n";
 

@@ -1,5 +1,5 @@
-//! Kinds of problems beyond one run per testcase, in native sandboxes: passes, answers, files, graders, static validators,
-//! with programs in the languages of this machine.
+//! Tests of multi-pass and output-only problems, testcase files, graders and static validators, in
+//! native sandboxes with the host's toolchains.
 
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict;
@@ -46,8 +46,8 @@ pub(super) async fn check(
 
 const MULTI_PASS: &str = "name: Passes\nproblem_format_version: 2025-09\nallow_file_writing: true\ntype: multi-pass\nlimits:\n  validation_passes: 3\n";
 
-/// Asks for as many passes as the testcase says, each with the number printed before it as input, and holds what is said in
-/// the second and later passes against argv[1].
+/// Requests as many passes as the testcase's answer says. Each pass gets the previous pass's output
+/// as input, and its output is checked against `argv[1]`.
 const COUNTING: &str = r#"#!/usr/bin/env python3
 import os, sys
 number, feedback = int(open(sys.argv[1]).read()), sys.argv[3]
@@ -93,7 +93,7 @@ async fn passes_follow_each_other() {
         ("passes.txt", 3)
     );
     assert_eq!(report.runs[1].judge_message.as_deref(), Some("7"));
-    // Nothing of a pass is left for the next one but what the validator gives it.
+    // A pass sees nothing from the previous one except the input from the validator.
     let forgetful =
         "import os\nassert os.listdir('.') == []\nopen('left', 'w')\nprint(int(input()) + 1)";
     check(&world, "passes", forgetful, Verdict::Ac).await;
@@ -372,10 +372,10 @@ fn peak_memory_bytes() -> u64 {
 
 #[actix::test]
 async fn large_testcases_cost_no_memory() {
-    // More than a box holds: a copy of it would not fit.
+    // Larger than a sandbox's file system, so a copy would not fit.
     const LARGE: u64 = 520 << 20;
     let counting = "import mmap, os, sys\nwith open(sys.argv[1], 'rb') as f:\n    n = len(mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ))\nassert os.path.getsize(sys.argv[2]) == n\nsys.exit(42 if int(input()) == n else 43)\n";
-    // A cold disk is not what is proved here.
+    // The generous time limit keeps a cold disk from failing the test.
     let patient = |package| Package {
         time_limit: Some("20"),
         ..package
@@ -395,7 +395,7 @@ async fn large_testcases_cost_no_memory() {
         problem.join("data/secret").join(file)
     };
     let grow = |path: std::path::PathBuf| {
-        // The content and then white space, as holes cannot be.
+        // Pad with real whitespace, because the holes of a sparse file would read as zeros.
         let mut file = std::fs::OpenOptions::new().append(true).open(path).unwrap();
         let blank = vec![b' '; 4 << 20];
         for _ in 0..LARGE / blank.len() as u64 {
@@ -410,7 +410,7 @@ async fn large_testcases_cost_no_memory() {
             std::fs::remove_file(data(problem, file)).unwrap();
         }
     }
-    // A world of small problems first, so that what it needs itself is there.
+    // The fixture was created with small problems, so its own memory use is in the baseline.
     let before = peak_memory_bytes();
     world.env.library.reload();
     let imported = peak_memory_bytes();
@@ -451,7 +451,7 @@ async fn newer_packages_forbid_writing_and_count_all_output() {
     check(&world, "strict", writes, Verdict::Rte).await;
     check(&world, "writing", writes, Verdict::Ac).await;
     check(&world, "legacy", writes, Verdict::Ac).await;
-    // Whatever is there can be read, and run-time systems have their own place.
+    // The working directory is readable, and runtimes have their own temporary directory.
     let reads = "import os, tempfile\nos.listdir('.')\ntempfile.TemporaryFile().write(b'x')\nprint(input())";
     check(&world, "strict", reads, Verdict::Ac).await;
     let two_files = [

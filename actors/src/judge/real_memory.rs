@@ -65,7 +65,7 @@ arrays! {
     rust "arrays.rs",
 }
 
-/// Does what its input says. The right output is always 42.
+/// A program whose input selects how it fails. The correct output is always 42.
 const JAVA: &str = r#"
 import java.util.*;
 public class Main {

@@ -1,5 +1,5 @@
-//! What submissions may be written in and what they find beside them, in native sandboxes: languages and sizes that a package allows,
-//! files that it includes.
+//! Tests of the languages and code sizes that a package allows and of the files it includes, in
+//! native sandboxes.
 
 use judging::verdicts::Verdict;
 
@@ -28,7 +28,7 @@ async fn only_languages_that_the_problem_names_are_judged() {
     let yaml = "name: Named\nproblem_format_version: 2025-09\nlanguages: [c, python3]\n";
     let world = World::real(&[package("named", yaml, &[])]);
     check(&world, "named", ECHO, Verdict::Ac).await;
-    // Another implementation of one that is named.
+    // Another implementation of an allowed language.
     let judge = async |language: &str, name: &str, source: &str| {
         world.judge_file("named", language, name, source).await
     };
@@ -52,7 +52,7 @@ async fn compiled_programs_start_beside_included_data() {
     assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
 }
 
-/// A package's validator that does not compile was compiled again for every submission.
+/// Otherwise a package's broken validator would be compiled for every submission.
 #[actix::test]
 async fn what_the_compiler_refused_is_not_compiled_again_at_once() {
     let world = World::real(&[package("refused", "name: Refused\n", &[])]);
@@ -66,7 +66,7 @@ async fn what_the_compiler_refused_is_not_compiled_again_at_once() {
     assert_eq!(judge().await, judge().await);
 }
 
-/// What juries and contestants wrote while it was C++.
+/// Sources written for older C++ standards still compile.
 #[actix::test]
 async fn sources_of_their_time_compile() {
     let world = World::real(&[package("old", "name: Old\n", &[])]);

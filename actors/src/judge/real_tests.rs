@@ -1,4 +1,5 @@
-//! The same path in native sandboxes with the toolchains of this machine: what a scripted back end cannot prove.
+//! Judging tests in native sandboxes with the host's toolchains, for behaviour that a scripted
+//! backend cannot test.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use judging::verdicts::Verdict;
 
 use crate::testing::{Package, World};
 
-/// Prints the input, which is a number: three testcases.
+/// A problem with three testcases in which the program must print its input, a number.
 fn echo() -> Package {
     Package {
         yaml: "name: Echo\nlimits:\n  memory: 64\n  output: 1\n",
@@ -221,7 +222,8 @@ async fn juries_measure_python_with_pypy_and_cpython_gets_what_it_needs() {
     assert!(report.time_limit > limit, "{:?}", report.time_limit);
 }
 
-/// CPU time of this thread so far, on which everything of ours runs; the programs and the runner do not.
+/// The CPU time of this thread so far. All judging code runs on it, but the programs and the runner
+/// do not.
 fn own_cpu() -> Duration {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
     Duration::from_nanos(text.split_whitespace().next().unwrap().parse().unwrap())

@@ -1,4 +1,5 @@
-//! Validators of packages in native sandboxes: several of them, testlib checkers, scores, and hostile ones.
+//! Tests of output validators in native sandboxes: multiple validators, testlib checkers, scores
+//! and hostile validators.
 
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict;
@@ -33,7 +34,7 @@ async fn check(world: &World, problem: &str, source: &str, verdict: Verdict) -> 
     report
 }
 
-/// The reason of the judge error that a problem is.
+/// Judges a correct submission, expects a judge error and returns the staff message.
 async fn staff_reads(world: &World, problem: &str) -> String {
     let report = check(world, problem, ECHO, Verdict::Je).await;
     report.staff_message.unwrap()
@@ -84,7 +85,7 @@ async fn all_of_several_validators_must_accept() {
     check(&world, "named", "print(7)", Verdict::Wa).await;
 }
 
-/// What validators may do without harm.
+/// Validator behaviours that are harmless.
 const HARMLESS: &[(&str, &str)] = &[
     (
         "manyfiles",
@@ -105,7 +106,7 @@ const HARMLESS: &[(&str, &str)] = &[
     ),
 ];
 
-/// What they may not, with a part of the reason that staff reads.
+/// Validator behaviours that cause a judge error, each with a fragment of the staff message.
 const ERRORS: &[(&str, &str, &str)] = &[
     ("crash", "abort();", "killed by SIGABRT"),
     ("zero", "return 0;", "exited with code 0"),
@@ -202,7 +203,8 @@ async fn validators_see_the_testcase_and_cannot_change_it() {
     check(&world, "sees", "print(0)", Verdict::Wa).await;
 }
 
-/// What testlib promises about processes, and nothing else of it: argument order, exit codes, messages.
+/// A minimal testlib that implements only the process interface: argument order, exit codes and
+/// messages.
 const MINI_TESTLIB: &str = r#"#include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -300,7 +302,7 @@ async fn scores_are_those_the_validator_writes() {
         ),
     ]);
     let report = check(&world, "legacy", ECHO, Verdict::Ac).await;
-    // 0.1 and 0.2 as they are written, not as they are added in binary.
+    // Scores are added as decimals, so 0.1 + 0.2 is exactly 0.3.
     assert_eq!(report.score, Some(0.3), "{report:?}");
     check(&world, "legacy", "print(-1)", Verdict::Wa).await;
     let report = check(&world, "legacy", "print(10)", Verdict::Je).await;
@@ -390,7 +392,8 @@ async fn programs_of_packages_come_in_many_forms() {
     );
 }
 
-/// Who does not compile needs no validator, so only what was made meanwhile can have made it.
+/// A submission that does not compile needs no validator, so a cached validator must have been
+/// precompiled.
 #[actix::test]
 async fn a_validator_is_compiled_while_the_first_submission_is() {
     let accepts = "int main(void) { return 42; }\n";
@@ -400,7 +403,7 @@ async fn a_validator_is_compiled_while_the_first_submission_is() {
         &[("output_validators/accepts.c", accepts)],
     )]);
     assert!(world.pool.slots().len() > 1, "this test needs two CPUs");
-    // Both compilers have been tried out before.
+    // Run the self-tests of both compilers first.
     for language in ["c", "cpp"] {
         let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
         lease.toolchain(language).await.unwrap();

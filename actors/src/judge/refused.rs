@@ -1,4 +1,5 @@
-//! Submissions that are refused before anything is compiled: in a language that the package does not allow, or with too much code.
+//! Submissions that are refused before anything is compiled: in a language that the package does
+//! not allow, or with too much code.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,8 +11,8 @@ use sandboxes::languages::{Catalogue, Language};
 
 use super::environment::Environment;
 
-/// Why a submission is refused, in the form of a compiler's report. One of the jury may be in any language, and of any length unless the
-/// package itself limits the code.
+/// Returns why a submission is refused, as a compile report. A jury submission may use any
+/// language, and any length unless the package sets a code limit.
 pub(super) fn refused(
     env: &Environment,
     package: &ProblemPackage,
@@ -56,11 +57,12 @@ fn wrong_language(
     }
     let (own, allowed) = (&language.name, allowed.join(", "));
     Some(format!(
-        "the problem is not to be solved in {own}, only in: {allowed}"
+        "this problem cannot be solved in {own}, only in: {allowed}"
     ))
 }
 
-/// Whether the language `name` of a package means `language` too: it is the same, or another implementation of it.
+/// Whether the language that a package calls `name` covers `language`: it is the same language or
+/// another implementation of it.
 pub(super) fn is_also(catalogue: &Catalogue, language: &Language, name: &str) -> bool {
     let shares = |other: &Arc<Language>| {
         let mut extensions = language.extensions.iter();

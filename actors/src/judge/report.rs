@@ -1,4 +1,4 @@
-//! Puts together the report of a judgement, from what became known while it was judged.
+//! Builds the report of a judgement from the data collected during judging.
 
 use std::time::Duration;
 
@@ -14,14 +14,14 @@ use super::jury::validator_hash;
 use crate::job_source::Job;
 use crate::pool::PoolHandle;
 
-/// What contestants read when judging itself failed.
+/// The message that contestants see for a judge error.
 const JUDGE_ERROR: &str = "the judge failed; staff can see why";
 
 /// How a judgement ended.
 pub(super) enum Ending {
-    /// The submission was not compiled.
+    /// The submission did not compile or was refused.
     CompileError,
-    /// The rules gave a grade.
+    /// The grading rules produced a grade.
     Graded {
         /// Runs in judging order.
         runs: Vec<RunReport>,
@@ -35,13 +35,13 @@ pub(super) enum Ending {
         /// For staff.
         reason: String,
     },
-    /// A snippet has run on all its inputs; the first that failed decides.
+    /// A snippet has run on all its inputs. The first failed run determines the verdict.
     Ran(Vec<RunReport>),
     /// JE before anything ran; the reason is for staff.
     JudgeError(String),
 }
 
-/// Collects what a verdict tells besides its runs.
+/// Collects the parts of a verdict report other than its runs.
 pub(super) struct Reporter<'a> {
     env: &'a Environment,
     job: &'a Job,
@@ -82,7 +82,8 @@ impl<'a> Reporter<'a> {
         self.testcase_count = u32::try_from(package.testcases.len()).unwrap_or(u32::MAX);
     }
 
-    /// Takes note that it is a snippet with so many inputs. Zeros stand for the package that it has not.
+    /// Records that the job is a snippet with `inputs` inputs. It has no package, so the package
+    /// hash is all zeros.
     pub(super) fn snippet(&mut self, inputs: u32) {
         self.package = Some((ContentHash([0; 32]), None));
         self.testcase_count = inputs;
@@ -190,7 +191,7 @@ fn sentence(runs: &[RunReport], grade: &Grade) -> String {
     }
 }
 
-/// The report of a judgement all of whose attempts failed.
+/// Builds the report for a judgement whose attempts have all failed.
 pub(crate) fn gave_up_trying(env: &Environment, job: &Job, reason: String) -> VerdictReport {
     let mut reporter = Reporter::new(env, job);
     if let Some(package) = job.package_in(&env.library) {

@@ -1,7 +1,7 @@
-//! One slot's share of the runs of a judgement: starts runs ahead, so that the sandbox never waits, judges what they wrote, and goes on
-//! in a fresh sandbox when one fails.
+//! Runs a judgement's testcases on one slot. It queues runs ahead so that the sandbox is never
+//! idle, validates their output, and continues in a fresh sandbox if one fails.
 //!
-//! **Invariant**: a testcase that a slot has taken is recorded or given back, whatever happens.
+//! **Invariant**: every testcase that a slot takes is either recorded or requeued.
 
 mod graders;
 mod judged;
@@ -25,34 +25,36 @@ use crate::pool::SlotLease;
 use crate::problems::OpenTestcase;
 use crate::sandbox::SandboxHandle;
 
-/// Sandboxes that may fail before the attempt has failed, beside the first.
+/// How many times a failed sandbox is replaced before the attempt fails.
 const WALL_RETRIES: u32 = 2;
 
-/// A run that is repeated because its verdict was doubtful may take this many times the usual wall time.
+/// A run that is repeated because its verdict was doubtful may take this many times the usual wall
+/// time.
 pub(super) const REPEATED_WALL_FACTOR: u32 = 3;
 
-/// One slot at work for a judgement.
+/// The state of one slot that runs testcases for a judgement.
 pub(super) struct SlotRuns<'a> {
     pub(super) prepared: &'a Prepared<'a>,
     pub(super) shared: &'a JudgementRuns<'a>,
     lease: &'a SlotLease,
-    /// A helper gives its slot back as soon as another judgement waits for one, and never waits for the other slots of its own.
+    /// Whether this is an additional slot. It is released as soon as another judgement needs one,
+    /// and never waits for this judgement's other slots.
     helper: bool,
-    /// The testcases that were taken and are not judged yet; runs of the first ones may be under way.
+    /// The testcases that were taken but not yet judged. The first ones may be running.
     queue: VecDeque<usize>,
     /// The package's output validators; `None` for the default one.
     pub(super) validators: Option<Validators<'a>>,
 }
 
-/// What became of a run that was to be started ahead.
+/// The result of waiting for a run that may have been queued ahead.
 enum Ahead {
-    /// It was not started: each step of this testcase waits for the one before.
+    /// The run was not queued, because this testcase's steps must happen in sequence.
     NotStarted,
     /// It ended.
     Ended(Outcome),
     /// The kernel would not execute the program.
     NotExecutable(io::Error),
-    /// Results of other slots have made some of what is under way needless.
+    /// Other slots have new results that may make queued runs unnecessary. Check the queue again.
     LookAgain,
 }
 
@@ -86,7 +88,7 @@ impl<'a> SlotRuns<'a> {
                 Ok(()) => return Ok(()),
                 Err(RunError::Wall(error)) if failures < WALL_RETRIES => {
                     failures += 1;
-                    tracing::warn!(%error, failures, "running again in a fresh sandbox");
+                    tracing::warn!(%error, failures, "the sandbox failed; rerunning in a fresh one");
                     if let Some(validators) = &mut self.validators {
                         validators.reset();
                     }
@@ -115,7 +117,8 @@ impl<'a> SlotRuns<'a> {
                 if self.helper || self.shared.is_finished() {
                     return Ok(());
                 }
-                // Other slots have the rest. What they give back, or what their results make necessary, is run here.
+                // Other slots have the remaining testcases. Wait in case they requeue some or their
+                // results require more.
                 self.shared.changed.notified().await;
                 continue;
             };
@@ -146,7 +149,7 @@ impl<'a> SlotRuns<'a> {
         }
     }
 
-    /// Waits for the run of `testcase` that was started ahead, if it was one of those.
+    /// Waits for the run of `testcase` if it was queued ahead.
     async fn ended(
         &mut self,
         sandbox: &mut SandboxHandle,
@@ -181,7 +184,8 @@ impl<'a> SlotRuns<'a> {
             .starts_ahead(&self.prepared.package.testcases[testcase])
     }
 
-    /// Starts runs ahead, as many as the sandbox queues; with custom validators only one, because they need the CPU after each run.
+    /// Starts runs ahead, as many as the sandbox queues; with custom validators only one, because
+    /// they need the CPU after each run.
     async fn fill(&mut self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
         if self.queue.iter().any(|ahead| !self.starts_ahead(*ahead)) {
             return Ok(());
@@ -206,7 +210,8 @@ impl<'a> SlotRuns<'a> {
         Ok(())
     }
 
-    /// Cancels everything that was started ahead, if a rejection made some of it needless. What is still needed is started again.
+    /// Cancels all queued runs if a rejection made any of them unnecessary. Those that are still
+    /// needed are started again.
     async fn drop_needless(&mut self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
         if self
             .queue
@@ -218,7 +223,7 @@ impl<'a> SlotRuns<'a> {
         self.clear(sandbox, 0).await
     }
 
-    /// Cancels everything started and gives back all but the first `keep` of it.
+    /// Cancels all started runs and requeues their testcases, except the first `keep`.
     async fn clear(&mut self, sandbox: &mut SandboxHandle, keep: usize) -> Result<(), RunError> {
         sandbox.clear().await?;
         for testcase in self.queue.drain(keep.min(self.queue.len())..) {

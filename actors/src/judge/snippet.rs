@@ -1,4 +1,5 @@
-//! Judges a run without a problem: compiles it once, and has it run on its inputs.
+//! Judges a snippet, which is a run without a problem. It is compiled once and run on each of its
+//! inputs.
 
 mod running;
 mod sources;
@@ -88,7 +89,8 @@ pub(super) async fn judge(
         is_script: toolchain.language().is_script(),
     };
     let runs = running.all().await?;
-    // Checking a script takes as long as running it, so only one that has failed without output is checked.
+    // A syntax check takes as long as running the script, so it is only done if the script failed
+    // without output.
     let has_failed = runs
         .iter()
         .all(|run| run.verdict == Verdict::Rte && run.evidence.output_bytes == 0);
@@ -102,7 +104,7 @@ pub(super) async fn judge(
     Ok(Ending::Ran(runs))
 }
 
-/// The snippet with all its files, or what is wrong with its archive.
+/// Unpacks the snippet and extracts its archive. The inner error reports an invalid archive.
 async fn opened(job: &Job) -> Result<Result<Snippet, CompileReport>, Trouble> {
     let unreadable = || Trouble::Hopeless("the run cannot be read".to_owned());
     let mut snippet = Snippet::unpack(&job.submission.files).ok_or_else(unreadable)?;
@@ -145,7 +147,8 @@ async fn compile(
         output_bytes: most.max_program_bytes,
         ..usual
     };
-    // Scripts and options can run anything, so they do not go to a pool that is only trusted with compilers.
+    // Build scripts and compiler options can run arbitrary code, so they must not use a pool that
+    // is only trusted to run compilers.
     if toolchain.language().internal || !sources.options.is_empty() {
         return build_on(env, toolchain, sources, &bounds, lease).await;
     }

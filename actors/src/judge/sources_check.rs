@@ -1,4 +1,5 @@
-//! The static validator (2025-09, "Static validator"): it judges the sources of a submission, in a directory that holds them.
+//! The static validator (2025-09, "Static validator"): it judges the sources of a submission, in a
+//! directory that holds them.
 
 use judging::checkers::Convention;
 use judging::validators::Decision;
@@ -22,7 +23,8 @@ pub(super) struct SourcesCheck {
 }
 
 impl SourcesCheck {
-    /// Runs it with the arguments of one static validation testcase, each time in a sandbox of its own: there are few.
+    /// Runs the validator with the arguments of one static validation testcase. Each run gets its
+    /// own sandbox, because there are few.
     pub(super) async fn ask(
         &self,
         lease: &SlotLease,

@@ -1,4 +1,4 @@
-//! Judgements in scripted sandboxes: verdicts, early stop, validators, failures of ours.
+//! Judging tests in scripted sandboxes: verdicts, early stopping, validators and internal failures.
 
 use judging::evidence::Stop;
 use judging::judgements::VerdictReport;
@@ -95,7 +95,7 @@ async fn nothing_is_run_after_the_first_rejection() {
         .iter()
         .filter(|line| line.starts_with("run "))
         .count();
-    // The window is three: what was started ahead is cancelled, not run to its end.
+    // Up to three runs are queued ahead. They are cancelled instead of finishing.
     assert!(started <= 2 + 3, "{:?}", world.script.happened());
     assert_eq!(report.message, "secret/002: the output is wrong");
     let said = report.runs[1].judge_message.clone().unwrap();
@@ -105,7 +105,7 @@ async fn nothing_is_run_after_the_first_rejection() {
 #[actix::test]
 async fn a_borderline_tle_is_run_again_alone() {
     let world = World::new(1, &[Package::echo("echo", 3)]);
-    // Too slow by a hair at first, in time when it is alone.
+    // Slightly too slow at first, and within the limit when rerun alone.
     world.script.cpu_override.lock().extend([1050, 950]);
     let report = world.judge("echo", "sum\n2? cpu 950").await;
     assert_eq!(report.verdict, Verdict::Ac);
@@ -115,7 +115,7 @@ async fn a_borderline_tle_is_run_again_alone() {
     assert_eq!(report.verdict, Verdict::Tle);
     assert_eq!(report.runs[1].evidence.cpu.as_millis(), 1050);
     assert_eq!(world.script.count("run 2"), 4);
-    // Far beyond the limit: believed at once.
+    // Far above the limit, so it is not rerun.
     let report = world.judge("echo", "sum\n2? cpu 5000").await;
     assert_eq!(
         (report.verdict, report.runs[1].evidence.stop),
@@ -127,13 +127,14 @@ async fn a_borderline_tle_is_run_again_alone() {
 #[actix::test]
 async fn a_starved_host_is_not_the_programs_fault() {
     let world = World::new(1, &[Package::echo("echo", 3)]);
-    // It was computing when its two seconds ran out; with more patience it ends within its CPU limit.
+    // It was computing when its two seconds ran out. With more wall time it ends within its CPU
+    // limit.
     let report = world.judge("echo", "sum\n2? cpu 400\n2? wall 2500").await;
     assert_eq!(
         (report.verdict, world.script.count("run 2")),
         (Verdict::Ac, 2)
     );
-    // It was asleep: nothing to doubt.
+    // It was sleeping, so it is not rerun.
     let report = world.judge("echo", "sum\n2? cpu 100\n2? wall 2500").await;
     assert_eq!(
         (report.verdict, world.script.count("run 2")),
@@ -168,7 +169,7 @@ async fn a_custom_validator_decides() {
     .await;
     assert_eq!(report.runs[1].judge_message.as_deref(), Some("too small"));
     assert!(report.provenance.unwrap().validator.is_some());
-    // It is not asked about a run that ended badly.
+    // The validator is not run after a failed run.
     check_validator("exit 1", "exit 3", Verdict::Rte).await;
 }
 
@@ -278,7 +279,7 @@ async fn a_busy_log_delays_a_verdict_and_loses_nothing() {
 async fn what_cannot_be_judged_is_a_judge_error_at_once() {
     let world = World::new(1, &[Package::echo("echo", 1)]);
     for (problem, language, reason) in [
-        ("gone", "toy", "problem gone is gone"),
+        ("gone", "toy", "problem gone no longer exists"),
         ("echo", "klingon", "klingon"),
     ] {
         let id = world.submit_attempt(problem, language, "sum", 1);

@@ -1,8 +1,8 @@
-//! Custom output validators: programs of the package that judge an output. They run on the slot of the submission, in a sandbox of their
-//! own that no submission sees.
+//! Runs a package's custom output validators. They use the submission's slot, in a separate sandbox
+//! that no submission can see.
 //!
-//! **Invariant**: whatever a validator does (crash, hang, exit with 0, leave links behind) is a [`Decision`]; only failures of the
-//! sandbox are errors.
+//! **Invariant**: any behaviour of a validator (crashing, hanging, exiting with 0, leaving links)
+//! results in a [`Decision`]. Only sandbox failures are errors.
 
 use std::sync::Arc;
 
@@ -31,9 +31,9 @@ const OUTPUT: &str = "testcase.out";
 /// What a testlib interactor writes for a checker, in its feedback directory.
 const INTERACTOR_OUTPUT: &str = "interactor.out";
 
-/// How a validator is called in messages, and how its end is read.
+/// A validator's name for messages, and its calling convention.
 pub(super) struct Who<'a> {
-    /// `output validator`.
+    /// The kind of validator, such as `output validator`.
     pub(super) title: &'a str,
     /// Its name in the package.
     pub(super) name: &'a str,
@@ -41,15 +41,16 @@ pub(super) struct Who<'a> {
     pub(super) convention: Convention,
 }
 
-/// Runs the validators of a package for one judgement. Their sandbox is made for the first testcase that needs it.
+/// Runs a package's validators for one judgement. Their sandbox is created for the first testcase
+/// that needs it.
 pub(super) struct Validators<'a> {
     lease: &'a SlotLease,
     programs: &'a [JuryProgram],
     current: Option<(Occupant, SandboxHandle)>,
 }
 
-/// Which validators may use the sandbox: one that has files of its own in it, or all those that have none. There is one sandbox at a
-/// time, because few packages have several validators.
+/// Which validators may use the sandbox: one that has files of its own in it, or all those that
+/// have none. There is one sandbox at a time, because few packages have several validators.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Occupant {
     Only(usize),
@@ -90,7 +91,7 @@ impl<'a> Validators<'a> {
         names.collect::<Vec<_>>().join(", ")
     }
 
-    /// Judges an output: every validator that is asked must accept it.
+    /// Judges an output. Every applicable validator must accept it.
     pub(super) async fn judge(
         &mut self,
         turn: &Turn<'_>,
@@ -126,12 +127,12 @@ impl<'a> Validators<'a> {
         Ok((validators::join(decisions), feedback))
     }
 
-    /// How a validator is called.
+    /// Returns a validator's calling convention.
     pub(super) fn convention(&self, index: usize) -> Convention {
         self.programs[index].convention
     }
 
-    /// Asks a checker, which reads the output from a file.
+    /// Runs a checker, which reads the output from a file.
     pub(super) async fn check(
         &mut self,
         index: usize,
@@ -144,7 +145,7 @@ impl<'a> Validators<'a> {
         self.conclude(index, outcome).await
     }
 
-    /// What the interactor that has just ended wrote for a checker; empty if it wrote nothing.
+    /// Returns what the last interactor wrote for a checker, which is empty if it wrote nothing.
     pub(super) async fn left_for_checker(&mut self) -> Result<Content, WallError> {
         let most_bytes = self
             .programs
@@ -166,14 +167,15 @@ impl<'a> Validators<'a> {
                 .map_or(Content::Bytes(Vec::new()), |file| {
                     Content::File(Arc::new(file.file))
                 })),
-            // It is a link or the like, which counts as nothing.
+            // A link or other special file counts as empty.
             Err(WallError::Refused(_)) => Ok(Content::Bytes(Vec::new())),
             Err(error) => Err(error),
         }
     }
 
-    /// Puts the files that a validator reads into its sandbox, and returns its run, without standard streams. Its feedback directory is
-    /// empty in the first pass; in later ones it is as the validator left it.
+    /// Puts the files that a validator reads into its sandbox, and returns its run, without
+    /// standard streams. Its feedback directory is empty in the first pass; in later ones it is as
+    /// the validator left it.
     pub(super) async fn prepare(
         &mut self,
         index: usize,
@@ -229,7 +231,8 @@ impl<'a> Validators<'a> {
             .ok_or_else(gone)
     }
 
-    /// The decision and the feedback of a validator whose run has ended. It was the last run in the sandbox.
+    /// The decision and the feedback of a validator whose run has ended. It was the last run in the
+    /// sandbox.
     pub(super) async fn conclude(
         &mut self,
         index: usize,
@@ -303,7 +306,7 @@ pub(super) async fn conclude(
     Ok((explained(checked.decision, &[], &feedback), feedback))
 }
 
-/// Adds what a failed validator wrote to standard error and as its message for judges to the reason.
+/// Appends a failed validator's standard error and judge message to the reason.
 fn explained(decision: Decision, stderr: &[u8], feedback: &Feedback) -> Decision {
     let Decision::JudgeError(mut reason) = decision else {
         return decision;
@@ -339,7 +342,7 @@ fn placed(path: &str, content: Content) -> PlacedFile {
 fn testcase_files(turn: &Turn<'_>) -> Vec<PlacedFile> {
     let input = placed(INPUT, Content::Shown(Arc::clone(&turn.input)));
     if turn.number > 1 {
-        // The answer is there since the first pass.
+        // The answer was placed in the first pass.
         return vec![input];
     }
     let answer = match &turn.files.answer {

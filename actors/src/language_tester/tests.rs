@@ -18,7 +18,7 @@ fn is_on(world: &World) -> bool {
     )
 }
 
-/// Waits until the toy language is on; every step of its self-test is something that happens in the script.
+/// Waits until the toy language is enabled. Its self-test is fully scripted, so yielding is enough.
 async fn until_on(world: &World) {
     while !is_on(world) {
         tokio::task::yield_now().await;
@@ -73,7 +73,7 @@ async fn a_wall_that_fails_is_not_the_languages_fault() {
 #[actix::test]
 async fn a_submission_waits_for_a_wall_that_fails_during_the_self_test() {
     let world = world(1);
-    // More than a self-test has tries, and enough to open the breaker.
+    // More failures than a self-test has attempts, and enough to open the circuit breaker.
     *world.script.unprepared.lock() = 8;
     tokio::time::pause();
     let report = world.judge("echo", "sum").await;
@@ -107,7 +107,7 @@ async fn a_language_that_always_breaks_the_wall_is_off_until_it_does_not() {
         }
         assert!(!is_on(&world));
     };
-    assert!(reason.contains("came to nothing 5 times"), "{reason}");
+    assert!(reason.contains("during its self-test 5 times"), "{reason}");
     while !is_on(&world) {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }

@@ -1,8 +1,9 @@
-//! Slots: a CPU each, of those this process may use.
+//! Assigns each slot one of the CPUs that this process may use.
 
 use sandboxes::sandbox::Slot;
 
-/// `count` slots, but no more than `cpus`: two programs on one CPU would take turns, share its caches, and measure each other.
+/// Creates `count` slots, but at most one per CPU. Two programs on one CPU would share its time and
+/// caches and distort each other's timing.
 #[must_use]
 pub fn slots(cpus: &[u32], count: u32) -> Vec<Slot> {
     (0..count.max(1))
@@ -11,7 +12,8 @@ pub fn slots(cpus: &[u32], count: u32) -> Vec<Slot> {
         .collect()
 }
 
-/// The CPUs of this process (proc(5), `Cpus_allowed_list`); without that file as many as there are.
+/// Returns the CPUs that this process may use (proc(5), `Cpus_allowed_list`). Falls back to the
+/// available parallelism if that cannot be read.
 #[must_use]
 pub fn allowed_cpus() -> Vec<u32> {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -26,7 +28,7 @@ pub fn allowed_cpus() -> Vec<u32> {
     cpus
 }
 
-/// Reads `0-3,8,10-11`.
+/// Parses a CPU list such as `0-3,8,10-11`.
 pub fn parse_list(list: &str) -> Vec<u32> {
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));

@@ -1,5 +1,6 @@
-//! Checks whether sandboxes still work: runs a program in the spare ones now and then, and, while the breaker is open, in a sandbox made
-//! for that, before any submission gets one.
+//! Health checks for sandboxes. A trivial program runs periodically in each spare sandbox. While
+//! the circuit breaker is open, it also runs as a probe in a new sandbox, before any submission
+//! gets one.
 
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::breaker::BreakerState;
 use crate::sandbox::{SandboxHandle, WallHealth};
 
 impl Pool {
-    /// Checks the spare sandbox of every idle slot. One that does not work is destroyed and replaced.
+    /// Checks the spare sandbox of every idle slot. One that does not work is destroyed and
+    /// replaced.
     pub(super) fn check_spares(&mut self, ctx: &mut Context<Self>) {
         for slot in 0..self.sandboxes.len() {
             if self.handle.is_held(slot) || self.sandboxes[slot].checking {
@@ -22,7 +24,8 @@ impl Pool {
                 continue;
             };
             if slot >= self.handle.live() {
-                // This slot is not kept ready; the sandbox was made for somebody who did not take it.
+                // This slot is not kept ready. The sandbox was created for a request that was
+                // abandoned.
                 continue;
             }
             self.sandboxes[slot].checking = true;
@@ -51,7 +54,7 @@ impl Pool {
     ) {
         match answer {
             Ok(()) if self.sandboxes[slot].spare.is_none() => self.offer(slot, spare, ctx),
-            // A new spare one was made in the meantime.
+            // A new spare was created in the meantime.
             Ok(()) => drop(spare),
             Err(error) => {
                 drop(spare);
@@ -78,7 +81,8 @@ impl Pool {
         }
     }
 
-    /// Tries a fresh sandbox if the breaker lets a probe through, else again later.
+    /// Probes a fresh sandbox if the circuit breaker allows it, and otherwise schedules another
+    /// try.
     fn probe(&mut self, ctx: &mut Context<Self>) {
         match self.handle.probe_in() {
             None => return self.handle.grant(),
@@ -87,7 +91,8 @@ impl Pool {
         }
         let room = |slot: &usize| self.sandboxes[*slot].live < SANDBOXES_PER_SLOT;
         let Some(slot) = (0..self.sandboxes.len()).find(room) else {
-            // Every slot is full. The breaker takes the probe for lost, and lets another one through later.
+            // Every slot is full. The breaker treats the probe as lost and allows another one
+            // later.
             return self.watch_breaker(ctx);
         };
         // Spare sandboxes were made before the failures, and may be broken as well.
@@ -114,7 +119,8 @@ impl Pool {
         );
     }
 
-    /// Runs a program in the probe's sandbox. As with every run, the breaker learns how it went.
+    /// Runs a program in the probe's sandbox. As with every run, the outcome is reported to the
+    /// circuit breaker.
     fn ask_probe(&mut self, slot: usize, mut sandbox: SandboxHandle, ctx: &mut Context<Self>) {
         let asked = async move {
             let answer = ping(&mut sandbox).await;

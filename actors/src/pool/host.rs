@@ -1,6 +1,7 @@
-//! The machine as its pools share it: which pool gets the next free CPU, and who gets memory for programs.
+//! Shares one machine's CPUs and memory between its pools.
 //!
-//! **Invariant**: whenever something is given back, it goes to everybody who can be served with it, oldest first over all pools.
+//! **Invariant**: whenever a resource is released, all requests that can now be satisfied are
+//! granted, oldest first across all pools.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -11,16 +12,17 @@ use tokio::sync::{Notify, oneshot};
 use super::ledger::Ledger;
 use super::slots::Urgency;
 
-/// A pool, as far as its machine knows it.
+/// The interface through which the host grants a pool's slots.
 pub(super) trait Member: Send + Sync {
-    /// Who would get the next slot of this pool, if somebody can have one now. The smallest of all pools is served first.
+    /// Returns the urgency and ticket of the pool's next request, if it can be granted now. The
+    /// smallest value of all pools is served first.
     fn next_ask(self: Arc<Self>) -> Option<(Urgency, u64)>;
 
-    /// Gives that slot away, unless somebody has taken it meanwhile.
+    /// Grants that request, unless the slot has been taken in the meantime.
     fn grant_one(self: Arc<Self>);
 }
 
-/// What a machine has for programs; cheap to clone.
+/// A machine's CPUs and memory for programs; cheap to clone.
 #[derive(Clone)]
 pub struct Host {
     shared: Arc<HostShared>,
@@ -30,12 +32,12 @@ struct HostShared {
     ledger: Mutex<Ledger<oneshot::Sender<MemoryLease>>>,
     pools: Mutex<Vec<Weak<dyn Member>>>,
     tickets: AtomicU64,
-    /// Notified when the back end of a pool has failed or works again, so that work may go elsewhere.
+    /// Notified when a pool's sandbox backend fails or recovers, so that work can be rerouted.
     changed: Arc<Notify>,
 }
 
 impl Host {
-    /// A machine with so much memory for programs.
+    /// Creates a host with `memory_bytes` of memory for programs.
     #[must_use]
     pub fn new(memory_bytes: u64) -> Self {
         Self {
@@ -48,13 +50,13 @@ impl Host {
         }
     }
 
-    /// Its memory for programs.
+    /// Returns the total memory for programs.
     #[must_use]
     pub fn memory_bytes(&self) -> u64 {
         self.shared.ledger.lock().memory_bytes()
     }
 
-    /// Notified when the back end of a pool has failed or works again.
+    /// Notified when a pool's sandbox backend fails or recovers.
     #[must_use]
     pub fn changed(&self) -> Arc<Notify> {
         Arc::clone(&self.shared.changed)
@@ -64,7 +66,7 @@ impl Host {
         self.shared.pools.lock().push(pool);
     }
 
-    /// Looks at the ledger of CPUs and memory, or changes it. No other lock may be taken meanwhile.
+    /// Calls `look` with the locked ledger of CPUs and memory. `look` must not take any other lock.
     pub(super) fn ledger<T>(
         &self,
         look: impl FnOnce(&mut Ledger<oneshot::Sender<MemoryLease>>) -> T,
@@ -80,7 +82,7 @@ impl Host {
         self.shared.changed.notify_one();
     }
 
-    /// Grants slots as long as somebody can be served: foreground work first, then by age.
+    /// Grants slots until no request can be satisfied: foreground work first, then oldest first.
     pub(super) fn settle(&self) {
         loop {
             let pools: Vec<Arc<dyn Member>> = {
@@ -94,7 +96,8 @@ impl Host {
             let Some((_, pool)) = asks.min_by_key(|(ask, _)| *ask) else {
                 return;
             };
-            // If somebody else was faster, nothing is granted, and the next look sees that.
+            // If another thread was faster, nothing is granted, and the next iteration sees the new
+            // state.
             pool.grant_one();
         }
     }
@@ -108,7 +111,7 @@ pub struct MemoryLease {
 }
 
 impl Host {
-    /// Waits for memory within the budgets of a pool, by its account, and of the machine.
+    /// Waits for memory within the budgets of the pool's `account` and of the machine.
     pub(super) async fn memory(&self, account: usize, bytes: u64) -> MemoryLease {
         loop {
             let (sender, receiver) = oneshot::channel();
@@ -121,7 +124,8 @@ impl Host {
         }
     }
 
-    /// Takes memory at once; `None` when there is not enough or somebody waits for it.
+    /// Reserves memory without waiting. Returns `None` if there is not enough or other requests are
+    /// queued.
     pub(super) fn try_memory(&self, account: usize, bytes: u64) -> Option<MemoryLease> {
         let taken = self.ledger(|ledger| ledger.try_memory(account, bytes));
         taken.map(|bytes| self.lend(account, bytes))
@@ -135,10 +139,11 @@ impl Host {
         }
     }
 
-    /// Gives memory to everybody who can be served.
+    /// Grants all memory requests that can be satisfied.
     fn settle_memory(&self) {
         while let Some((waiter, account, bytes)) = self.ledger(Ledger::next_memory) {
-            // If the waiter is gone, the lease comes back and is dropped here, outside the lock that it needs.
+            // If the waiter is gone, the lease is dropped here, outside the lock that dropping it
+            // takes.
             drop(waiter.send(self.lend(account, bytes)));
         }
     }

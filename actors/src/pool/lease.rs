@@ -1,7 +1,7 @@
-//! Leases of slots, and the handle of a pool that gives them out. A lease that is dropped frees its slot at once.
+//! Slot leases and the pool handle that grants them. Dropping a lease frees its slot immediately.
 //!
-//! **Invariants**: while the breaker is open, no slot is granted; work waits instead of failing. Whoever waits for a slot of another pool
-//! holds none: see [`SlotLease::set_aside`].
+//! **Invariants**: no slot is granted while the circuit breaker is open, so work waits instead of
+//! failing. A task that waits for a slot of another pool holds none; see [`SlotLease::set_aside`].
 
 mod held;
 
@@ -28,13 +28,13 @@ use crate::toolchains::Toolchains;
 struct Shared {
     config: PoolConfig,
     wall: Arc<dyn Wall>,
-    /// Of this pool in the ledger of its machine.
+    /// This pool's account in the host's ledger.
     account: usize,
     clock: Arc<dyn Clock>,
     addr: OnceLock<Addr<Pool>>,
     failures: AtomicU64,
     spares: AtomicUsize,
-    /// How many sandboxes are still to fail because a test wants it.
+    /// The number of injected sandbox failures that remain.
     planted: AtomicU64,
     state: Mutex<State>,
     load: Mutex<Load>,
@@ -45,7 +45,7 @@ struct State {
     breaker: Breaker,
 }
 
-/// A pool as its users see it; cheap to clone.
+/// A handle to a pool; cheap to clone.
 #[derive(Clone)]
 pub struct PoolHandle {
     shared: Arc<Shared>,
@@ -59,7 +59,7 @@ pub struct SlotLease {
     pool: PoolHandle,
 }
 
-/// The pool is draining, and gives out no more slots.
+/// The pool is draining and grants no more leases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the pool is closed")]
 pub struct PoolClosed;
@@ -101,33 +101,34 @@ impl PoolHandle {
         self.shared.config.kind
     }
 
-    /// The name of its back end.
+    /// The name of its sandbox backend.
     #[must_use]
     pub fn wall(&self) -> &'static str {
         self.shared.wall.name()
     }
 
-    /// How many times as long as directly on the host programs take in it; time limits grow with it.
+    /// The slowdown of programs compared with running directly on the host. Time limits are
+    /// multiplied by it.
     #[must_use]
     pub fn time_factor(&self) -> f64 {
         self.shared.wall.time_factor()
     }
 
-    /// What a run may ask for at most.
+    /// The resource limits for runs.
     #[must_use]
     pub fn bounds(&self) -> &PoolBounds {
         &self.shared.config.bounds
     }
 
-    /// The memory of all its programs together, at most.
+    /// The memory budget for all its programs together.
     #[must_use]
     pub fn memory_budget(&self) -> u64 {
         self.host()
             .ledger(|ledger| ledger.budget(self.shared.account))
     }
 
-    /// How much memory sandboxes of this pool take whose programs have these limits. The sandboxes take turns, unless they run
-    /// `together`.
+    /// Returns the memory needed for sandboxes whose programs have these limits. The programs run
+    /// in turn unless `together` is set.
     #[must_use]
     pub(crate) fn memory_of(&self, sandboxes: &[u64], together: bool) -> u64 {
         match self.shared.config.sandbox_bytes {
@@ -138,25 +139,26 @@ impl PoolHandle {
         }
     }
 
-    /// The languages that were tried out in its sandboxes.
+    /// The languages and their self-test results in this pool.
     #[must_use]
     pub fn toolchains(&self) -> &Toolchains {
         &self.shared.config.toolchains
     }
 
-    /// Where its toolchains come from: `host`, or the digest of an image. A compiled program is only used where it was compiled.
+    /// Where its toolchains come from: `host`, or the digest of an image. A compiled program is
+    /// only used where it was compiled.
     #[must_use]
     pub fn origin(&self) -> &str {
         &self.shared.config.origin
     }
 
-    /// Its slots: on every CPU it may use, which can be more than are leased at once.
+    /// Its slots, one for each CPU it may use. There can be more than are leased concurrently.
     #[must_use]
     pub fn slots(&self) -> &[Slot] {
         &self.shared.config.slots
     }
 
-    /// How many of its slots are ever leased at once.
+    /// The maximum number of slots leased concurrently.
     #[must_use]
     pub fn at_once(&self) -> usize {
         self.shared.state.lock().table.most()
@@ -174,22 +176,22 @@ impl PoolHandle {
         self.shared.state.lock().table.live()
     }
 
-    /// Keeps so many slots ready from now on; surplus ones end their work first.
+    /// Sets the number of ready slots. Surplus slots finish their current work first.
     pub fn set_live(&self, live: usize) {
         self.shared.state.lock().table.set_live(live);
         self.host().settle();
         if let Some(addr) = self.shared.addr.get() {
-            // If the mailbox is full, it holds other messages that make the pool look at every slot.
+            // If the mailbox is full, the queued messages also make the pool check every slot.
             let _ = addr.try_send(SetLive);
         }
     }
 
-    /// Its load of late.
+    /// Calls `look` with the pool's recent load statistics.
     pub(crate) fn load<T>(&self, look: impl FnOnce(&mut Load) -> T) -> T {
         look(&mut self.shared.load.lock())
     }
 
-    /// How it was made.
+    /// The pool's settings.
     pub(crate) fn config(&self) -> &PoolConfig {
         &self.shared.config
     }
@@ -198,14 +200,15 @@ impl PoolHandle {
         &self.shared.config.host
     }
 
-    /// Whether the breaker of its back end is closed.
+    /// Whether the sandbox backend's circuit breaker is closed.
     #[must_use]
     pub fn works(&self) -> bool {
         let now = self.shared.clock.monotonic();
         self.shared.state.lock().breaker.state(now) == BreakerState::Closed
     }
 
-    /// When it may work again, if its breaker is not closed: after the next probe, or the one under way.
+    /// If the circuit breaker is not closed, returns the time until the next or current probe may
+    /// close it.
     #[must_use]
     pub fn back_in(&self) -> Option<Duration> {
         let now = self.shared.clock.monotonic();
@@ -238,7 +241,8 @@ impl PoolHandle {
         receiver.await.map_err(|_| PoolClosed)
     }
 
-    /// Takes an idle slot for background work; `None` while somebody waits or the breaker is not closed.
+    /// Leases an idle slot for background work. Returns `None` if other requests are waiting or the
+    /// circuit breaker is not closed.
     #[must_use]
     pub fn try_lease_idle(&self) -> Option<SlotLease> {
         let mut state = self.shared.state.lock();
@@ -262,13 +266,13 @@ impl PoolHandle {
         self.shared.state.lock().table.waiting() > 0
     }
 
-    /// How often the back end has failed so far.
+    /// The number of sandbox backend failures so far.
     #[must_use]
     pub fn wall_failures(&self) -> u64 {
         self.shared.failures.load(Ordering::Relaxed)
     }
 
-    /// Numbers for reports.
+    /// Returns a snapshot of the pool's state.
     #[must_use]
     pub fn report(&self) -> PoolReport {
         let account = self.shared.account;
@@ -292,13 +296,14 @@ impl PoolHandle {
         }
     }
 
-    /// Refuses new leases; those who wait get [`PoolClosed`].
+    /// Refuses new leases. Waiting requests get [`PoolClosed`].
     pub fn close(&self) {
         let waiting = self.shared.state.lock().table.close();
         drop(waiting);
     }
 
-    /// Closes the pool and waits until its last sandbox is destroyed, those in use included: the end of a shutdown.
+    /// Closes the pool and waits until all its sandboxes are destroyed, including those in use.
+    /// This is the last step of a shutdown.
     pub async fn shut(&self) {
         self.close();
         if let Some(addr) = self.shared.addr.get() {
@@ -307,12 +312,13 @@ impl PoolHandle {
         }
     }
 
-    /// Serves everybody who can be served, in all pools of the machine.
+    /// Grants all requests that can be satisfied, in all pools of the machine.
     pub(super) fn grant(&self) {
         self.host().settle();
     }
 
-    /// Who would be served next, if somebody can be. While the breaker is not closed nobody can, and the actor is asked to try a sandbox.
+    /// Returns the next request that can be granted. While the circuit breaker is not closed,
+    /// returns `None` and asks the actor for a probe.
     fn next_ask(&self) -> Option<(Urgency, u64)> {
         let state = self.shared.state.lock();
         let ask = self.host().ledger(|ledger| {
@@ -329,7 +335,7 @@ impl PoolHandle {
         None
     }
 
-    /// Gives a slot to whoever is next, unless that has happened meanwhile.
+    /// Grants a slot to the next request, if that is still possible.
     fn grant_one(&self) {
         let mut state = self.shared.state.lock();
         if state.breaker.state(self.shared.clock.monotonic()) != BreakerState::Closed {
@@ -345,7 +351,8 @@ impl PoolHandle {
         let Some((waiter, index, urgency)) = granted else {
             return;
         };
-        // If the waiter is gone, the lease comes back and is dropped here, outside the lock that it needs.
+        // If the waiter is gone, the lease is dropped here, outside the lock that dropping it
+        // takes.
         drop(waiter.send(self.lease_of(index, urgency)));
     }
 
@@ -372,12 +379,13 @@ impl PoolHandle {
         self.host().settle();
     }
 
-    /// Makes the next `failures` sandboxes fail, instead of what was set before. For tests.
+    /// Makes the creation of the next `failures` sandboxes fail, replacing any earlier count. For
+    /// tests.
     pub fn plant_failures(&self, failures: u64) {
         self.shared.planted.store(failures, Ordering::Relaxed);
     }
 
-    /// Whether a test wants the next sandbox to fail.
+    /// Consumes one injected failure and returns whether there was one.
     pub(super) fn is_to_fail(&self) -> bool {
         let less = |left: u64| left.checked_sub(1);
         let planted = &self.shared.planted;
@@ -386,7 +394,7 @@ impl PoolHandle {
             .is_ok()
     }
 
-    /// Notes how long it took to make a sandbox.
+    /// Records how long it took to create a sandbox.
     pub(super) fn started_cold(&self, took: Duration) {
         metrics::histogram!("gavel_cold_start_seconds", "pool" => self.kind().name(), "wall" => self.wall())
             .record(took.as_secs_f64());
@@ -401,7 +409,8 @@ impl PoolHandle {
         self.shared.spares.store(spares, Ordering::Relaxed);
     }
 
-    /// How long until the breaker lets a probe through; `None` if it is closed. If the time is zero, the probe counts as sent.
+    /// Returns the time until the circuit breaker allows a probe, or `None` if it is closed. If the
+    /// time is zero, the probe is recorded as started.
     pub(super) fn probe_in(&self) -> Option<Duration> {
         let now = self.shared.clock.monotonic();
         let mut state = self.shared.state.lock();
@@ -438,7 +447,7 @@ impl WallHealth for PoolHandle {
             tracing::info!(
                 wall = self.wall(),
                 pool = self.kind().name(),
-                "the wall stands again"
+                "the sandbox backend has recovered"
             );
             self.host().wall_changed();
             self.host().settle();
@@ -455,7 +464,7 @@ impl WallHealth for PoolHandle {
         self.shared.failures.fetch_add(1, Ordering::Relaxed);
         metrics::counter!("gavel_wall_failures_total", "wall" => self.wall(), "pool" => self.kind().name())
             .increment(1);
-        tracing::warn!(wall = self.wall(), pool = self.kind().name(), %error, "the wall failed");
+        tracing::warn!(wall = self.wall(), pool = self.kind().name(), %error, "the sandbox failed");
         let now = self.shared.clock.monotonic();
         let mut state = self.shared.state.lock();
         let was_closed = state.breaker.state(now) == BreakerState::Closed;
@@ -466,7 +475,7 @@ impl WallHealth for PoolHandle {
             tracing::error!(
                 wall = self.wall(),
                 pool = self.kind().name(),
-                "the wall failed too often in a row: its work goes elsewhere or waits"
+                "the sandbox backend failed too often in a row; its jobs use another pool or wait"
             );
             self.host().wall_changed();
             self.probe_wall(wait);

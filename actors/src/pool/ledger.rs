@@ -1,8 +1,10 @@
-//! What all pools of a machine share: its CPUs, each for one program at a time, and its memory. Pure.
+//! Accounts for the CPUs and memory that all pools of a machine share. Each CPU runs one program at
+//! a time. Pure.
 //!
-//! **Invariants**: the memory in use never exceeds a pool's budget nor the machine's; a CPU is held once; who waits for memory is
-//! served in order, except that a pool whose own budget is used up holds up nobody else. So nobody starves: what a waiter of the
-//! machine's memory waits for is only given back, never given to somebody behind it.
+//! **Invariants**: memory in use never exceeds the budget of a pool or of the machine. A CPU has at
+//! most one holder. Memory requests are granted in order, except that a pool whose own budget is
+//! exhausted does not block other pools. No request starves, because memory that it waits for is
+//! never granted to a later request.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
@@ -15,7 +17,7 @@ struct Account {
     used_bytes: u64,
 }
 
-/// Somebody who waits for memory.
+/// A queued memory request.
 #[derive(Debug)]
 struct Asker<W> {
     account: usize,
@@ -23,7 +25,7 @@ struct Asker<W> {
     waiter: W,
 }
 
-/// The ledger. `W` is whatever wakes an asker.
+/// The ledger. `W` is the handle that wakes a waiter.
 #[derive(Debug)]
 pub(crate) struct Ledger<W> {
     memory_bytes: u64,
@@ -46,7 +48,7 @@ impl<W> Ledger<W> {
         }
     }
 
-    /// A new pool on these CPUs; a budget of 0 is all the machine has.
+    /// Opens an account for a pool on these CPUs. A budget of 0 means all of the machine's memory.
     pub(crate) fn open(&mut self, budget_bytes: u64, cpus: impl IntoIterator<Item = u32>) -> usize {
         self.cpus.extend(cpus);
         let budget = match budget_bytes {
@@ -60,7 +62,7 @@ impl<W> Ledger<W> {
         self.accounts.len() - 1
     }
 
-    /// All the memory there is.
+    /// The machine's total memory for programs.
     pub(crate) fn memory_bytes(&self) -> u64 {
         self.memory_bytes
     }
@@ -70,12 +72,13 @@ impl<W> Ledger<W> {
         self.accounts[account].budget_bytes
     }
 
-    /// What it uses.
+    /// The memory that a pool currently uses.
     pub(crate) fn used(&self, account: usize) -> u64 {
         self.accounts[account].used_bytes
     }
 
-    /// Whether a CPU may be taken. Background work leaves one CPU of several to whoever comes.
+    /// Whether a CPU may be taken. If there are several, background work leaves one for foreground
+    /// work.
     pub(crate) fn is_free(&self, cpu: u32, urgency: Urgency) -> bool {
         if self.held.contains_key(&cpu) {
             return false;
@@ -95,13 +98,13 @@ impl<W> Ledger<W> {
         debug_assert!(before.is_none(), "CPU {cpu} was taken twice");
     }
 
-    /// Gives a CPU back.
+    /// Releases a CPU.
     pub(crate) fn give_cpu(&mut self, cpu: u32) {
         self.held.remove(&cpu);
     }
 
-    /// Queues somebody who needs memory; [`Ledger::next_memory`] serves it. More than the budget is asked for in vain, so
-    /// it counts as the whole budget.
+    /// Queues a memory request for [`Ledger::next_memory`]. A request above the budget could never
+    /// be granted, so it is capped to the budget.
     pub(crate) fn ask_memory(&mut self, account: usize, bytes: u64, waiter: W) {
         let bytes = bytes.min(self.budget(account));
         self.queue.push_back(Asker {
@@ -111,14 +114,14 @@ impl<W> Ledger<W> {
         });
     }
 
-    /// Takes memory at once, if nobody waits for it.
+    /// Reserves memory immediately if it fits and no request is queued.
     pub(crate) fn try_memory(&mut self, account: usize, bytes: u64) -> Option<u64> {
         let bytes = bytes.min(self.budget(account));
         let fits = self.queue.is_empty() && self.fits(account, bytes) == Fit::Fits;
         fits.then(|| self.take(account, bytes))
     }
 
-    /// Serves whose turn it is: who, and how much.
+    /// Grants the next request that fits, and returns its waiter, account and size.
     pub(crate) fn next_memory(&mut self) -> Option<(W, usize, u64)> {
         let mut full = Vec::new();
         let mut at = None;
@@ -140,7 +143,7 @@ impl<W> Ledger<W> {
         Some((asker.waiter, asker.account, asker.bytes))
     }
 
-    /// Gives memory back.
+    /// Releases memory.
     pub(crate) fn give_memory(&mut self, account: usize, bytes: u64) {
         self.used_bytes -= bytes;
         self.accounts[account].used_bytes -= bytes;
@@ -221,7 +224,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whoever asks and gives back in whatever order: the budgets hold, and in the end everybody was served.
+        /// For any order of requests and releases, the budgets hold and every request is eventually
+        /// granted.
         #[test]
         fn never_more_than_there_is_and_nobody_is_forgotten(
             steps in prop::collection::vec((0usize..3, 1u64..200, any::<bool>()), 1..200),

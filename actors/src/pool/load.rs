@@ -1,13 +1,14 @@
-//! What a pool had to do lately: how long jobs waited for it and how long they took. Pure; the autoscaler reads it.
+//! A pool's recent load, for the autoscaler: how long jobs waited and how long they took. Pure.
 
 use std::time::Duration;
 
-/// Waits kept: enough for a 95th percentile of some seconds of a busy machine, and never more than a few kilobytes.
+/// How many wait times are kept. This is enough for a 95th percentile over a few seconds on a busy
+/// machine, and uses only a few kilobytes.
 const WAITS: usize = 256;
-/// How fast the mean of the service time follows: one in so many.
+/// Each new service time has a weight of one over this in the moving average.
 const SMOOTHING: u32 = 16;
 
-/// The load since it was last looked at, and the mean service time.
+/// The load since the last sample, and the mean service time.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Load {
     started: u64,
@@ -21,14 +22,14 @@ pub(crate) struct Load {
 pub(crate) struct LoadSample {
     /// Jobs that were started.
     pub(crate) started: u64,
-    /// Of 100 jobs 95 waited no longer.
+    /// The 95th percentile of queue wait.
     pub(crate) p95_wait: Duration,
     /// Mean time a job holds a slot; `None` before the first has ended.
     pub(crate) service: Option<Duration>,
 }
 
 impl Load {
-    /// A job began after it waited so long.
+    /// Records that a job started after waiting for `waited`.
     pub(crate) fn started(&mut self, waited: Duration) {
         self.started += 1;
         if self.waits.len() == WAITS {
@@ -37,7 +38,7 @@ impl Load {
         self.waits.push(waited);
     }
 
-    /// A job ended that held its slot so long.
+    /// Records that a job ended after holding its slot for `took`.
     pub(crate) fn ended(&mut self, took: Duration) {
         self.service = Some(match self.service {
             None => took,
@@ -45,12 +46,12 @@ impl Load {
         });
     }
 
-    /// Making a sandbox took so long.
+    /// Records how long it took to create a sandbox.
     pub(crate) fn started_cold(&mut self, took: Duration) {
         self.cold_start = Some(took);
     }
 
-    /// How long making the last sandbox took.
+    /// How long it took to create the last sandbox.
     pub(crate) fn cold_start(&self) -> Option<Duration> {
         self.cold_start
     }

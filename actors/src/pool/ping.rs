@@ -1,4 +1,5 @@
-//! The smallest program there is, run in a sandbox to see whether it still works: it ends with code 0 and touches nothing.
+//! A minimal program that checks whether a sandbox works. It exits with code 0 and does nothing
+//! else.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -11,16 +12,17 @@ use tokio::time::timeout;
 
 use crate::sandbox::SandboxHandle;
 
-/// How long an answer may take: a virtual machine without help of the processor needs some milliseconds, a busy host more.
+/// The timeout of a health check. A virtual machine without hardware acceleration needs a few
+/// milliseconds, and a busy host needs more.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-/// Where a program is loaded.
+/// The address at which the program is loaded.
 const BASE: u64 = 0x40_0000;
 const HEADER_BYTES: usize = 64 + 56;
 /// `mov eax, 60; xor edi, edi; syscall`: exit(0).
 const CODE: [u8; 9] = [0xb8, 60, 0, 0, 0, 0x31, 0xff, 0x0f, 0x05];
 
-/// A static x86-64 executable (elf(5)) that ends at once.
+/// Builds a static x86-64 executable (elf(5)) that exits immediately.
 fn program() -> Vec<u8> {
     let mut elf = Vec::with_capacity(HEADER_BYTES + CODE.len());
     // Magic, 64 bits, little endian, version 1; executable, x86-64.
@@ -42,7 +44,7 @@ fn program() -> Vec<u8> {
     elf
 }
 
-/// The program as a file without a name.
+/// Writes the program to an anonymous memory file.
 fn file() -> io::Result<File> {
     let flags = rustix::fs::MemfdFlags::CLOEXEC;
     let mut file = File::from(rustix::fs::memfd_create("gavel-ping", flags)?);
@@ -51,13 +53,13 @@ fn file() -> io::Result<File> {
     Ok(file)
 }
 
-/// Runs it.
+/// Runs the health check program.
 ///
 /// # Errors
-/// [`WallError`] when the sandbox does not answer as it should.
+/// [`WallError`] if the sandbox fails, times out or reports an unexpected outcome.
 pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), WallError> {
     let program = file().map_err(|source| WallError::Step {
-        step: "make the program of a health check",
+        step: "create the program of a health check",
         source,
     })?;
     let run = Run {
@@ -82,7 +84,7 @@ pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), WallError> {
     };
     let lost = |why: String| WallError::Lost(format!("a health check {why}"));
     let outcome = timeout(ANSWER_WITHIN, sandbox.run(run)).await;
-    let outcome = outcome.map_err(|_| lost("had no answer".to_owned()))??;
+    let outcome = outcome.map_err(|_| lost("timed out".to_owned()))??;
     if outcome.exit == Exit::Code(0) && outcome.stop.is_none() {
         Ok(())
     } else {

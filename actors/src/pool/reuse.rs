@@ -1,7 +1,10 @@
-//! Clients of runs send one program once for each of its tests. Making a sandbox costs more than such a run, so one that has run a
-//! program is kept for a moment: a further run of the same program by the same user is to it what a further testcase is.
+//! Reuses a sandbox for consecutive runs of one program. API clients often send the same program
+//! once for each of its tests, and creating a sandbox costs more than such a run. A used sandbox is
+//! therefore kept briefly, and another run of the same program by the same user is treated like
+//! another testcase.
 //!
-//! **Invariant**: a used sandbox goes to nobody else, and is destroyed as soon as its slot is asked for any other.
+//! **Invariant**: a used sandbox is never given to another user or program. It is destroyed as soon
+//! as its slot needs a different sandbox.
 
 use std::time::Duration;
 
@@ -11,10 +14,11 @@ use judging::ids::ContentHash;
 use super::Pool;
 use crate::sandbox::SandboxHandle;
 
-/// Enough for the next job of a queue, and for a client nearby that sends its next test.
+/// How long a used sandbox is kept. This is enough for the next queued job, or for a nearby client
+/// to send its next test.
 const KEPT: Duration = Duration::from_millis(100);
 
-/// Hands in a sandbox that has run a `program`: the hash of its user and all its files.
+/// Returns a used sandbox to the pool. `program` is the hash of its user and all its files.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct KeepSandbox {

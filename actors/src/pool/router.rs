@@ -1,4 +1,4 @@
-//! All pools of this judgehost, and which of them a submission goes to.
+//! The pools of this judgehost, and the routing of submissions to them.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -12,31 +12,32 @@ use super::selection::{Fallbacks, Needs, PoolKind, select};
 use super::{PoolHandle, PoolReport};
 use crate::toolchains::ToolchainState;
 
-/// CPUs a submission asks for where nobody says otherwise, in thousandths: what the rule lets into the container pool.
+/// A submission's default CPU demand, in thousandths of a CPU. This is the most that is still
+/// routed to the container pool.
 const USUAL_CPU_MILLIS: u32 = 500;
 
-/// How work is spread over pools.
+/// The settings for routing jobs to pools.
 #[derive(Clone, Debug, Default)]
 pub struct Routing {
-    /// Where work goes that its pool cannot take.
+    /// The pools to use when the preferred one cannot run a job.
     pub fallbacks: Fallbacks,
     /// Users whose programs may run in the trusted pool.
     pub verified_users: HashSet<UserId>,
-    /// CPUs that programs of a language ask for, in thousandths.
+    /// The CPU demand of each language, in thousandths of a CPU.
     pub cpu_demand: BTreeMap<String, u32>,
-    /// The pool that compiles; `None`: each its own.
+    /// The pool that compiles all programs. If `None`, each pool compiles its own.
     pub compiler: Option<PoolKind>,
 }
 
 impl Routing {
-    /// `TENANT/USER` stands for one user, a bare name for those of all tenants.
+    /// An entry `TENANT/USER` matches one user, and a bare name matches that user in all tenants.
     fn is_verified(&self, user: &UserId) -> bool {
         let bare = user.as_str().rsplit_once('/').map(|(_, bare)| bare);
         self.verified_users.contains(user)
             || bare.is_some_and(|bare| self.verified_users.contains(&UserId::from(bare)))
     }
 
-    /// The pool a submission should go to; without a memory limit of its own it asks for none in particular.
+    /// Returns the preferred pool for a submission. A missing memory limit counts as zero.
     #[must_use]
     pub fn wanted(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> PoolKind {
         let demand = self.cpu_demand.get(language);
@@ -62,7 +63,8 @@ struct Shared {
 }
 
 impl Pools {
-    /// Pools of one machine; the first one is where work of our own is done: measuring, checking packages.
+    /// Combines the pools of one machine. The first one also runs internal work, such as measuring
+    /// time limits and checking packages.
     #[must_use]
     pub fn new(host: Host, first: PoolHandle, others: Vec<PoolHandle>, routing: Routing) -> Self {
         let handles = std::iter::once(first).chain(others).collect();
@@ -75,13 +77,13 @@ impl Pools {
         }
     }
 
-    /// The pool asked first.
+    /// Returns the first pool, which runs internal work.
     #[must_use]
     pub fn first(&self) -> &PoolHandle {
         &self.shared.handles[0]
     }
 
-    /// All of them.
+    /// Returns all pools.
     #[must_use]
     pub fn all(&self) -> &[PoolHandle] {
         &self.shared.handles
@@ -105,19 +107,20 @@ impl Pools {
         self.first().toolchains().catalogue()
     }
 
-    /// The pool a submission should go to; without a memory limit of its own it asks for none in particular.
+    /// Returns the preferred pool for a submission. A missing memory limit counts as zero.
     #[must_use]
     pub fn wanted(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> PoolKind {
         self.shared.routing.wanted(user, language, memory_bytes)
     }
 
-    /// The pools that may serve `wanted`, in the order in which they are asked.
+    /// Returns the pools that may serve `wanted`, in fallback order.
     #[must_use]
     pub fn path(&self, wanted: PoolKind) -> Vec<PoolKind> {
         self.shared.routing.fallbacks.path(wanted)
     }
 
-    /// The kinds of work that `pool` serves now. Work that nobody may serve goes to the first pool, which says so.
+    /// Returns the kinds of jobs that `pool` currently serves. Jobs that no pool may serve go to
+    /// the first pool, which reports the error.
     #[must_use]
     pub fn served_by(&self, pool: PoolKind) -> Vec<PoolKind> {
         let state = |kind| self.get(kind).map(PoolHandle::works);
@@ -139,7 +142,7 @@ impl Pools {
         self.get(kind).filter(|compiler| compiler.works())
     }
 
-    /// The state of a language over all pools: the best one, since work goes where it is.
+    /// Returns the best state of a language in any pool, because jobs go to a pool that has it.
     #[must_use]
     pub fn language(&self, name: &str) -> Option<ToolchainState> {
         let states = self
@@ -155,7 +158,7 @@ impl Pools {
             })
     }
 
-    /// Why no pool has a language; `None` while one has it, or is still trying it out.
+    /// Returns why a language is unavailable, or `None` if any pool has it or is still testing it.
     #[must_use]
     pub fn unavailable(&self, name: &str) -> Option<String> {
         let mut reason = None;
@@ -169,8 +172,9 @@ impl Pools {
         reason
     }
 
-    /// Whether a submission can be judged on this machine: a pool that may serve it gives a run so much memory, and has its language or
-    /// is still trying it out. A back end that is broken now does not count, since work waits for it. Cheap: nothing is read or run.
+    /// Whether this machine can judge a submission: a suitable pool allows enough memory and has
+    /// the language or is still testing it. A currently failing sandbox backend is not considered,
+    /// because jobs wait for it. This is cheap, as nothing is read or run.
     #[must_use]
     pub fn can_judge(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> bool {
         let path = self.path(self.wanted(user, language, memory_bytes));
@@ -186,7 +190,8 @@ impl Pools {
             })
     }
 
-    /// When the first pool may work again, if the breakers of all that could serve a kind of work are open; in a language, or in any.
+    /// If the circuit breakers of all pools that could serve `wanted` are open, returns the time
+    /// until the first may recover. With `language`, pools that lack it are ignored.
     #[must_use]
     pub fn back_in(&self, wanted: PoolKind, language: Option<&str>) -> Option<Duration> {
         let lacks = |pool: &PoolHandle| {
@@ -197,19 +202,19 @@ impl Pools {
             .path(wanted)
             .into_iter()
             .filter_map(|kind| self.get(kind));
-        // `None`, which a pool that works gives, is the least.
+        // A working pool returns `None`, which is the minimum.
         path.filter(|pool| !lacks(pool))
             .map(PoolHandle::back_in)
             .min()?
     }
 
-    /// Slots of all pools that are ever leased at once.
+    /// The maximum number of concurrently leased slots, summed over all pools.
     #[must_use]
     pub fn slots(&self) -> usize {
         self.all().iter().map(PoolHandle::at_once).sum()
     }
 
-    /// Every pool in numbers.
+    /// Returns a snapshot of each pool's state.
     #[must_use]
     pub fn reports(&self) -> Vec<PoolReport> {
         self.all().iter().map(PoolHandle::report).collect()

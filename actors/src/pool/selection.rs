@@ -1,4 +1,4 @@
-//! Which pool a submission belongs to: the rule of the design, as pure functions, and the explicit chain of fallbacks.
+//! Selects the pool for a submission and follows the configured chain of fallbacks. Pure.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,11 +18,11 @@ use serde::{Deserialize, Serialize};
 )]
 #[serde(rename_all = "lowercase")]
 pub enum PoolKind {
-    /// Kernel namespaces: everything.
+    /// Isolates with kernel namespaces. The default pool for all programs.
     Container,
-    /// A virtual machine: untrusted compiled code.
+    /// Isolates with a virtual machine. Intended for untrusted compiled code.
     Microvm,
-    /// A process group: verified users only.
+    /// Runs programs in a process group. Only for verified users.
     Trusted,
 }
 
@@ -47,16 +47,16 @@ impl PoolKind {
     }
 }
 
-/// What a submission asks of a pool.
+/// The properties of a submission that determine its pool.
 #[derive(Clone, Copy, Debug)]
 pub struct Needs<'a> {
-    /// Whether an administrator vouches for the user.
+    /// Whether an administrator has marked the user as verified.
     pub verified_user: bool,
     /// The language's id.
     pub language: &'a str,
     /// Memory limit of a run.
     pub memory_bytes: u64,
-    /// CPUs asked for, in thousandths.
+    /// The CPU demand, in thousandths of a CPU.
     pub cpu_millis: u32,
 }
 
@@ -83,13 +83,14 @@ pub fn select(needs: Needs<'_>) -> PoolKind {
 /// One link of the chain of fallbacks: what `from` cannot take goes to `to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The pool that cannot.
+    /// The pool that cannot run the job.
     pub from: PoolKind,
-    /// The pool asked next.
+    /// The pool to try next.
     pub to: PoolKind,
 }
 
-/// Where work goes that its pool cannot take: at most one step per kind, never to weaker isolation unless written down.
+/// The pools to use when the preferred one cannot run a job. Each kind has at most one step, and
+/// weaker isolation is used only if a step names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fallbacks(pub Vec<Step>);
 
@@ -105,7 +106,8 @@ impl Default for Fallbacks {
 }
 
 impl Fallbacks {
-    /// The pools that may serve `wanted`, in the order in which they are asked; each once, also where the chain is a circle.
+    /// Returns the pools that may serve `wanted`, in fallback order. Each appears once, even if the
+    /// chain has a cycle.
     #[must_use]
     pub fn path(&self, wanted: PoolKind) -> Vec<PoolKind> {
         let mut path = vec![wanted];
@@ -119,7 +121,8 @@ impl Fallbacks {
         path
     }
 
-    /// The pool that serves `wanted` now: the first of its path that works, else the first there is, where work then waits.
+    /// Returns the pool that serves `wanted` now: the first working one on its path, or else the
+    /// first existing one, where jobs then wait.
     #[must_use]
     pub fn resolve(
         &self,
@@ -215,7 +218,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever the steps: a path begins with what is wanted, asks nobody twice, and follows the steps.
+        /// For any steps, a path starts with the wanted pool, has no duplicates and follows the
+        /// steps.
         #[test]
         fn paths_end(steps in prop::collection::vec((0usize..3, 0usize..3), 0..6), wanted in 0usize..3) {
             let kinds = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];

@@ -1,36 +1,39 @@
-//! Who holds which slot and who waits for one: a pure table, no clock and no actor.
+//! Tracks which slots are held and which requests are waiting. Pure: it has no clock and no actor.
 //!
-//! There may be more slots than are granted at once: each has a CPU of its own, and where others use some of them the rest is to be had.
-//! The first ones are kept ready, so they are granted first.
+//! There may be more slots than can be granted concurrently. Each has its own CPU, so the pool can
+//! use whichever CPUs other pools leave free. The first slots are kept ready and are therefore
+//! granted first.
 //!
-//! **Invariant**: a slot is idle or granted, never both; a grant goes to the longest waiting foreground asker first. Background
-//! work never holds the last slot of a pool with more than one, so that a submission never waits for all of it.
+//! **Invariants**: a slot is either idle or granted. The oldest foreground request is granted
+//! first. Background work never takes the last slot of a pool with several, so it cannot block a
+//! submission.
 
 use std::collections::VecDeque;
 
 /// How urgent work is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Urgency {
-    /// Somebody waits for it.
+    /// Work that a client is waiting for.
     Foreground,
-    /// Self-tests, measuring, spreading testcases: only when nobody waits.
+    /// Self-tests, measuring time limits and parallel testcases. These run only when no foreground
+    /// work is waiting.
     Background,
 }
 
-/// Who waits, since when: tickets grow over all pools of a machine.
+/// A queued request. Tickets increase across all pools of a machine.
 #[derive(Debug)]
 struct Asker<W> {
     ticket: u64,
     waiter: W,
 }
 
-/// The slots of one pool. `W` is whatever wakes an asker.
+/// The slots of one pool. `W` is the handle that wakes a waiter.
 #[derive(Debug)]
 pub(crate) struct SlotTable<W> {
     granted: Vec<Option<Urgency>>,
-    /// So many are granted at once, at most.
+    /// The upper bound for `live`.
     most: usize,
-    /// So many are granted now; what is beyond only ends what it has.
+    /// The current limit on granted slots. Slots above it only finish their current work.
     live: usize,
     foreground: VecDeque<Asker<W>>,
     background: VecDeque<Asker<W>>,
@@ -38,7 +41,7 @@ pub(crate) struct SlotTable<W> {
 }
 
 impl<W> SlotTable<W> {
-    /// A table of `slots`, of which `most` are granted at once.
+    /// Creates a table of `slots` slots, of which at most `most` are granted concurrently.
     pub(crate) fn new(slots: usize, most: usize) -> Self {
         let most = most.min(slots);
         Self {
@@ -51,7 +54,8 @@ impl<W> SlotTable<W> {
         }
     }
 
-    /// Queues an asker; [`SlotTable::next_grant`] serves it. Gives the asker back when the table is closed.
+    /// Queues a request for [`SlotTable::next_grant`]. Returns the waiter as an error if the table
+    /// is closed.
     pub(crate) fn ask(&mut self, urgency: Urgency, ticket: u64, waiter: W) -> Result<(), W> {
         if self.closed {
             return Err(waiter);
@@ -60,7 +64,7 @@ impl<W> SlotTable<W> {
         Ok(())
     }
 
-    /// The same for somebody who had a slot and gave it back for a while: before all others.
+    /// Queues a request before all others, for a holder that released its slot temporarily.
     pub(crate) fn ask_again(&mut self, urgency: Urgency, waiter: W) -> Result<(), W> {
         if self.closed {
             return Err(waiter);
@@ -76,7 +80,7 @@ impl<W> SlotTable<W> {
         }
     }
 
-    /// Takes a slot back.
+    /// Marks a slot as idle.
     pub(crate) fn free(&mut self, slot: usize) {
         self.granted[slot] = None;
     }
@@ -86,12 +90,12 @@ impl<W> SlotTable<W> {
         self.live = live.clamp(1, self.most.max(1));
     }
 
-    /// How many slots are granted now, at most.
+    /// The current limit on granted slots.
     pub(crate) fn live(&self) -> usize {
         self.live
     }
 
-    /// Whose turn it is and with which ticket, among those for whom `usable` has a slot.
+    /// Returns the urgency and ticket of the next request, if `usable` accepts an idle slot for it.
     pub(crate) fn next_ask(
         &self,
         usable: impl Fn(usize, Urgency) -> bool,
@@ -105,7 +109,7 @@ impl<W> SlotTable<W> {
         Some((urgency, asker.ticket))
     }
 
-    /// Serves whose turn it is.
+    /// Grants a slot to the next request.
     pub(crate) fn next_grant(
         &mut self,
         usable: impl Fn(usize, Urgency) -> bool,
@@ -117,7 +121,8 @@ impl<W> SlotTable<W> {
         Some((asker.waiter, slot, urgency))
     }
 
-    /// Takes an idle slot for background work without waiting; `None` while anybody waits.
+    /// Takes an idle slot for background work without waiting. Returns `None` while foreground
+    /// requests are waiting.
     pub(crate) fn take_idle(&mut self, usable: impl Fn(usize, Urgency) -> bool) -> Option<usize> {
         if self.closed || !self.foreground.is_empty() || !self.background_has_room() {
             return None;
@@ -135,7 +140,7 @@ impl<W> SlotTable<W> {
         (0..self.granted.len()).find(idle)
     }
 
-    /// Refuses everybody from now on and gives back who waited.
+    /// Refuses all further requests and returns the queued waiters.
     pub(crate) fn close(&mut self) -> Vec<W> {
         self.closed = true;
         let foreground = std::mem::take(&mut self.foreground);
@@ -152,17 +157,17 @@ impl<W> SlotTable<W> {
         self.granted.iter().flatten().count()
     }
 
-    /// Whether this one is.
+    /// Whether `slot` is held.
     pub(crate) fn is_held(&self, slot: usize) -> bool {
         self.granted[slot].is_some()
     }
 
-    /// How many foreground askers wait.
+    /// The number of waiting foreground requests.
     pub(crate) fn waiting(&self) -> usize {
         self.foreground.len()
     }
 
-    /// How many slots are ever granted at once.
+    /// The maximum number of slots granted concurrently.
     pub(crate) fn most(&self) -> usize {
         self.most
     }

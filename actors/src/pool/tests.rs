@@ -19,7 +19,7 @@ async fn a_spare_is_ready_before_it_is_asked_for() {
     assert_eq!(prepared, 2, "one per slot");
     let sandbox = lease.sandbox().await.unwrap();
     assert_eq!(sandbox.slot(), lease.slot());
-    // The next one is being made although nobody asked.
+    // The next spare is created without a request.
     while world.script.count("prepare") < 3 {
         world.script.something.notified().await;
     }
@@ -118,7 +118,7 @@ async fn a_broken_wall_is_tried_by_the_pool_and_by_no_submission() {
     tokio::time::pause();
     let began = tokio::time::Instant::now();
     let report = world.judge("echo", "sum").await;
-    // Five failures opened it, three probes failed, the fourth was answered.
+    // Five failures opened the breaker, three probes failed and the fourth succeeded.
     assert!(began.elapsed() >= Duration::from_secs(3 * 30 + 29));
     assert_eq!(report.provenance.unwrap().attempt, 1);
     assert_eq!(world.script.count("ping"), 1);
@@ -142,7 +142,7 @@ async fn memory_waits_for_memory_and_never_for_itself() {
     drop(most);
     let little = waits.await;
     assert_eq!(world.pool.report().memory_used_bytes, 1 << 20);
-    // Who stops waiting is forgotten.
+    // An abandoned request is removed.
     assert!(first.memory(budget).now_or_never().is_none());
     drop(little);
     assert!(first.try_memory(budget).is_some());
@@ -161,7 +161,7 @@ async fn a_lease_set_aside_lets_others_work_and_comes_back_first() {
     assert_eq!(world.pool.report().busy, 1);
     let mut late = std::pin::pin!(world.pool.lease(Urgency::Foreground));
     assert!(late.as_mut().now_or_never().is_none());
-    // While it is aside somebody else gets the slot, and it waits.
+    // While the lease is set aside, another request gets the slot, so the lease has to wait.
     let again = {
         let mut aside = std::pin::pin!(lease.set_aside(std::future::ready(())));
         assert!(aside.as_mut().now_or_never().is_none());

@@ -1,9 +1,10 @@
-//! What a gateway knows of uploaded packages: of each version when it was uploaded last, or that it was deleted, and when. Gateways
-//! show each other theirs, and whoever lacks something makes up for it.
+//! A gateway's record of uploaded packages: for each version, when it was last uploaded or deleted.
+//! Gateways exchange inventories and fetch what they lack.
 //!
-//! **Invariants**: of two marks of one version the later one counts, wherever it came from: inventories may be heard in any order and
-//! any number of times, and whoever knows the same judges with the same version. No clock is asked here: which deletions are
-//! forgotten depends on their own marks, so all forget the same ones.
+//! **Invariants**: the later of two marks for a version wins, regardless of its origin. Inventories
+//! can therefore be merged in any order and any number of times, and gateways with equal
+//! inventories use the same version. No clock is read here. Which deletions are forgotten depends
+//! only on their marks, so all gateways forget the same ones.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,29 +12,32 @@ use std::collections::BTreeMap;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// Deletions that are remembered, the latest ones: 2 MB on disk. A gateway that was away for more of them brings back what was
-/// deleted before.
+/// How many of the latest deletions are remembered, which takes 2 MB on disk. A gateway that misses
+/// more than this reintroduces versions that were deleted earlier.
 pub(super) const MAX_DELETIONS: usize = 10_000;
 
-/// What was done to a version last.
+/// The last operation on a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Fate {
     /// It was deleted.
     Deleted,
-    /// It was uploaded. Counts when both happened at once at two gateways: nothing is lost then.
+    /// It was uploaded. This wins over a simultaneous deletion at another gateway, so nothing is
+    /// lost.
     Uploaded,
 }
 
-/// When something was done to a version, and what. The greater one is the later one.
+/// An operation on a version and its time. Later marks compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Mark {
-    /// When: later than all that the gateway knew of the problem, whatever its clock said.
+    /// The time. It is later than every mark that the gateway knew for the problem, regardless of
+    /// its clock.
     pub at: Timestamp,
-    /// Orders what older programs did within one millisecond; newer ones let it be 0.
+    /// Orders operations within one millisecond in marks from older Gavel versions. Newer versions
+    /// set it to 0.
     #[serde(default)]
     pub number: u64,
-    /// What.
+    /// The operation.
     pub fate: Fate,
 }
 
@@ -44,7 +48,7 @@ pub struct Entry {
     pub problem: ProblemId,
     /// Content hash of the package.
     pub hash: ContentHash,
-    /// What was done to it last.
+    /// The last operation on it.
     #[serde(flatten)]
     pub mark: Mark,
 }
@@ -75,13 +79,13 @@ impl Inventory {
         self.marks.keys()
     }
 
-    /// The problem that has a version, which was not deleted.
+    /// Returns the problem that has an undeleted version with this hash.
     pub(super) fn problem_of(&self, hash: ContentHash) -> Option<ProblemId> {
         let mut problems = self.marks.keys();
         problems.find(|problem| self.has(problem, hash)).cloned()
     }
 
-    /// What was done last to a version.
+    /// Returns the last operation on a version.
     #[must_use]
     pub fn mark(&self, problem: &ProblemId, hash: ContentHash) -> Option<Mark> {
         self.marks.get(problem)?.get(&hash).copied()
@@ -94,7 +98,7 @@ impl Inventory {
         mark.is_some_and(|mark| mark.fate == Fate::Uploaded)
     }
 
-    /// The versions of a problem that were not deleted, the newest first: that one is judged with.
+    /// Returns the undeleted versions of a problem, newest first. The newest is the active one.
     #[must_use]
     pub fn versions(&self, problem: &ProblemId) -> Vec<ContentHash> {
         let all = self.marks.get(problem).into_iter().flatten();
@@ -106,14 +110,14 @@ impl Inventory {
         uploaded.into_iter().map(|(_, hash)| hash).collect()
     }
 
-    /// When something was done last to any version of a problem.
+    /// Returns the time of the last operation on any version of a problem.
     #[must_use]
     pub fn latest(&self, problem: &ProblemId) -> Option<Timestamp> {
         let versions = self.marks.get(problem)?;
         versions.values().map(|mark| mark.at).max()
     }
 
-    /// What is known here and not in `other`, or there with an earlier mark.
+    /// Returns the entries that `other` lacks or has with an earlier mark.
     pub fn beyond(&self, other: &Self) -> impl Iterator<Item = Entry> {
         self.entries().filter(|entry| {
             let known = other.mark(&entry.problem, entry.hash);
@@ -121,7 +125,7 @@ impl Inventory {
         })
     }
 
-    /// Takes note of what was done to a version, unless something later is known.
+    /// Records an operation on a version, unless a later one is known.
     pub fn note(&mut self, entry: &Entry) {
         let versions = self.marks.entry(entry.problem.clone()).or_default();
         let mark = versions.entry(entry.hash).or_insert(entry.mark);
@@ -150,14 +154,14 @@ impl Inventory {
         self.marks.retain(|_, versions| !versions.is_empty());
     }
 
-    /// Sixteen letters that are others as soon as anything in it is another.
+    /// Returns a hash of the whole inventory as 16 hexadecimal digits.
     #[must_use]
     pub fn digest(&self) -> String {
         let mut hasher = blake3::Hasher::new();
         for (problem, versions) in &self.marks {
             for (hash, mark) in versions {
                 hasher.update(problem.as_str().as_bytes());
-                // In no name of a problem.
+                // A separator that no problem id contains.
                 hasher.update(b"\0");
                 hasher.update(&hash.0);
                 hasher.update(&mark.at.0.to_le_bytes());

@@ -1,4 +1,4 @@
-//! Whoever heard the same knows the same, in whatever order it came.
+//! Tests that merging the same inventories in any order gives the same result.
 
 use proptest::prelude::*;
 
@@ -20,7 +20,7 @@ fn inventory(entries: &[Entry]) -> Inventory {
     entries.to_vec().into()
 }
 
-/// What `own` knows after it heard `other`.
+/// Merges `other` into a copy of `own`.
 fn heard(own: &Inventory, other: &Inventory) -> Inventory {
     let mut own = own.clone();
     let news: Vec<Entry> = other.beyond(&own).collect();
@@ -47,7 +47,7 @@ fn the_latest_upload_is_judged_with_until_it_is_deleted() {
     let gone = entry(0, 2, 30, Deleted);
     check(&[first.clone(), second.clone(), gone.clone()], &[1]);
     check(&[first.clone(), gone, entry(0, 2, 31, Uploaded)], &[2, 1]);
-    // At one moment at two gateways: the same for all, and nothing is lost.
+    // Simultaneous operations at two gateways resolve the same way everywhere, and nothing is lost.
     check(&[first.clone(), entry(0, 2, 10, Uploaded)], &[2, 1]);
     check(&[first, entry(0, 1, 10, Deleted)], &[1]);
 }
@@ -86,7 +86,7 @@ fn an_inventory_travels_as_a_list() {
     assert_eq!(serde_json::from_str::<Inventory>(&text).unwrap(), known);
 }
 
-/// Few problems, versions and moments, so that they meet.
+/// Uses few problems, versions and times, so that they collide.
 fn anything() -> impl Strategy<Value = Inventory> {
     let fate = prop_oneof![Just(Fate::Uploaded), Just(Fate::Deleted)];
     let entry = (0..3u8, 0..3u8, 0..6i64, 0..2u64, fate).prop_map(

@@ -1,5 +1,5 @@
-//! Inferred time limits, remembered on disk by package hash, so that a changed package is measured again and an unchanged
-//! one never twice.
+//! Inferred time limits, remembered on disk by package hash, so that a changed package is measured
+//! again and an unchanged one never twice.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,7 +20,8 @@ pub struct RememberedLimits {
 }
 
 impl RememberedLimits {
-    /// Reads `path`; a missing or damaged file is an empty one: everything in it can be measured again.
+    /// Reads `path`. A missing or damaged file counts as empty, because all limits can be measured
+    /// again.
     #[must_use]
     pub fn open(path: &Path) -> Self {
         let known = match fs::read(path) {
@@ -46,16 +47,16 @@ impl RememberedLimits {
         self.known.lock().get(&package.to_string()).cloned()
     }
 
-    /// Takes limits that another machine of the cluster measured, as long as none were measured here.
+    /// Adopts limits that another machine of the cluster measured, unless limits are already known.
     pub fn adopt(&self, package: ContentHash, limits: MeasuredLimits) {
         let mut known = self.known.lock();
         known.entry(package.to_string()).or_insert(limits);
     }
 
-    /// Remembers limits, on disk too. They hold for this process even when the disk does not take them.
+    /// Stores limits in memory and on disk. This process uses them even if writing fails.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// If the file cannot be written.
     pub fn remember(&self, package: ContentHash, limits: MeasuredLimits) -> io::Result<()> {
         let mut known = self.known.lock();
         known.insert(package.to_string(), limits);

@@ -1,7 +1,8 @@
-//! What gateways know of each other's uploads: a library shows its inventory, hears those of others, and says which packages it lacks.
+//! Synchronises uploads between gateways. A library publishes its inventory, merges those of others
+//! and lists the packages it lacks.
 //!
-//! **Invariant**: what was uploaded or deleted elsewhere counts here as if it had happened here, however often and in whatever order it
-//! is heard.
+//! **Invariant**: an upload or deletion at another gateway has the same effect as a local one,
+//! regardless of how often and in which order it is received.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use super::uploads::staged;
 use super::{BrokenPackage, Incoming, ProblemLibrary, UploadError};
 
 impl ProblemLibrary {
-    /// The uploaded versions that are here and those that were deleted, as they change.
+    /// Returns a channel with the current inventory of uploaded and deleted versions.
     ///
     /// # Errors
     /// [`UploadError::Off`].
@@ -23,11 +24,12 @@ impl ProblemLibrary {
         Ok(self.uploads()?.inventory.subscribe())
     }
 
-    /// Hears what another gateway has. Deletions and versions that are here already count at once; the others are wanted from now on.
-    /// Says whether anything changed here. Blocks.
+    /// Merges another gateway's inventory. Deletions, and versions that are already stored here,
+    /// take effect immediately. Other versions are queued for fetching. Returns whether anything
+    /// changed. Blocks.
     ///
     /// # Errors
-    /// [`UploadError::Disk`]; then it is to be heard again.
+    /// [`UploadError::Disk`], after which the caller should merge the inventory again.
     pub fn hear(&self, theirs: &Inventory) -> Result<bool, UploadError> {
         let uploads = self.uploads()?;
         let mut changes = uploads.changes.lock();
@@ -46,7 +48,8 @@ impl ProblemLibrary {
         Ok(true)
     }
 
-    /// The versions that others have and that may be fetched at `now` of a monotonic clock, the most urgent first.
+    /// Returns the missing versions that may be fetched at the monotonic time `now`, most urgent
+    /// first.
     #[must_use]
     pub fn wanted(&self, now: Duration) -> Vec<Entry> {
         let Ok(uploads) = self.uploads() else {
@@ -55,7 +58,8 @@ impl ProblemLibrary {
         uploads.wanted.lock().due(now)
     }
 
-    /// Says that a wanted version is being fetched. If it does not come it is wanted again after a while.
+    /// Records an attempt to fetch a version. If it does not arrive, it becomes due again after a
+    /// delay.
     pub fn begin_fetching(&self, entry: &Entry, now: Duration) {
         if let Ok(uploads) = self.uploads() {
             let mut wanted = uploads.wanted.lock();
@@ -70,11 +74,12 @@ impl ProblemLibrary {
         uploads.is_ok_and(|uploads| uploads.wanted.lock().expects(id))
     }
 
-    /// Takes a wanted version in, whose package was fetched into `incoming` as for an upload. False when it is not wanted any more: it
-    /// was deleted meanwhile. Blocks: reads every byte.
+    /// Adds a version that was fetched into `incoming`, which has the same layout as for an upload.
+    /// Returns false if the version was deleted in the meantime. Blocks while it reads the whole
+    /// package.
     ///
     /// # Errors
-    /// [`UploadError`]; then it is still wanted.
+    /// [`UploadError`], after which the version is still wanted.
     pub fn take_in(&self, incoming: &Incoming, entry: &Entry) -> Result<bool, UploadError> {
         let uploads = self.uploads()?;
         let (id, hash) = (&entry.problem, entry.hash);

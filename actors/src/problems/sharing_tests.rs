@@ -1,4 +1,4 @@
-//! Two libraries that hear of each other, without a network between them.
+//! Tests of two libraries that exchange inventories directly, without a network.
 
 use std::fs;
 use std::path::Path;
@@ -55,7 +55,7 @@ impl Gateway {
         Inventory::clone(&inventory.borrow())
     }
 
-    /// Hears the other one and fetches all that is wanted; says how many packages that were.
+    /// Merges the other gateway's inventory, fetches all missing packages and returns their number.
     fn hear(&self, other: &Self) -> usize {
         self.library.hear(&other.known()).unwrap();
         let wanted = self.library.wanted(Duration::ZERO);

@@ -1,5 +1,6 @@
-//! Testcase files, opened on demand and kept open while they are in use: a hot problem costs no `open` per run. Inputs go to
-//! programs as descriptors; small answers are kept in memory, large ones are mapped when they are compared.
+//! Testcase files, opened on demand and kept open while they are in use: a hot problem costs no
+//! `open` per run. Inputs go to programs as descriptors; small answers are kept in memory, large
+//! ones are mapped when they are compared.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -13,7 +14,8 @@ use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
 use rustix::fs::{MemfdFlags, Mode, OFlags};
 
-/// Testcases kept open: two descriptors each, and there are 1,024 at least.
+/// How many testcases are kept open. Each uses two of the at least 1,024 available file
+/// descriptors.
 const OPEN_TESTCASES: usize = 200;
 /// Answers up to this size are kept in memory; [`OPEN_TESTCASES`] of them are 12.5 MiB at most.
 const SMALL_ANSWER_BYTES: u64 = 64 << 10;
@@ -30,7 +32,7 @@ pub struct OpenTestcase {
 /// An answer, in memory when it is small.
 #[derive(Debug)]
 pub enum Answer {
-    /// All of it.
+    /// The whole content.
     Bytes(Vec<u8>),
     /// The file and its size.
     File(Arc<File>, u64),
@@ -49,10 +51,10 @@ struct Lru {
 }
 
 impl OpenTestcases {
-    /// The testcase at `index` of `package`, opened unless it is.
+    /// Returns the testcase at `index` of `package`, opening its files if necessary.
     ///
     /// # Errors
-    /// When a file cannot be opened or read; the message names it.
+    /// If a file cannot be opened or read. The message names the file.
     pub fn get(&self, package: &ProblemPackage, index: usize) -> io::Result<Arc<OpenTestcase>> {
         let key = (package.hash, index);
         if let Some(found) = self.open.lock().get(key) {
@@ -94,8 +96,9 @@ impl Lru {
     }
 }
 
-/// An input as programs may read it. Many open it once more, as `/dev/stdin`, and then the mode of the file counts: of one that not
-/// everybody may read (a package unpacked under a strict umask) they get a copy, which has no name.
+/// Opens an input so that programs can read it. Many reopen it as `/dev/stdin`, which checks the
+/// file's mode. If the file is not world-readable, as under a strict umask, programs get an
+/// anonymous copy.
 fn open_input(path: &Path) -> io::Result<File> {
     let mut file = File::open(path)?;
     if file.metadata()?.mode() & 0o004 != 0 {

@@ -1,8 +1,8 @@
-//! Changing the library while it is in use: packages that are uploaded, their versions, and their deletion.
+//! Uploads, versions and deletion of packages while the library is in use.
 //!
-//! **Invariants**: the newest version of an uploaded problem is the one that is judged with, and stands before a package of the
-//! same id in the configured directories; one change at a time; a judgement under way keeps the package it began with, files
-//! included, also when the version is deleted meanwhile.
+//! **Invariants**: the newest uploaded version of a problem is the active one, and overrides a
+//! package with the same id in the configured directories. Changes are serialised. A running
+//! judgement keeps its package and files, even if that version is deleted.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -26,9 +26,9 @@ use super::{BrokenPackage, ProblemLibrary, broken};
 pub(super) struct Uploads {
     pub(super) versions: Versions,
     pub(super) changes: Mutex<Changes>,
-    /// What is here and what was deleted; changes only while `changes` is locked.
+    /// The stored and deleted versions. It changes only while `changes` is locked.
     pub(super) inventory: watch::Sender<Arc<Inventory>>,
-    /// What other gateways have.
+    /// The versions to fetch from other gateways.
     pub(super) wanted: Mutex<Wanted>,
 }
 
@@ -60,7 +60,8 @@ impl Staged {
         check_limits(&package)?;
         let warnings = std::mem::take(&mut package.warnings);
         if !package.misnamed.is_empty() {
-            // They go, so that every program that reads it later sees the same package.
+            // Remove the misnamed files, so that every program that reads the package later sees
+            // the same content.
             remove_all(&package.root, &package.misnamed).map_err(UploadError::Disk)?;
             package = staged(incoming, id, &Leniency::kept())?;
         }
@@ -69,21 +70,21 @@ impl Staged {
     }
 }
 
-/// What came of an upload.
+/// The result of an upload.
 #[derive(Clone, Debug)]
 pub struct Uploaded {
-    /// The package, which is judged with from now on.
+    /// The package, which is now the active one.
     pub package: Arc<ProblemPackage>,
-    /// False when this very version was there already.
+    /// False if this exact version already existed.
     pub is_new: bool,
-    /// What was odd about it.
+    /// The warnings from reading the package.
     pub warnings: Vec<PackageWarning>,
 }
 
-/// Why a change was not made.
+/// An error while uploading or deleting a package.
 #[derive(Debug, thiserror::Error)]
 pub enum UploadError {
-    /// The library takes no uploads.
+    /// Uploads are disabled.
     #[error("this server takes no uploads")]
     Off,
     /// The package breaks a rule.
@@ -93,15 +94,15 @@ pub enum UploadError {
     #[error("there is no such version of the problem")]
     NoVersion,
     /// The disk failed.
-    #[error("failed to keep the package: {0}")]
+    #[error("failed to store the package: {0}")]
     Disk(io::Error),
 }
 
 impl ProblemLibrary {
-    /// Takes uploads from now on, kept below `root`, and loads those that are there. Blocks.
+    /// Enables uploads, stored in `root`, and loads the existing ones. Blocks.
     ///
     /// # Errors
-    /// When the directory cannot be used.
+    /// If the directory cannot be used.
     pub fn open_uploads(&self, root: &Path) -> io::Result<()> {
         let (versions, inventory) = Versions::open(root)?;
         let inventory = Arc::new(inventory);
@@ -113,13 +114,14 @@ impl ProblemLibrary {
         });
         let mut changes = uploads.changes.lock();
         for problem in inventory.problems() {
-            // An older one is not what anybody else judges with.
+            // Try only the newest version, because other gateways do not judge with an older one.
             self.activate(uploads, &mut changes, problem, &inventory, 1);
         }
         Ok(())
     }
 
-    /// A directory to unpack an upload into: the package itself goes into a directory of the problem's id in it.
+    /// A directory to unpack an upload into: the package itself goes into a directory of the
+    /// problem's id in it.
     ///
     /// # Errors
     /// [`UploadError::Off`] or [`UploadError::Disk`].
@@ -151,7 +153,7 @@ impl ProblemLibrary {
         })
     }
 
-    /// Puts a staged package where versions are, and judges with it if it is the newest one.
+    /// Moves a staged package into the version store, and activates it if it is the newest version.
     pub(super) fn place(
         &self,
         uploads: &Uploads,
@@ -209,11 +211,11 @@ impl ProblemLibrary {
         Ok(all)
     }
 
-    /// Deletes one uploaded version of a problem, or all of them. The one before becomes the one that is judged with, or the
-    /// package of the configured directories, or none. Blocks.
+    /// Deletes one uploaded version of a problem, or all of them. The previous version becomes
+    /// active, or else the package from the configured directories, if any. Blocks.
     ///
     /// # Errors
-    /// [`UploadError::NoVersion`] when there is none to delete.
+    /// [`UploadError::NoVersion`] if there is nothing to delete.
     pub fn delete(
         &self,
         id: &ProblemId,
@@ -229,7 +231,7 @@ impl ProblemLibrary {
         }
         let mut hashes: BTreeSet<_> = gone.iter().map(|version| version.hash).collect();
         if only.is_none() {
-            // Also what is known from other gateways and on its way.
+            // Also delete the versions that are still to be fetched from other gateways.
             hashes.extend(uploads.wanted.lock().hashes(id));
         }
         let mark = uploads.mark(id, now, Fate::Deleted);
@@ -238,8 +240,8 @@ impl ProblemLibrary {
         Ok(gone)
     }
 
-    /// Takes note of deletions, and of versions here that were uploaded again, all later than what was known; and judges with what
-    /// is the newest version then.
+    /// Applies deletions and repeated uploads of stored versions, and then activates the newest
+    /// version. All entries must be later than the known marks.
     pub(super) fn apply(
         &self,
         uploads: &Uploads,
@@ -282,11 +284,12 @@ impl ProblemLibrary {
         Ok(())
     }
 
-    /// The package with this content hash: one that is judged with, one that an uploaded version stands before, or any version
-    /// that is still on disk. Its files stay while it is held. Blocks: an old version is read whole.
+    /// Returns the package with this content hash: an active one, an overridden one, or any version
+    /// that is still on disk. Its files are kept while it is held. Blocks, because an old version
+    /// is read completely.
     ///
     /// # Errors
-    /// [`UploadError`] when it cannot be loaded.
+    /// [`UploadError`] if it cannot be loaded.
     pub fn with_hash(&self, hash: ContentHash) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
         let contents = self.shared.packages.read();
         let mut known = contents.by_id.values().chain(contents.covered.values());
@@ -326,8 +329,8 @@ impl ProblemLibrary {
         self.shared.uploads.get().ok_or(UploadError::Off)
     }
 
-    /// Judges with the first of the `most` newest versions that loads, or with what the configured directories have. A damaged one
-    /// is wanted from other gateways.
+    /// Activates the first of the `most` newest versions that loads, or else the package from the
+    /// configured directories. A damaged version is requested from other gateways.
     fn activate(
         &self,
         uploads: &Uploads,
@@ -368,7 +371,8 @@ impl Uploads {
         Arc::clone(&self.inventory.borrow())
     }
 
-    /// A mark later than all that is known of the problem, here or elsewhere, also when clocks differ.
+    /// Creates a mark that is later than all known marks of the problem, even if clocks differ
+    /// between gateways.
     fn mark(&self, id: &ProblemId, now: Timestamp, fate: Fate) -> Mark {
         let latest = self.inventory().latest(id);
         let latest = latest.max(self.wanted.lock().latest(id));
@@ -380,7 +384,7 @@ impl Uploads {
         }
     }
 
-    /// Removes the files of deleted versions that nobody judges with any more.
+    /// Removes the files of deleted versions that are no longer in use.
     fn reap(&self, changes: &mut Changes) {
         if Arc::strong_count(&changes.pause) > 1 {
             return;
@@ -401,14 +405,15 @@ impl Uploads {
 }
 
 impl Changes {
-    /// A version that somebody holds, deleted or not.
+    /// Returns a version that is still in use, even if it was deleted.
     fn held(&self, hash: ContentHash) -> Option<Arc<ProblemPackage>> {
         let mut versions = self.loaded.iter();
         let (_, held) = versions.find(|((_, version), _)| *version == hash)?;
         held.upgrade()
     }
 
-    /// The same one for all who judge with a version: its files stay until the last of them has ended.
+    /// Returns the instance that all users of a version share. Its files are kept until the last of
+    /// them drops it.
     fn keep(&mut self, package: ProblemPackage) -> Arc<ProblemPackage> {
         let key = (package.id.clone(), package.hash);
         if let Some(held) = self.loaded.get(&key).and_then(Weak::upgrade) {
@@ -428,7 +433,7 @@ fn entry(id: &ProblemId, hash: ContentHash, mark: Mark) -> Entry {
     }
 }
 
-/// Refuses limits that could not be kept (2025-09, "Limits"): nobody could hand in so much.
+/// Rejects a package whose size limits (2025-09, "Limits") exceed the maximum submission size.
 fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
     let limits = &package.limits;
     let (key, bytes) = match package.kind.submit_answer {
@@ -443,13 +448,13 @@ fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
         root: package.root.clone(),
         code: "package_limits",
         message: format!(
-            "{}/problem.yaml: limits.{key} asks for {bytes} bytes, and at most {MOST_HANDED_IN} can be handed in",
+            "{}/problem.yaml: limits.{key} asks for {bytes} bytes, and at most {MOST_HANDED_IN} can be submitted",
             package.id
         ),
     }))
 }
 
-/// Loads a package as it was taken in.
+/// Loads a stored package with all the files it was stored with.
 fn load(root: &Path) -> Result<ProblemPackage, UploadError> {
     load_with(root, &Leniency::kept())
 }
@@ -471,7 +476,7 @@ fn remove_all(root: &Path, paths: &[PathBuf]) -> io::Result<()> {
     Ok(())
 }
 
-/// The package in the directory `id` of `incoming`, if it can be judged with.
+/// Loads the package in the directory `id` of `incoming`, and checks that it is supported.
 pub(super) fn staged(
     incoming: &Incoming,
     id: &ProblemId,

@@ -137,7 +137,8 @@ fn what_broke_off_leaves_nothing() {
         panic!("{refused:?}");
     };
     assert!(broken.message.contains("1.in"), "{broken:?}");
-    // As a power cut leaves it: staged, never renamed; and deleted, never removed.
+    // Simulate a power cut: one version is staged but not renamed, and another is deleted but not
+    // removed.
     std::mem::forget(incoming);
     let kept = stand.upload(&library, "3\n", 10).package;
     stand.delete(&library, None).unwrap();
@@ -168,7 +169,7 @@ fn a_package_is_found_by_its_hash_while_its_files_are_there() {
         assert_eq!(find(hash).expect("it is there").hash, hash);
     }
     assert!(find(ContentHash::of(b"another")).is_none());
-    // Whoever carries an old version away keeps its files.
+    // Holding an old version keeps its files.
     let carried = find(old).unwrap();
     stand.delete(&library, Some(old)).unwrap();
     assert!(carried.testcases[0].answer.exists());
@@ -178,7 +179,7 @@ fn a_package_is_found_by_its_hash_while_its_files_are_there() {
     assert_eq!(library.get(&stand.id).unwrap().hash, new);
 }
 
-/// Whoever reads the package later, an older program too, sees the same files.
+/// Every program that reads the package later sees the same files, including older Gavel versions.
 #[test]
 fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
     let stand = Stand::new();

@@ -1,8 +1,9 @@
-//! Uploaded packages on disk: `<root>/<problem>/<hash>/` holds `<problem>/`, the package itself, and `version.json`; what was
-//! deleted is in `.deletions.json`.
+//! Stores uploaded packages on disk. `<root>/<problem>/<hash>/` holds the package in `<problem>/`,
+//! and `version.json`. Deletions are recorded in `.deletions.json`.
 //!
-//! **Invariants**: a version is there whole or not at all: it is staged in `.incoming`, synced, and renamed into place. A version
-//! whose deletion was written down is never served again, and its files go once nobody judges with them, or with the next start.
+//! **Invariants**: a version is stored atomically. It is staged in `.incoming`, synced, and renamed
+//! into place. A version whose deletion was recorded is never served again. Its files are removed
+//! when it is no longer in use, or at the next start.
 
 use std::cmp::Reverse;
 use std::fs::{self, File};
@@ -21,7 +22,7 @@ use crate::checksummed;
 const INCOMING: &str = ".incoming";
 const DELETIONS: &str = ".deletions.json";
 const DESCRIPTION: &str = "version.json";
-/// What older programs put beside the description of a version that they had deleted.
+/// The marker file that older Gavel versions put next to the description of a deleted version.
 const DELETED: &str = "deleted";
 
 /// One uploaded version of a problem.
@@ -31,7 +32,7 @@ pub struct Version {
     pub problem: ProblemId,
     /// Content hash of the package.
     pub hash: ContentHash,
-    /// When it was uploaded, the last time.
+    /// When it was last uploaded.
     pub uploaded_at: Timestamp,
     /// The problem's name in it.
     pub name: String,
@@ -57,7 +58,7 @@ impl Version {
     }
 }
 
-/// What `version.json` says besides what its path does.
+/// The content of `version.json`. The problem and the hash are in the path.
 #[derive(Serialize, Deserialize)]
 struct Description {
     uploaded_at: Timestamp,
@@ -74,7 +75,7 @@ pub(super) struct Versions {
     root: PathBuf,
 }
 
-/// A directory for a package that is not one yet; removed when it is dropped.
+/// A staging directory for an upload. It is removed when this is dropped.
 #[derive(Debug)]
 pub struct Incoming {
     dir: PathBuf,
@@ -99,8 +100,8 @@ impl Drop for Incoming {
 }
 
 impl Versions {
-    /// Opens the directory, and tells what is in it and what was deleted. What was being uploaded or deleted when the last process
-    /// ended is removed.
+    /// Opens the directory and returns its inventory. Removes the remains of interrupted uploads
+    /// and deletions.
     pub(super) fn open(root: &Path) -> io::Result<(Self, Inventory)> {
         let root = std::path::absolute(root)?;
         let incoming = root.join(INCOMING);
@@ -128,7 +129,8 @@ impl Versions {
         Ok((versions, inventory))
     }
 
-    /// What was deleted. Where that cannot be read any more, other gateways may bring it back.
+    /// Reads the recorded deletions. If they are unreadable, other gateways may reintroduce deleted
+    /// versions.
     fn deletions(&self) -> Inventory {
         let path = self.root.join(DELETIONS);
         match read(&path) {
@@ -142,7 +144,7 @@ impl Versions {
         }
     }
 
-    /// Writes down what was deleted, durably.
+    /// Records the deletions durably.
     pub(super) fn keep_deletions(&self, inventory: &Inventory) -> io::Result<()> {
         let deletions: Vec<Entry> = inventory.deletions().collect();
         write(&self.root.join(DELETIONS), &deletions)
@@ -155,12 +157,13 @@ impl Versions {
         Ok(Incoming { dir })
     }
 
-    /// Where the package of a version lies.
+    /// The directory of a version's package.
     pub(super) fn package_dir(&self, problem: &ProblemId, hash: ContentHash) -> PathBuf {
         self.dir(problem, hash).join(problem.as_str())
     }
 
-    /// All versions with their files, of each problem the newest first. One whose description cannot be read is left out, and said so.
+    /// Lists all stored versions by problem, newest first. A version with an unreadable description
+    /// is logged and skipped.
     pub(super) fn list(&self) -> io::Result<Vec<Version>> {
         let mut found = Vec::new();
         for (problem, hash) in self.on_disk()? {
@@ -187,7 +190,8 @@ impl Versions {
         Ok(found)
     }
 
-    /// Moves the package in `staged` to its place, durably. When its files are there already, only its mark is written down.
+    /// Durably moves the package in `staged` into place. If its files already exist, only its mark
+    /// is updated.
     pub(super) fn add(
         &self,
         staged: &Path,
@@ -214,7 +218,7 @@ impl Versions {
         sync(&self.root)
     }
 
-    /// Writes down, durably, that a version was uploaded again.
+    /// Durably records that a version was uploaded again.
     pub(super) fn renew(&self, entry: &Entry) -> io::Result<()> {
         let dir = self.dir(&entry.problem, entry.hash);
         let path = dir.join(DESCRIPTION);
@@ -229,13 +233,14 @@ impl Versions {
     /// Removes the files of a version.
     pub(super) fn remove(&self, problem: &ProblemId, hash: ContentHash) {
         let dir = self.dir(problem, hash);
-        // Out of the way first: a half removed version must not look like one.
+        // Rename first, so that a partly removed version is never treated as a valid one.
         let aside = self.root.join(INCOMING).join(Uuid::now_v7().to_string());
         let removed = fs::rename(&dir, &aside).and_then(|()| fs::remove_dir_all(&aside));
         if let Err(error) = removed {
             tracing::warn!(dir = %dir.display(), %error, "failed to remove a version of a problem");
         }
-        // The last version takes the directory of the problem with it; while there are others this fails, as it should.
+        // Remove the problem's directory if it is empty. This is expected to fail while other
+        // versions exist.
         let _ = fs::remove_dir(self.root.join(problem.as_str()));
     }
 
@@ -308,7 +313,7 @@ impl StoredPackages {
     }
 }
 
-/// How a format calls itself.
+/// Returns the serialised name of a format.
 fn format_name(format: Format) -> String {
     let name = serde_json::to_value(format).ok();
     let name = name.as_ref().and_then(serde_json::Value::as_str);

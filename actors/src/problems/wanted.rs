@@ -1,6 +1,8 @@
-//! Versions that other gateways have and this one does not yet: which is fetched next, and when again after a failure.
+//! Tracks the versions to fetch from other gateways: which is next, and when to retry after a
+//! failure.
 //!
-//! **Invariant**: a version that cannot be had keeps nobody else waiting. Time is an argument: a monotonic clock's.
+//! **Invariant**: a version that cannot be fetched never delays another one. Time is an argument
+//! and is monotonic.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -10,14 +12,15 @@ use judging::ids::{ContentHash, ProblemId, Timestamp};
 
 use super::inventory::{Entry, Inventory, Mark};
 
-/// The pause after the first failure; it doubles with each.
+/// The retry delay after the first failure. It doubles with each failure.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The longest pause: trying may mean to read a large package that cannot be judged with here.
+/// The maximum retry delay. An attempt may read a large package that turns out to be unusable here.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
-/// After so many attempts clients are told that there is no such problem, instead of to wait.
+/// After this many attempts, clients get a not-found error for the problem instead of being asked
+/// to wait.
 const HOPEFUL: u32 = 4;
 
-/// The versions.
+/// The versions to fetch.
 #[derive(Debug, Default)]
 pub(super) struct Wanted {
     versions: BTreeMap<(ProblemId, ContentHash), Want>,
@@ -32,7 +35,8 @@ struct Want {
 }
 
 impl Wanted {
-    /// Somebody has a version. What failed before is tried again at once: he may be back.
+    /// Records that another gateway has a version. An earlier failure is retried immediately,
+    /// because that gateway may have recovered.
     pub(super) fn want(&mut self, entry: &Entry) {
         let new = Want {
             mark: entry.mark,
@@ -47,13 +51,13 @@ impl Wanted {
         want.not_before = Duration::ZERO;
     }
 
-    /// With which mark a version is wanted, if it still is.
+    /// Returns the mark of a version, if it is still wanted.
     pub(super) fn mark(&self, problem: &ProblemId, hash: ContentHash) -> Option<Mark> {
         let want = self.versions.get(&(problem.clone(), hash));
         want.map(|want| want.mark)
     }
 
-    /// When something was done last to a version of a problem.
+    /// Returns the time of the latest mark among a problem's wanted versions.
     pub(super) fn latest(&self, problem: &ProblemId) -> Option<Timestamp> {
         self.of(problem).map(|(_, want)| want.mark.at).max()
     }
@@ -70,7 +74,8 @@ impl Wanted {
         versions.map(|((_, hash), want)| (*hash, want))
     }
 
-    /// What may be fetched at `now`: of each problem the newest version first, and what was uploaded last before the rest.
+    /// Returns the versions that may be fetched at `now`. The newest version of each problem comes
+    /// first, and recent uploads come before older ones.
     pub(super) fn due(&self, now: Duration) -> Vec<Entry> {
         let mut newest: BTreeMap<&ProblemId, Mark> = BTreeMap::new();
         for ((problem, _), want) in &self.versions {
@@ -93,7 +98,7 @@ impl Wanted {
         due
     }
 
-    /// An attempt to fetch a version begins; unless it succeeds, the next one has to wait.
+    /// Records the start of a fetch, and schedules the retry in case it fails.
     pub(super) fn begin(&mut self, problem: &ProblemId, hash: ContentHash, now: Duration) {
         if let Some(want) = self.versions.get_mut(&(problem.clone(), hash)) {
             let pause = PAUSE.saturating_mul(1 << want.attempts.min(16));
@@ -102,12 +107,12 @@ impl Wanted {
         }
     }
 
-    /// A version is here.
+    /// Removes a version that has arrived.
     pub(super) fn arrived(&mut self, problem: &ProblemId, hash: ContentHash) {
         self.versions.remove(&(problem.clone(), hash));
     }
 
-    /// Forgets what something later is known of.
+    /// Removes versions for which `known` has a later mark.
     pub(super) fn forget_old(&mut self, known: &Inventory) {
         self.versions.retain(|(problem, hash), want| {
             let known = known.mark(problem, *hash);

@@ -73,7 +73,8 @@ async fn writes_that_come_again_or_in_another_order_change_nothing() {
     assert_eq!(digests.len(), 1);
 }
 
-/// A log that has a write of somebody whose clock is ahead, which this replica reads only now.
+/// A log with an earlier write from a gateway whose clock is ahead, which this replica has not read
+/// yet.
 struct Behind(Store);
 
 impl RecordLog for Behind {

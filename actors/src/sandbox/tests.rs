@@ -1,4 +1,4 @@
-//! Workers that do not answer.
+//! Tests of workers that do not respond.
 
 use judging::verdicts::Verdict;
 
@@ -44,7 +44,7 @@ async fn whatever_a_frozen_worker_is_asked_has_an_end() {
             _ => sandbox.collect("/tmp", limits).await.map(drop),
         };
         let said = answer.unwrap_err().to_string();
-        assert!(said.contains("did not answer in time"), "{said}");
+        assert!(said.contains("did not respond in time"), "{said}");
     }
     drop(lease);
     assert_eq!(world.pool.report().busy, 0);

@@ -1,4 +1,4 @@
-//! What the scheduler tells about itself: the source of the judging part of `GET /api/v1/system`.
+//! The scheduler's status report, which provides the judging part of `GET /api/v1/system`.
 
 use actix::prelude::*;
 use judging::ids::{JudgementId, LanguageId, ProblemId, Timestamp};
@@ -15,7 +15,7 @@ pub struct GetSchedulerReport;
 /// A judgement under way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunningJudgement {
-    /// Which.
+    /// The judgement's id.
     pub judgement: JudgementId,
     /// The problem.
     pub problem: ProblemId,
@@ -29,7 +29,7 @@ pub struct RunningJudgement {
     pub since: Timestamp,
 }
 
-/// The judging half of the system in numbers.
+/// A snapshot of the pools and jobs.
 #[derive(Default, Clone, Debug, PartialEq)]
 pub struct SchedulerReport {
     /// The pools.
@@ -38,7 +38,7 @@ pub struct SchedulerReport {
     pub running: Vec<RunningJudgement>,
     /// Jobs that wait.
     pub waiting: QueueDepth,
-    /// Jobs since the start.
+    /// Counts of job outcomes since startup.
     pub counts: Counts,
     /// Whether it is shutting down.
     pub draining: bool,

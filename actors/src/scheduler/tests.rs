@@ -1,4 +1,4 @@
-//! Jobs, slots, attempts, shutdown and planted failures.
+//! Tests of jobs, slots, attempts, shutdown and injected failures.
 
 use std::time::Duration;
 
@@ -197,7 +197,7 @@ async fn what_only_a_broken_pool_can_run_waits_for_it_and_holds_nobody_up() {
     }
     drop(lease);
     let began = tokio::time::Instant::now();
-    // More than the other pool has places for.
+    // More judgements than the other pool has seats for.
     let waiting: Vec<_> = (0..4).map(|_| world.submit("echo", "sum")).collect();
     let answer = world.submit_source("answers", "toy", "001", "1");
     let report = world.verdict(answer).await;
@@ -221,7 +221,7 @@ async fn who_goes_to_another_pool_keeps_the_place_in_the_first() {
     let held = second.lease(Urgency::Foreground).await.unwrap();
     let ids: Vec<_> = (0..9).map(|_| world.submit("echo", "sum")).collect();
     tokio::time::pause();
-    // The clock goes on when nothing else can happen.
+    // The paused clock advances only when all tasks are idle.
     tokio::time::sleep(Duration::from_secs(1)).await;
     let report = world.scheduler.send(GetSchedulerReport).await.unwrap();
     // One for the slot of the first pool, and one that would follow it.

@@ -1,10 +1,13 @@
-//! The scoreboards of all contests with those who watch them. Changing and subscribing meet under one lock.
+//! The scoreboards of all contests and their subscribers. Updates and subscriptions take the same
+//! lock.
 //!
-//! Numbers are the log's. A board keeps its newest deltas, so that a watcher who was away shortly gets those and nobody else a
-//! snapshot. Whatever changes a board without an event (a thaw, a rebuild) sends snapshots.
+//! Sequence numbers are those of the event log. A board keeps its newest deltas, so a subscriber
+//! that reconnects soon gets those, and others get a snapshot. A change without an event, such as a
+//! thaw or a rebuild, sends snapshots.
 //!
-//! A verdict can move the ranks of thousands of teams, and each is a row to send. So what nobody watches is not made, and after many rows
-//! changes gather for a moment.
+//! One verdict can change the ranks of thousands of teams, and each is a row to send. Deltas are
+//! therefore only computed for views with subscribers, and changes are batched briefly after a
+//! large delta.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -20,22 +23,23 @@ use crate::clock::Clock;
 use crate::sessions::{Content, Frame, Outbox};
 use crate::store::ContestEntry;
 
-/// Deltas kept per board and view: what a watcher may have missed before a snapshot is the better answer.
+/// Deltas kept per board and view. A subscriber that missed more gets a snapshot.
 const KEPT_DELTAS: usize = 64;
-/// Rows that may be sent at once without a pause after them.
+/// The largest delta, in rows, that is not followed by a pause.
 const FREE_ROWS: usize = 64;
-/// Rows sent in a millisecond while changes come all the time; writing so many takes a few hundredths of a millisecond.
+/// The rate limit in rows per millisecond while changes keep arriving. Writing that many takes a
+/// few hundredths of a millisecond.
 const ROWS_PER_MS: usize = 10;
 
 /// A whole board.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BoardSnapshot {
-    /// Of this contest.
+    /// The contest.
     pub contest_id: ContestId,
-    /// As this kind of viewer sees it.
+    /// The view: jury or public.
     pub view: View,
-    /// What the log said up to here is in it.
+    /// The sequence number of the last event that the snapshot includes.
     pub seq: u64,
     /// Whether the public board hides the end of the contest.
     pub frozen: bool,
@@ -47,11 +51,11 @@ pub struct BoardSnapshot {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BoardDelta {
-    /// Of this contest.
+    /// The contest.
     pub contest_id: ContestId,
-    /// As this kind of viewer sees it.
+    /// The view: jury or public.
     pub view: View,
-    /// The event that changed them.
+    /// The sequence number of the event that changed the rows.
     pub seq: u64,
     /// The rows that look different now, best first.
     pub rows: Vec<Row>,
@@ -66,18 +70,18 @@ struct Watcher {
 #[derive(Default)]
 struct Side {
     deltas: VecDeque<Arc<Frame>>,
-    /// A watcher who has seen less than this gets a snapshot.
+    /// A subscriber whose last sequence number is below this gets a snapshot.
     deltas_from: u64,
-    /// Until then changes gather.
+    /// Changes are batched until this time.
     gathers_until: Timestamp,
     watchers: Vec<Watcher>,
 }
 
 struct Board {
     scoreboard: Scoreboard,
-    /// Everything up to here is in it.
+    /// The sequence number of the last applied event.
     seq: u64,
-    /// Where its contest stood when its watchers were last told.
+    /// The contest's phase when subscribers were last notified.
     phase: Phase,
     jury: Side,
     public: Side,
@@ -86,7 +90,7 @@ struct Board {
 #[derive(Default)]
 struct State {
     boards: HashMap<ContestId, Board>,
-    /// Which contest a submission without verdict belongs to: a verdict does not say.
+    /// The contest of each submission, because verdict events do not name it.
     contest_of: HashMap<SubmissionId, ContestId>,
 }
 
@@ -97,7 +101,7 @@ pub struct Boards {
 }
 
 impl Boards {
-    /// No boards yet: the actor builds them.
+    /// Creates an empty set. The actor builds the boards.
     pub fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
         Arc::new(Self {
             clock,
@@ -112,7 +116,8 @@ impl Boards {
         Some(state.boards.get(contest)?.snapshot(view, self.clock.now()))
     }
 
-    /// What the log said up to here has been sent to who watches a contest.
+    /// Sends pending changes, and returns the sequence number up to which subscribers are up to
+    /// date.
     pub(crate) fn sent(&self, contest: &ContestId, view: View) -> Option<u64> {
         let mut state = self.state.lock();
         let board = state.boards.get_mut(contest)?;
@@ -154,7 +159,7 @@ impl Boards {
             .map(|board| Arc::clone(board.scoreboard.contest()))
     }
 
-    /// Builds a board anew from what the store says up to `seq`; who watches it gets a snapshot.
+    /// Rebuilds a board from the store's entries up to `seq`, and sends its subscribers a snapshot.
     pub(super) fn rebuild(&self, contest: &Arc<Contest>, entries: &[ContestEntry], seq: u64) {
         let mut scoreboard = Scoreboard::new(Arc::clone(contest));
         let now = self.clock.now();
@@ -206,7 +211,8 @@ impl Boards {
         }
     }
 
-    /// Tells what gathered, and what time alone changes: a contest begins, freezes, ends; a thaw shows everything to everybody.
+    /// Sends batched changes, and those caused by time alone: a contest's start, freeze, end and
+    /// thaw.
     pub(super) fn keep_time(&self) {
         let now = self.clock.now();
         for board in self.state.lock().boards.values_mut() {
@@ -327,7 +333,7 @@ impl Board {
         )
     }
 
-    /// Sends what changed, unless nobody watches or it is to gather.
+    /// Sends changes unless the view has no subscribers or is batching.
     fn tell_in_time(&mut self, now: Timestamp) {
         for view in [View::Jury, View::Public] {
             let side = self.side(view);
@@ -337,7 +343,7 @@ impl Board {
         }
     }
 
-    /// Sends what changed to those who watch, and keeps it for those who come back.
+    /// Sends changes to subscribers, and keeps the delta for those that reconnect.
     fn tell(&mut self, view: View, now: Timestamp) {
         if !self.scoreboard.has_changed(view) {
             return;
@@ -373,7 +379,7 @@ impl Board {
         }
     }
 
-    /// Sends a snapshot to everybody; who comes back later gets one too.
+    /// Sends a snapshot to all subscribers. Those that reconnect later also get one.
     fn tell_all(&mut self, now: Timestamp) {
         for view in [View::Jury, View::Public] {
             let frame = self.snapshot_frame(view, now);

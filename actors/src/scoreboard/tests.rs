@@ -1,4 +1,4 @@
-//! Boards over a real store: built, changed, frozen, resumed, rebuilt.
+//! Tests of building, updating, freezing, resuming and rebuilding scoreboards with a real store.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -92,7 +92,7 @@ impl House {
     }
 }
 
-/// What is there now: `s` or `d` with its number.
+/// Reads all queued deliveries, each as `s` (snapshot) or `d` (delta) and its sequence number.
 fn drain(inbox: &mut Inbox) -> Vec<String> {
     let name = |delivery| match delivery {
         Delivery::Frame(frame) => match &frame.content {
@@ -218,6 +218,7 @@ async fn after_a_panic_the_board_is_right_and_watchers_get_it_whole() {
     );
     let got = drain(&mut inbox);
     assert_eq!(got.first().map(String::as_str), Some("s1"));
-    // The verdict may have come as a delta before the panic; the board comes whole after it in any case.
+    // The verdict may have arrived as a delta before the panic. A snapshot always follows the
+    // panic.
     assert!(got[1..].iter().any(|one| one.starts_with('s')), "{got:?}");
 }

@@ -1,4 +1,5 @@
-//! What a session is sent. A frame is shared by all sessions that get it, and its encoding by all of one audience.
+//! The messages sent to sessions. All recipients share one frame, and each audience shares one
+//! encoding of it.
 
 use std::any::Any;
 use std::sync::{Arc, OnceLock};
@@ -11,9 +12,9 @@ use crate::scoreboard::{BoardDelta, BoardSnapshot};
 /// The content of a frame.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Content {
-    /// Something happened to a submission.
+    /// An event of a submission.
     Event(Arc<Sequenced>),
-    /// How a submission of a contest stands after it has moved on.
+    /// The new state of a contest's submission.
     Change(Box<crate::store::SubmissionView>),
     /// A whole scoreboard.
     BoardSnapshot(Arc<BoardSnapshot>),
@@ -23,9 +24,9 @@ pub enum Content {
 
 /// One frame.
 pub struct Frame {
-    /// Its place in the log: pass the last one seen as `since` to resume.
+    /// Its sequence number in the event log. To resume, pass the last one seen as `since`.
     pub seq: u64,
-    /// What it says.
+    /// The payload.
     pub content: Content,
     encoded: [OnceLock<Box<dyn Any + Send + Sync>>; Audience::ALL.len()],
 }
@@ -39,8 +40,9 @@ impl Frame {
         })
     }
 
-    /// The frame in the form the edges send to an audience, made by the first session that needs it and shared by all others: `T` is a
-    /// cheap handle to bytes. One process uses one `T`; another one is encoded every time.
+    /// Returns the frame as encoded for an audience. The first session that needs the encoding
+    /// creates it, and all others share it. `T` should be a cheap handle to bytes. Only the first
+    /// `T` is cached, so any other type is encoded on every call.
     pub fn encoded<T: Clone + Send + Sync + 'static>(
         &self,
         audience: Audience,
@@ -59,7 +61,8 @@ impl Frame {
 pub enum Delivery {
     /// A frame.
     Frame(Arc<Frame>),
-    /// The session was too slow: everything up to this number was dropped. Read the state anew; what comes next is newer.
+    /// The session was too slow, so all frames up to this number were dropped. The client must
+    /// reload its state. Later frames are newer.
     Resync {
         /// The newest number dropped.
         last_seq: u64,

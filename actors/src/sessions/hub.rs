@@ -1,8 +1,9 @@
-//! Who listens to what. Publishing and subscribing take the same lock, so that nothing is missed and nothing is delivered twice.
+//! Routes events to subscribed sessions. Publishing and subscribing take the same lock, so no event
+//! is missed or delivered twice.
 //!
-//! A subscription first catches up with the log, in pieces, as fast as its session reads. It goes live when it has read everything that
-//! was published. Each route remembers the newest number it has carried, so events that are published again after a panic are not
-//! delivered again.
+//! A subscription first catches up with the event log in batches, as fast as its session reads. It
+//! goes live when it has read everything that was published. Each route remembers its last sequence
+//! number, so events that are republished after a panic are not delivered again.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::Pin;
@@ -22,12 +23,12 @@ use crate::event_log::EventLog;
 use crate::scoreboard::{Boards, View};
 use crate::store::Store;
 
-/// Topics one session may listen to: a contestant's page needs a handful.
+/// The maximum number of topics per session. The web UI needs only a few for a contestant.
 pub const MAX_TOPICS: usize = 64;
 /// Events read from the log in one piece while catching up.
 const PIECE: usize = 64;
 
-/// What a session listens to.
+/// A topic that a session can subscribe to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Topic {
     /// Everything that happens to a submission.
@@ -41,19 +42,19 @@ pub enum Topic {
 /// Why a subscription was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubscribeError {
-    /// The session listens to [`MAX_TOPICS`] already.
-    #[error("a session listens to at most {MAX_TOPICS} topics")]
+    /// The session already has [`MAX_TOPICS`] subscriptions.
+    #[error("too many subscriptions: a session can have at most {MAX_TOPICS} topics")]
     TooManyTopics,
     /// There is no such contest.
     #[error("there is no such contest")]
     UnknownContest,
 }
 
-/// The way from a submission to one session.
+/// One session's subscription to a topic.
 struct Route {
     session: u64,
     outbox: Arc<Outbox>,
-    /// The newest number it carried.
+    /// The last sequence number delivered.
     carried: u64,
 }
 
@@ -64,7 +65,7 @@ struct Routes {
     published: u64,
 }
 
-/// Opens sessions, and hands them what the actor [`super::SessionHub`] reads from the log.
+/// Opens sessions and delivers the events that the [`super::SessionHub`] actor reads from the log.
 pub struct Hub {
     log: Arc<dyn EventLog>,
     store: Store,
@@ -91,7 +92,8 @@ impl Hub {
         })
     }
 
-    /// Opens a session: a handle to subscribe with, and what it receives. Dropping the handle ends all its subscriptions.
+    /// Opens a session: a handle to subscribe with, and what it receives. Dropping the handle ends
+    /// all its subscriptions.
     pub fn open(self: &Arc<Self>) -> (Session, Inbox) {
         let outbox = Arc::new(Outbox::default());
         let id = self
@@ -119,13 +121,14 @@ impl Hub {
         self.routes.lock().published
     }
 
-    /// Whether nobody listens to any submission.
+    /// Whether no session is subscribed to any submission.
     #[cfg(test)]
     pub(super) fn is_idle(&self) -> bool {
         self.routes.lock().by_submission.is_empty()
     }
 
-    /// Hands events to the sessions that listen. `through` is how far the log has been read, which may be beyond the last event.
+    /// Delivers events to subscribed sessions. `through` is how far the log has been read, which
+    /// may be beyond the last event.
     pub(super) fn publish(&self, events: &[Arc<Sequenced>], through: u64) {
         let mut routes = self.routes.lock();
         for event in events {
@@ -145,7 +148,8 @@ impl Hub {
         routes.published = routes.published.max(through);
     }
 
-    /// Hands the state of a submission to who follows its contest. The same state may come twice.
+    /// Sends a submission's state to the subscribers of its contest. The same state may be sent
+    /// twice.
     fn tell_contest(&self, routes: &Routes, one: &Sequenced) {
         if routes.by_contest.is_empty()
             || matches!(one.event, Event::Compiled { .. } | Event::RunJudged { .. })
@@ -164,8 +168,8 @@ impl Hub {
         }
     }
 
-    /// Hands progress that is not in the log to the sessions that listen, with the newest number: resuming from there misses nothing that
-    /// is in the log.
+    /// Delivers a progress event that is not in the log. It gets the last published sequence
+    /// number, so resuming from it misses no logged event.
     pub fn publish_live(&self, event: Event, at: judging::ids::Timestamp) {
         let routes = self.routes.lock();
         let Some(listeners) = routes.by_submission.get(&event.submission()) else {
@@ -179,7 +183,8 @@ impl Hub {
         live.for_each(|route| route.outbox.push(&frame));
     }
 
-    /// Reads the next piece for a subscription that catches up, and lets it go live when that was the last one.
+    /// Reads the next piece for a subscription that catches up, and lets it go live when that was
+    /// the last one.
     fn catch_up(&self, outbox: &Arc<Outbox>, replay: Replay) -> VecDeque<Delivery> {
         let durable = self.log.last_seq();
         let events = match self
@@ -204,7 +209,8 @@ impl Hub {
         events.into_iter().map(frame).collect()
     }
 
-    /// Makes a subscription live that has read everything up to `read`. If more was published meanwhile, it goes on catching up.
+    /// Makes a subscription live that has read everything up to `read`. If more was published
+    /// meanwhile, it goes on catching up.
     fn go_live(&self, outbox: &Arc<Outbox>, submission: SubmissionId, read: u64) {
         let mut routes = self.routes.lock();
         let behind = routes.published > read;
@@ -223,9 +229,11 @@ impl Hub {
         }
     }
 
-    /// The number after which a session goes on whose client saw everything up to `since`.
+    /// Returns the sequence number after which to resume for a client that has seen everything up
+    /// to `since`.
     fn resume(&self, submission: SubmissionId, since: u64) -> u64 {
-        // Read before the verdict: one that comes in between has a higher number.
+        // Read this before the verdict, so that a verdict that arrives in between has a higher
+        // number.
         let known = self.log.last_seq();
         match self.store.verdict_seq(submission) {
             Ok(verdict) => resume(since, known, verdict),
@@ -258,7 +266,8 @@ fn leave<K: Eq + std::hash::Hash>(routes: &mut HashMap<K, Vec<Route>>, key: &K, 
     }
 }
 
-/// What one session reads: the frames of each topic in order. It catches up with the log as fast as it is polled, and not faster.
+/// What one session reads: the frames of each topic in order. It catches up with the log as fast as
+/// it is polled, and not faster.
 pub struct Inbox {
     hub: Arc<Hub>,
     outbox: Arc<Outbox>,
@@ -291,10 +300,11 @@ pub struct Session {
 }
 
 impl Session {
-    /// Listens to a topic. With `since`, everything after that number comes first, and a submission's verdict in any case; without it
-    /// only what is new.
+    /// Subscribes to a topic. With `since`, the events after that number are replayed first, always
+    /// including a submission's verdict. Without it, only new events are delivered.
     ///
-    /// A board answers with the deltas after `since` where it still has them, else with a snapshot. Subscribing again starts over.
+    /// A scoreboard sends the deltas after `since` if it still has them, and otherwise a snapshot.
+    /// Subscribing again replaces the subscription.
     ///
     /// # Errors
     /// [`SubscribeError`].
@@ -356,7 +366,7 @@ impl Session {
         Ok(())
     }
 
-    /// Listens to a topic no more. What is queued already still comes.
+    /// Unsubscribes from a topic. Frames that are already queued are still delivered.
     pub fn unsubscribe(&mut self, topic: &Topic) {
         if let Some(at) = self.topics.iter().position(|known| known == topic) {
             self.topics.swap_remove(at);
@@ -370,10 +380,12 @@ impl Session {
         }
     }
 
-    /// The number from which the session can be resumed at another gateway: everything up to it was read from the inbox.
+    /// The number from which the session can be resumed at another gateway: everything up to it was
+    /// read from the inbox.
     #[must_use]
     pub fn resumable(&self) -> u64 {
-        // A board may be behind the log. The outbox is looked at last, so what is published in between is in it.
+        // A board may lag behind the log. The outbox is checked last, so it includes anything
+        // published in between.
         let boards = self.topics.iter().filter_map(|topic| match topic {
             Topic::Board(contest, view) => self.hub.boards.sent(contest, *view),
             Topic::Submission(_) | Topic::Submissions(_) => None,
@@ -383,7 +395,7 @@ impl Session {
         self.outbox.unread().min(routes.published).min(boards)
     }
 
-    /// What it listens to.
+    /// The subscribed topics.
     #[must_use]
     pub fn topics(&self) -> &[Topic] {
         &self.topics

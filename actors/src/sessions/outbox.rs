@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 
 use super::frame::{Delivery, Frame};
 
-/// The most frames that wait for one session. A judgement of 250 testcases fits, even if its client reads nothing meanwhile; 5,000 sessions
-/// hold at most 5,000 x 256 pointers.
+/// The most frames that wait for one session. A judgement of 250 testcases fits, even if its client
+/// reads nothing meanwhile; 5,000 sessions hold at most 5,000 x 256 pointers.
 pub(crate) const QUEUE_FRAMES: usize = 256;
 
 /// How far a session has caught up with the log for one submission.
@@ -31,7 +31,7 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    /// Enqueues a frame; a session that is too slow loses its queue and is told so.
+    /// Enqueues a frame. If the queue is full, it is replaced by a resync message.
     pub(crate) fn push(&self, frame: &Arc<Frame>) {
         let mut queue = self.queue.lock();
         let was_empty = queue.is_empty();
@@ -55,7 +55,8 @@ impl Outbox {
         self.waker.wake();
     }
 
-    /// The highest number below everything that waits; `u64::MAX` if nothing does.
+    /// Returns the highest sequence number below all queued frames, or `u64::MAX` if there are
+    /// none.
     pub(super) fn unread(&self) -> u64 {
         let before = |delivery: &Delivery| match delivery {
             Delivery::Frame(frame) => frame.seq.saturating_sub(1),

@@ -1,10 +1,14 @@
-//! Where a session goes on with a submission that it followed before, perhaps at another gateway.
+//! Computes where a session resumes following a submission, possibly at another gateway.
 //!
-//! Replicas of a log that was repaired may count differently: there the last number that somebody saw stands for another prefix.
-//! **Invariant**: whoever follows a submission is sent its newest verdict, whatever number he comes with; what he has seen may come again.
+//! Replicas of a repaired log may number events differently, so a client's last sequence number can
+//! mean another position here.
+//!
+//! **Invariant**: a subscriber always gets a submission's newest verdict, whatever number it
+//! resumes from. Events that it has seen may be repeated.
 
-/// The number after which a session goes on: at most the last one that is `known` here, and before the newest `verdict` if there is one.
-/// `since` is the last number that its client saw.
+/// Returns the sequence number after which to resume. `since` is the last number that the client
+/// saw. The result is at most `known`, the last number here, and is before the newest `verdict` if
+/// there is one.
 #[must_use]
 pub fn resume(since: u64, known: u64, verdict: Option<u64>) -> u64 {
     let unjudged = verdict.map_or(u64::MAX, |verdict| verdict.saturating_sub(1));

@@ -1,4 +1,4 @@
-//! Sessions over a real store: nothing missed, nothing twice, nothing unbounded.
+//! Tests with a real store that sessions miss no events, get no duplicates and use bounded memory.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -62,7 +62,7 @@ fn runs(n: u64, count: u32) -> Vec<Event> {
     (1..=count).map(run).collect()
 }
 
-/// The numbers that are there now; a resync as a negative number.
+/// Reads the sequence numbers of all queued deliveries. A resync is negative.
 fn drain(inbox: &mut Inbox) -> Vec<i64> {
     let number = |delivery| match delivery {
         Delivery::Frame(frame) => i64::try_from(frame.seq).expect("small"),

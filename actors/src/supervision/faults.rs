@@ -1,5 +1,6 @@
-//! Planted failures: off unless switched on. A test panics an actor by message, a line of code by the name of its point, or kills the
-//! process at such a point, as a broken machine would.
+//! Fault injection for tests, disabled by default. A test can make an actor panic with a message,
+//! make a named point in the code panic, or kill the process at such a point to simulate a machine
+//! failure.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -7,30 +8,30 @@ use std::sync::Arc;
 use actix::prelude::*;
 use parking_lot::Mutex;
 
-/// The switch and the armed points. [`Faults::off`] costs one branch per point.
+/// The fault injection settings and the armed points. [`Faults::off`] costs one branch per point.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
     armed: Option<Arc<Mutex<HashMap<String, u32>>>>,
     deadly: Option<Arc<Deadly>>,
 }
 
-/// What ends the process.
+/// The conditions under which fault injection kills the process.
 #[derive(Debug, Default)]
 pub struct Deadly {
     /// The name of a point; empty for none.
     pub at: String,
-    /// A text whose sight in a source ends it; empty for none.
+    /// A text that kills the process when a submission's source contains it; empty for none.
     pub poison: String,
 }
 
 impl Faults {
-    /// No failure can be planted.
+    /// Disables fault injection.
     #[must_use]
     pub fn off() -> Self {
         Self::default()
     }
 
-    /// Failures can be planted; none is yet.
+    /// Enables fault injection, with no point armed yet.
     #[must_use]
     pub fn on() -> Self {
         Self {
@@ -39,7 +40,7 @@ impl Faults {
         }
     }
 
-    /// Failures can be planted, and these end the process.
+    /// Enables fault injection, and kills the process under the conditions in `deadly`.
     #[must_use]
     pub fn with(deadly: Deadly) -> Self {
         Self {
@@ -48,14 +49,16 @@ impl Faults {
         }
     }
 
-    /// A named point where a process that dies would leave the most behind.
+    /// Marks a point where a crash would do the most damage, and kills the process if configured
+    /// to.
     pub fn deadly(&self, name: &str) {
         if self.deadly.as_ref().is_some_and(|deadly| deadly.at == name) {
             die(name);
         }
     }
 
-    /// Work is begun on these sources.
+    /// Kills the process if one of these sources contains the poison text. Called when judging
+    /// starts.
     pub fn swallow<'a>(&self, sources: impl IntoIterator<Item = &'a [u8]>) {
         let Some(deadly) = self.deadly.as_ref().filter(|it| !it.poison.is_empty()) else {
             return;
@@ -67,13 +70,13 @@ impl Faults {
         }
     }
 
-    /// Whether failures can be planted.
+    /// Whether fault injection is enabled.
     #[must_use]
     pub fn is_on(&self) -> bool {
         self.armed.is_some()
     }
 
-    /// Lets the next `times` visits of `point` panic. Says whether the switch is on.
+    /// Makes the next `times` visits to `point` panic. Returns whether fault injection is enabled.
     pub fn arm(&self, point: &str, times: u32) -> bool {
         if let Some(armed) = &self.armed {
             armed.lock().insert(point.to_owned(), times);
@@ -81,10 +84,10 @@ impl Faults {
         self.is_on()
     }
 
-    /// A named point, written where a failure would hurt.
+    /// Marks a point where a test can inject a panic.
     ///
     /// # Panics
-    /// When a test armed it.
+    /// If a test has armed the point.
     pub fn point(&self, name: &str) {
         if let Some(armed) = &self.armed {
             let mut armed = armed.lock();
@@ -98,11 +101,12 @@ impl Faults {
     }
 }
 
-/// Ends this process as nothing can catch.
+/// Kills this process with SIGKILL.
 fn die(why: &str) {
-    tracing::error!(why, "a planted failure ends this process");
+    tracing::error!(why, "an injected fault is killing this process");
     let own = rustix::process::getpid();
-    // It does not return; if the kernel refused it, the test would see a process that lives.
+    // This does not return. If the kernel refused the signal, the test would notice that the
+    // process is still running.
     let _ = rustix::process::kill_process(own, rustix::process::Signal::KILL);
 }
 
@@ -115,19 +119,20 @@ pub enum PanicPlace {
     Spawned,
 }
 
-/// Tells an actor to panic. Only [`super::Supervision::inject_panic`] sends it, and only when failures are switched on.
+/// Makes an actor panic. Only [`super::Supervision::inject_panic`] sends it, and only if fault
+/// injection is enabled.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
 pub struct InjectPanic {
-    /// Where it shall happen.
+    /// Where the panic happens.
     pub place: PanicPlace,
 }
 
 impl InjectPanic {
-    /// Does it.
+    /// Triggers the panic.
     ///
     /// # Panics
-    /// Always: here, or in a spawned future.
+    /// Always, either here or in a spawned future.
     pub fn fire<A>(self, ctx: &mut A::Context)
     where
         A: Actor,

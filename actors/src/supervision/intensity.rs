@@ -1,4 +1,4 @@
-//! How many panics are too many: a pure window over moments.
+//! Limits restarts by counting panics in a sliding time window. Pure.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 /// The bound on restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Intensity {
-    /// Restarts that are granted within the window; one more gives up.
+    /// The number of restarts allowed within the window. One more panic is escalated.
     pub max: usize,
     /// The window.
     pub window: Duration,
@@ -32,7 +32,7 @@ impl Default for Intensity {
 pub enum Verdict {
     /// Restart after this delay.
     RestartAfter(Duration),
-    /// Too many: escalate.
+    /// Escalate, because there were too many panics.
     GiveUp,
 }
 
@@ -53,7 +53,7 @@ impl RestartWindow {
         }
     }
 
-    /// Takes note of a panic at `now` (monotonic) and decides.
+    /// Records a panic at the monotonic time `now`, and decides whether to restart.
     pub fn panicked(&mut self, now: Duration) -> Verdict {
         let window = self.intensity.window;
         self.panics.retain(|at| now.saturating_sub(*at) <= window);

@@ -17,7 +17,7 @@ use super::{InjectPanic, Supervision, panic_text};
 pub enum ExitReason {
     /// It stopped by itself.
     Normal,
-    /// It panicked, saying this.
+    /// It panicked with this message.
     Panic(String),
     /// Its arbiter went away.
     Aborted,
@@ -27,9 +27,9 @@ pub enum ExitReason {
 #[derive(Clone, Debug, Message)]
 #[rtype(result = "()")]
 pub struct ChildDown {
-    /// What [`Supervision::spawn_linked`] was given.
+    /// The id passed to [`Supervision::spawn_linked`].
     pub id: u64,
-    /// The kind it was given.
+    /// The kind passed with the id.
     pub kind: &'static str,
     /// Why it ended.
     pub reason: ExitReason,
@@ -71,7 +71,8 @@ where
         };
         watcher.ended(&reason);
         drop(watcher);
-        // Waits for a slot in the parent's mailbox: one waiting task per dead child, and nothing is lost.
+        // Waits for a slot in the parent's mailbox: one waiting task per dead child, and nothing is
+        // lost.
         if parent.send(ChildDown { id, kind, reason }).await.is_err() {
             tracing::debug!(kind, id, "the parent of a linked child is gone");
         }
@@ -117,7 +118,8 @@ impl<C: Actor<Context = Context<C>>> Future for CatchPanic<C> {
             Ok(Poll::Pending) => Poll::Pending,
             Ok(Poll::Ready(())) => Poll::Ready(drop_quietly(this.fut.take())),
             Err(payload) => {
-                // The first panic is what the parent hears; the actor is dropped outside of its unwinding.
+                // The parent gets the first panic. The actor is dropped after unwinding has
+                // finished.
                 let _second = drop_quietly(this.fut.take());
                 Poll::Ready(Err(payload))
             }

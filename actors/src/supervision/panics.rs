@@ -1,4 +1,4 @@
-//! What a panic says, and the hook that logs and counts each one once.
+//! Extracts panic messages, and installs the hook that logs and counts each panic once.
 
 use std::any::Any;
 use std::sync::Once;
@@ -13,7 +13,8 @@ pub fn panic_text(payload: &(dyn Any + Send)) -> String {
         .unwrap_or_else(|| "panic without a text".to_owned())
 }
 
-/// Sends every panic of the process to `tracing` and counts it (`gavel_panics_total`). Later calls do nothing.
+/// Sends every panic of the process to `tracing` and counts it (`gavel_panics_total`). Later calls
+/// do nothing.
 pub fn install_panic_hook() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {

@@ -1,4 +1,4 @@
-//! Who lives, how often each was restarted and what it said last: the source of `GET /api/v1/system`.
+//! Tracks the live actors, their restarts and their last panics for `GET /api/v1/system`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,43 +12,44 @@ use serde::Serialize;
 use super::{InjectPanic, PanicPlace, Ping};
 use crate::clock::wall_now;
 
-/// How an actor is kept alive.
+/// How an actor is supervised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ActorKind {
     /// Long-lived, restarted in place.
     Supervised,
-    /// One of many children; its parent decides.
+    /// One of many child actors. Its parent handles its failure.
     Linked,
     /// A supervised OS thread.
     Thread,
 }
 
-/// One line of the registry: a long-lived actor or thread, or all children of one kind.
+/// The status of a long-lived actor or thread, or of all child actors of one kind.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ActorStatus {
     /// Name of the actor, or kind of the children.
     pub name: String,
-    /// How it is kept alive.
+    /// How it is supervised.
     pub kind: ActorKind,
-    /// How many live now: 0 or 1 for a long-lived actor.
+    /// How many are running now: 0 or 1 for a long-lived actor.
     pub alive: u64,
     /// How many were ever started.
     pub started: u64,
-    /// Restarts in place (of children: those that panicked; each is replaced by its parent).
+    /// The number of restarts. For child actors, this counts those that panicked and were replaced
+    /// by their parent.
     pub restarts: u64,
-    /// What the last panic said.
+    /// The message of the last panic.
     pub last_panic: Option<String>,
-    /// When that was.
+    /// The time of the last panic.
     pub last_panic_at: Option<Timestamp>,
     /// When the first one started.
     pub started_at: Timestamp,
-    /// How long the last answered ping took; `None` for children.
+    /// The response time of the last successful ping, in microseconds. Not set for child actors.
     pub ping_micros: Option<u64>,
 }
 
-/// Children whose mailbox is kept for planted failures; a bound, since only tests read it.
+/// How many children's mailboxes are kept for fault injection, which only tests use.
 const REMEMBERED_CHILDREN: usize = 64;
 
 struct Entry {
@@ -64,7 +65,7 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Everybody, by name.
+    /// Returns the status of all actors, ordered by name.
     #[must_use]
     pub fn snapshot(&self) -> Vec<ActorStatus> {
         self.entries
@@ -74,7 +75,7 @@ impl Registry {
             .collect()
     }
 
-    /// The line of one actor or kind.
+    /// Returns the status of one actor or kind.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<ActorStatus> {
         self.entries
@@ -83,8 +84,9 @@ impl Registry {
             .map(|entry| entry.status.clone())
     }
 
-    /// Counts an actor that somebody else runs (a WebSocket session) as long as the guard lives; a drop while panicking counts as
-    /// a panic. `inject` lets planted failures reach it.
+    /// Registers an externally run actor, such as a WebSocket session, while the guard lives.
+    /// Dropping the guard during a panic counts as a panic. `inject` makes the actor reachable for
+    /// fault injection.
     #[must_use]
     pub fn adopt(&self, kind: &'static str, inject: Option<WeakRecipient<InjectPanic>>) -> Adopted {
         self.started(kind, ActorKind::Linked, None, inject);

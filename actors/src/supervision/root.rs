@@ -1,4 +1,4 @@
-//! The root's watch: a thread of its own, so that a blocked arbiter cannot hide from it.
+//! The root watchdog. It has its own thread, so that it can detect a blocked arbiter.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,12 +12,12 @@ use tokio::time::{Instant, timeout};
 
 use super::{Escalation, Ping, Registry, Supervision};
 
-/// How patient the root is.
+/// The watchdog's interval and tolerance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RootConfig {
-    /// How often it asks, and how long it waits for an answer.
+    /// The interval between pings, which is also their timeout.
     pub every: Duration,
-    /// Missed answers in a row that it takes for death.
+    /// The number of consecutive missed responses after which an actor counts as dead.
     pub misses: u32,
 }
 
@@ -30,7 +30,7 @@ impl Default for RootConfig {
     }
 }
 
-/// A thread's sign of life: ticked by the thread, read by the root.
+/// A thread's heartbeat. The thread ticks it, and the watchdog reads it.
 #[derive(Clone, Debug, Default)]
 pub struct Beat {
     ticks: Arc<AtomicU64>,
@@ -39,12 +39,13 @@ pub struct Beat {
 }
 
 impl Beat {
-    /// Says "I live".
+    /// Signals that the thread is alive.
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Says it once for each look of the root, and never returns. An idle thread needs no timer then.
+    /// Ticks once after each read by the watchdog, and never returns. An idle thread therefore
+    /// needs no timer.
     pub async fn answer(&self) {
         loop {
             self.tick();
@@ -52,7 +53,7 @@ impl Beat {
         }
     }
 
-    /// How often it was said.
+    /// The number of ticks so far.
     #[must_use]
     pub fn ticks(&self) -> u64 {
         self.ticks.load(Ordering::Relaxed)
@@ -80,7 +81,8 @@ impl Beats {
         let mut all = self.all.lock();
         all.retain(|(_, beat)| !beat.over.load(Ordering::Relaxed));
         let read = |(name, beat): &(String, Beat)| {
-            // In this order, or the answer could be counted for this look and be missing at the next.
+            // Read before notifying, or the next tick could count for this round and be missing in
+            // the next.
             let ticks = beat.ticks();
             beat.read.notify_one();
             (name.clone(), ticks)
@@ -124,7 +126,7 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    /// Asks everybody once; false when it escalated.
+    /// Checks all actors and threads once. Returns false if it escalated.
     pub(super) async fn round(&mut self, supervision: &Supervision, config: RootConfig) -> bool {
         let silent = ask(supervision.registry(), config.every).await;
         let mut missed = HashMap::new();
@@ -156,13 +158,13 @@ impl Watch {
     }
 }
 
-/// Pings all long-lived actors at once; returns those that did not answer in time.
+/// Pings all long-lived actors concurrently, and returns those that did not respond in time.
 async fn ask(registry: &Registry, patience: Duration) -> Vec<String> {
     let asked = registry
         .to_ping()
         .into_iter()
         .map(|(name, weak)| async move {
-            // An actor that is gone is not silent: it ended by itself.
+            // An actor that has ended does not count as unresponsive.
             let recipient = weak.upgrade()?;
             let asked_at = Instant::now();
             match timeout(patience, recipient.send(Ping)).await {

@@ -90,7 +90,7 @@ impl<A: Supervised + Actor<Context = Context<A>>> Future for PanicSupervisor<A> 
 }
 
 impl<A: Supervised + Actor<Context = Context<A>>> PanicSupervisor<A> {
-    /// Plans the restart; false when it has given up.
+    /// Schedules the restart. Returns false if it escalated instead.
     fn panicked(&mut self, text: &str) -> bool {
         self.supervision.registry().panicked(self.name, text);
         match self.window.panicked(self.born.elapsed()) {
@@ -114,7 +114,8 @@ impl<A: Supervised + Actor<Context = Context<A>>> PanicSupervisor<A> {
         }
     }
 
-    /// Restarts the context in place; false when it is over (nobody holds the address, or it gave up).
+    /// Restarts the context in place. Returns false if no address is held any more, or if it
+    /// escalated.
     fn restart(&mut self) -> bool {
         let Some(fut) = self.fut.as_mut() else {
             return false;

@@ -1,4 +1,4 @@
-//! The tree under panics: every case of the measured table that this module promises to survive.
+//! Tests that the supervision tree survives every kind of panic that it is meant to handle.
 
 use std::sync::Arc;
 use std::time::Duration;

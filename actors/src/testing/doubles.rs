@@ -1,4 +1,4 @@
-//! The two seams in memory: they keep what they are given and say so.
+//! In-memory test doubles for the event log and the job source.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
@@ -13,7 +13,7 @@ use crate::event_log::{EventLog, LogError};
 use crate::job_source::{Classify, Job, JobSource, QueueDepth};
 use crate::pool::PoolKind;
 
-/// A log that is durable as long as the test lasts.
+/// An in-memory event log.
 #[derive(Default)]
 pub(crate) struct MemoryLog {
     events: Mutex<Vec<Arc<Sequenced>>>,
@@ -23,7 +23,7 @@ pub(crate) struct MemoryLog {
 }
 
 impl MemoryLog {
-    /// Lets the next appends fail, one each.
+    /// Makes the next appends fail with these errors, one each.
     pub(crate) fn refuse(&self, errors: impl IntoIterator<Item = LogError>) {
         self.refusals.lock().extend(errors);
     }
@@ -81,7 +81,7 @@ pub(crate) struct MemoryJobs {
     pub(crate) settled: Mutex<Vec<JudgementId>>,
     pub(crate) given_back: Mutex<Vec<(JudgementId, u32)>>,
     wake: Arc<Notify>,
-    /// Which pool a job should go to; the container pool where nobody says.
+    /// Selects the pool for a job. The default is the container pool.
     pub(crate) classify: OnceLock<Classify>,
 }
 

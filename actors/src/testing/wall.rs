@@ -1,8 +1,10 @@
-//! A back end whose programs are scripts: a line is a command, or `INPUT? command` for runs that read that input.
+//! A sandbox backend for tests whose programs are scripts. Each line is a command, or
+//! `INPUT? command` to apply it only to runs with that input.
 //!
-//! Commands: `sum` prints the sum of the numbers read, `say TEXT`, `cpu MS`, `wall MS`, `exit N`, `signal N`, `oom`,
-//! `flood`, `gate NAME` (waits until the test opens it), `break` (the back end fails, as often as the test said), `panic` (so does
-//! the sandbox's actor), `judge` (a validator: compares standard input with the answer), `feedback FILE TEXT`.
+//! Commands: `sum` prints the sum of the numbers read, `say TEXT`, `cpu MS`, `wall MS`, `exit N`,
+//! `signal N`, `oom`, `flood`, `gate NAME` (waits until the test opens it), `break` (the backend
+//! fails, as often as the test configured), `panic` (likewise for the sandbox's actor), `judge` (a
+//! validator that compares standard input with the answer), `feedback FILE TEXT`.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::fs::File;
@@ -20,20 +22,20 @@ use sandboxes::sandbox::{
 };
 use tokio::sync::Notify;
 
-/// What a test plans and what it sees.
+/// The failures that a test has planned, and the record of what happened.
 #[derive(Default)]
 pub(crate) struct Script {
     /// How often `break` breaks, `panic` panics and preparing a sandbox fails.
     pub(crate) breaks: Mutex<u32>,
     pub(crate) panics: Mutex<u32>,
     pub(crate) unprepared: Mutex<u32>,
-    /// How many health checks have no good answer.
+    /// How many health checks fail.
     pub(crate) deaf: Mutex<u32>,
-    /// How many questions about files are never answered.
+    /// How many file operations hang forever.
     pub(crate) frozen: Mutex<u32>,
-    /// How often asking for the version of the language breaks the back end.
+    /// How many queries for the language's version make the backend fail.
     pub(crate) brittle: Mutex<u32>,
-    /// CPU times of runs that said `cpu`, instead of what they said, first come first served.
+    /// Overrides the values of the next `cpu` commands, in order.
     pub(crate) cpu_override: Mutex<VecDeque<u64>>,
     open_gates: Mutex<HashSet<String>>,
     gates: Notify,
@@ -87,7 +89,7 @@ impl Script {
     }
 }
 
-/// Takes one off a counter; false when there is none.
+/// Decrements a counter. Returns false if it was zero.
 fn take(counter: &Mutex<u32>) -> bool {
     let mut left = counter.lock();
     let some = *left > 0;
@@ -372,7 +374,7 @@ fn blank() -> Outcome {
 fn file_of(bytes: &[u8]) -> File {
     let mut file = tempfile::tempfile().expect("a temporary file");
     file.write_all(bytes).expect("room for it");
-    // Left at its end, as a back end may leave it.
+    // The offset stays at the end, as a real backend may leave it.
     file
 }
 

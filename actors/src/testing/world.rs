@@ -1,4 +1,5 @@
-//! Everything between a job and its verdict, started on the test's own arbiter.
+//! A test fixture with all the actors between a job and its verdict, started on the test's own
+//! arbiter.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -146,27 +147,28 @@ fn pool_config(
 }
 
 impl World {
-    /// A judgehost with `slots` slots of a scripted back end and these problems; toolchains are not tested yet.
+    /// Creates a judgehost with `slots` scripted slots and these problems. Its toolchains are not
+    /// tested yet.
     pub(crate) fn new(slots: u32, packages: &[Package]) -> Self {
         Self::warm(slots, slots, packages)
     }
 
-    /// The same with `live` slots kept ready.
+    /// Like `new`, with `live` slots kept ready.
     pub(crate) fn warm(slots: u32, live: u32, packages: &[Package]) -> Self {
         Self::scripted(slots, live, packages, &["host"])
     }
 
-    /// The same with a trusted pool, where the others' work may go although it has no language.
+    /// Like `new`, plus a trusted pool that has no language but is the first pool's fallback.
     pub(crate) fn with_a_mute_pool(slots: u32, packages: &[Package]) -> Self {
         Self::scripted(slots, slots, packages, &["host", "mute"])
     }
 
-    /// The same, but it is the first pool that has no language.
+    /// Like `with_a_mute_pool`, but the first pool is the one without a language.
     pub(crate) fn with_a_mute_first_pool(slots: u32, packages: &[Package]) -> Self {
         Self::scripted(slots, slots, packages, &["mute", "host"])
     }
 
-    /// With a pool for each of these roots, of which `host` has the language.
+    /// Creates a pool for each of these roots. Only `host` has the language.
     fn scripted(slots: u32, live: u32, packages: &[Package], roots: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
         std::fs::create_dir_all(dir.path().join("host/usr/bin")).unwrap();
@@ -184,8 +186,8 @@ impl World {
         Self::start(dir, packages, wall, script, toolchains, slots, live)
     }
 
-    /// A judgehost with the native back end and this machine's toolchains. Under nextest it has one slot, whose CPU and user no test
-    /// beside it has.
+    /// Creates a judgehost with the native backend and this machine's toolchains. Under nextest it
+    /// has one slot, whose CPU and user no concurrent test shares.
     pub(crate) fn real(packages: &[Package]) -> Self {
         let Ok(turn) = std::env::var("NEXTEST_TEST_GLOBAL_SLOT") else {
             return Self::real_on_every_cpu(packages);
@@ -194,7 +196,8 @@ impl World {
         Self::native(packages, &[own.cpu], FIRST_UID + own.index)
     }
 
-    /// The same with a slot on every CPU, for tests that `.config/nextest.toml` gives the whole machine.
+    /// Like `real`, with a slot on every CPU, for tests that `.config/nextest.toml` gives the whole
+    /// machine.
     pub(crate) fn real_on_every_cpu(packages: &[Package]) -> Self {
         Self::native(packages, &crate::pool::allowed_cpus(), FIRST_UID)
     }
@@ -291,7 +294,7 @@ impl World {
         }
     }
 
-    /// Another pool of the same machine, on the same CPUs, with the same back end.
+    /// Starts another pool on the same machine and CPUs, with the same backend.
     pub(crate) fn beside(&self, kind: PoolKind) -> PoolHandle {
         let config = PoolConfig {
             kind,
@@ -301,7 +304,7 @@ impl World {
         Pool::start(config, wall, SystemClock::shared(), &self.supervision)
     }
 
-    /// Hands a submission in; the first attempt.
+    /// Submits a program in the toy language as a first attempt.
     pub(crate) fn submit(&self, problem: &str, program: &str) -> SubmissionId {
         self.submit_attempt(problem, "toy", program, 1)
     }
@@ -327,7 +330,7 @@ impl World {
         self.judge_with_entry(problem, language, None, files).await
     }
 
-    /// The same with the main file or class named.
+    /// Like `judge_files`, with an entry point.
     pub(crate) async fn judge_with_entry(
         &self,
         problem: &str,
@@ -339,7 +342,7 @@ impl World {
         self.verdict(id).await
     }
 
-    /// The same, other than usual.
+    /// Like `judge_file`, with judging options.
     pub(crate) async fn judge_with_options(
         &self,
         problem: &str,
@@ -353,7 +356,7 @@ impl World {
         self.verdict(id).await
     }
 
-    /// Hands one file in, the first attempt, in a language of this machine.
+    /// Submits one file in a language of this machine as a first attempt.
     pub(crate) fn submit_source(
         &self,
         problem: &str,

@@ -1,4 +1,4 @@
-//! Under which conditions the dialogues of one testcase are held, and what became known of them besides the verdict.
+//! The settings for the dialogues of one testcase, and their results other than the verdict.
 
 use std::fmt::Write;
 
@@ -9,15 +9,15 @@ use crate::judge::judgement_runs::Judged;
 /// How much is kept of the transcripts of all passes of a testcase.
 const TRANSCRIPTS_BYTES: usize = 256 << 10;
 
-/// How the dialogues of a testcase are held.
+/// The settings and transcripts of a testcase's dialogues.
 pub(in crate::judge) struct Conditions {
-    /// Wall time is multiplied with this.
+    /// The multiplier for the wall-time limit.
     pub(super) wall_factor: u32,
-    /// Whether a recorder stands between the two programs.
+    /// Whether the dialogue is recorded.
     pub(super) recorded: bool,
     /// The transcripts so far.
     transcripts: String,
-    /// Set when noise may have made the verdict.
+    /// Set if timing noise may have caused the verdict.
     pub(super) doubtful: bool,
 }
 
@@ -42,7 +42,7 @@ impl Conditions {
         all.push_str(&transcript[..transcript.floor_char_boundary(room)]);
     }
 
-    /// Attaches the transcripts, if there are any, under a line that says `of` which run they are.
+    /// Attaches the transcripts, if any were recorded. `of` is a heading that names the run.
     pub(super) fn attach(self, judged: &mut Judged, of: &str) {
         if self.recorded {
             let legend = "seconds since the start; < the validator, > the submission";

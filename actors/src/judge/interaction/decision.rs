@@ -1,10 +1,11 @@
-//! Who decides a dialogue, from how its two programs ended. The order is that of the reference implementations: first a validator that
-//! failed, then one that rejected before the submission ended, then the submission's own end, and last the validator's decision.
+//! Determines which program of a dialogue decides the verdict. The precedence follows the reference
+//! implementations: a validator that failed, then a validator that rejected before the submission
+//! ended, then a failure of the submission, and last the validator's decision.
 
 use judging::rules::RunVerdict;
 use judging::validators::Decision;
 
-/// Whose end decides.
+/// The program that determines the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Decides {
     /// The validator's decision.
@@ -13,7 +14,7 @@ pub(super) enum Decides {
     Submission,
 }
 
-/// Whose end decides; `failed` is the verdict of a submission that ended badly.
+/// Determines which program decides. `failed` is the submission's verdict if its run failed.
 pub(super) fn who_decides(
     validator: &Decision,
     validator_first: bool,
@@ -21,7 +22,8 @@ pub(super) fn who_decides(
 ) -> Decides {
     match (validator, failed) {
         (Decision::JudgeError(_), _) | (_, None) => Decides::Validator,
-        // Its bad end may be a consequence of the validator's: a broken pipe, or no answer to wait for.
+        // The validator's exit may have caused the submission's failure, through a broken pipe or a
+        // missing response.
         (Decision::Reject, Some(_)) if validator_first => Decides::Validator,
         (Decision::Accept | Decision::Reject, Some(_)) => Decides::Submission,
     }

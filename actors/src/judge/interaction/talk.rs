@@ -1,12 +1,13 @@
-//! One dialogue between a submission and its validator, from start to end: joins them with pipes, stops a program that takes too long,
-//! and finds out which one ended first.
+//! Runs one dialogue between a submission and its validator. It connects them with pipes, enforces
+//! the time limits and records which one ended first.
 //!
-//! The worker of each sandbox keeps its program's ends of the pipes open as long as the program lives. This module holds the reading
-//! ends of both pipes as well, and decides what a program experiences that writes after its partner has ended:
+//! Each sandbox's worker keeps its program's pipe ends open while the program runs. This module
+//! also holds the read ends of both pipes, which controls what happens when a program writes after
+//! the other one has ended:
 //!
-//! - A validator never gets a broken pipe: what it writes after the submission's end is read and thrown away.
-//! - A submission gets one if the validator ended without accepting. If the validator accepted, what the submission still writes is
-//!   thrown away, and it may end normally.
+//! - A validator never gets a broken pipe. Its output after the submission's end is discarded.
+//! - A submission gets a broken pipe if the validator ended without accepting. If the validator
+//!   accepted, further output is discarded and the submission can end normally.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -20,32 +21,35 @@ use tokio::time::MissedTickBehavior;
 
 use crate::sandbox::SandboxHandle;
 
-/// How often both programs are looked at.
+/// How often both programs are polled.
 const TICK: Duration = Duration::from_millis(50);
-/// If a look comes this late, the host is so busy that the programs were held up too: nothing is concluded from it.
+/// If a poll is this late, the host is overloaded and the programs were delayed too, so the
+/// interval is not counted.
 const LATE: Duration = Duration::from_millis(500);
-/// When both have slept for so long, they wait for each other.
+/// If both programs have slept this long, they are deadlocked.
 const DEADLOCK: Duration = Duration::from_secs(1);
-/// How long a submission may go on after the validator has decided against it.
+/// How long a submission may keep running after the validator has ended without accepting.
 const GRACE: Duration = Duration::from_millis(100);
-/// How long a validator may sleep after the submission's end. If the submission was stopped, its verdict is certain, and the validator may
-/// take no longer than this for anything.
+/// How long a validator may sleep after the submission has ended. If the submission was stopped,
+/// its verdict is already known, and this limits the validator's total remaining time.
 const HUNG: Duration = Duration::from_secs(3);
 
-/// How long the two programs may take, and how the validator accepts.
+/// The time limits of both programs, and the exit codes that accept.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TalkLimits {
     /// Exit codes of the validator that accept.
     pub(super) accepts: &'static [i32],
-    /// How long the submission may sleep before it counts as idle: as long as it could have computed.
+    /// How long the submission may sleep before it counts as idle. This equals its CPU time limit.
     pub(super) idle: Duration,
-    /// Wall time of the submission. Time in which the validator computes is not counted, because they share one processor, nor is time
-    /// in which the submission waits for a validator that is at work.
+    /// The submission's wall-time limit. It excludes the validator's CPU time, because both share
+    /// one processor, and time spent waiting for an active validator.
     pub(super) wall: Duration,
-    /// How long in all the submission may wait for a validator that is at work without computing. This ends a submission that never
-    /// stops asking a validator that sleeps before each answer.
+    /// The total time that the submission may wait for a validator that is active but not using the
+    /// CPU. This stops a submission that endlessly queries a validator that sleeps before each
+    /// response.
     pub(super) answers: Duration,
-    /// Wall time of the validator after the submission's end. Before that it has no limit of its own.
+    /// Wall time of the validator after the submission's end. Before that it has no limit of its
+    /// own.
     pub(super) validator: Duration,
 }
 
@@ -85,7 +89,7 @@ pub(super) async fn talk(
         to_submission,
     } = wiring;
     let submissions_output = Some(Arc::clone(&ends.first.1));
-    // The validator first, so that it is there when the submission has its first question.
+    // Start the validator first, so that it is ready for the submission's first query.
     let validator = Side::start(validator, ends.second).await?;
     let submission = Side::start(submission, ends.first).await?;
     let dialogue = Talking {
@@ -113,13 +117,13 @@ pub(super) async fn talk(
 struct Wiring {
     ends: Ends,
     recorder: Option<Recorder>,
-    /// The reading ends that are held here.
+    /// The read ends that this module keeps open.
     to_validator: Option<Arc<File>>,
     to_submission: Option<Arc<File>>,
 }
 
 impl Wiring {
-    /// Joins the two directly, or through a recorder, which then takes care of the reading ends.
+    /// Connects the programs directly, or through a recorder, which then owns the read ends.
     fn lay(validator: &Half<'_>, record_bytes: Option<usize>) -> std::io::Result<Self> {
         if let Some(bytes) = record_bytes {
             let (ends, recorder) = Recorder::start(validator.sandbox.slot(), bytes)?;
@@ -179,7 +183,8 @@ impl<'a> Side<'a> {
         Ok(())
     }
 
-    /// Notes the end. A file that could not be executed counts as one; every other error is a failure of the sandbox and returned.
+    /// Records the program's end. A file that could not be executed counts as ended. Any other
+    /// error is a sandbox failure and is returned.
     fn end(&mut self, outcome: Result<Outcome, WallError>) -> Result<(), WallError> {
         let outcome = match outcome {
             Ok(mut outcome) if outcome.stop == Some(Stop::Cancelled) => {
@@ -217,24 +222,26 @@ impl<'a> Side<'a> {
     }
 }
 
-/// A dialogue under way.
+/// A running dialogue.
 struct Talking<'a> {
     submission: Side<'a>,
     validator: Side<'a>,
     limits: TalkLimits,
     to_validator: Option<Arc<File>>,
     to_submission: Option<Arc<File>>,
-    /// The writing end of the submission's output, held until the submission has ended. Otherwise a submission could close its output
-    /// and then fail, and the validator, which reads the end of its input, could end first and decide.
+    /// The write end of the submission's output, kept open until the submission has ended.
+    /// Otherwise a submission could close its output and then fail, while the validator sees EOF,
+    /// ends first and decides the verdict.
     submissions_output: Option<Arc<File>>,
-    /// The pipe whose reader has ended, to be read and thrown away.
+    /// The pipe whose reader has ended. Its data is read and discarded.
     emptied: Option<Receiver>,
     looked: Instant,
-    /// The validator's CPU time at the last look.
+    /// The validator's CPU time at the last poll.
     computed: Duration,
     /// The wall time that counts for the submission.
     waited: Duration,
-    /// Time in which the submission slept and the validator was at work, but did not compute.
+    /// The time during which the submission slept and the validator was active but not using the
+    /// CPU.
     held_up: Duration,
     dismissed: bool,
 }
@@ -258,7 +265,7 @@ impl Talking<'_> {
                 _ = ticks.tick() => self.look().await?,
             }
         }
-        let gone = || WallError::Lost("a program that has ended has no end".to_owned());
+        let gone = || WallError::Lost("a program of the dialogue ended without an outcome".to_owned());
         let (_, submission) = self.submission.ended.ok_or_else(gone)?;
         let (_, validator) = self.validator.ended.ok_or_else(gone)?;
         let validator_first = match (&submission, &validator) {
@@ -300,7 +307,8 @@ impl Talking<'_> {
         }
     }
 
-    /// Divides the time since the last look into what counts for the submission and what does not.
+    /// Splits the time since the last poll into the part that counts for the submission and the
+    /// rest.
     fn count(&mut self) {
         let passed = self.looked.elapsed();
         self.looked += passed;
@@ -315,7 +323,7 @@ impl Talking<'_> {
         }
     }
 
-    /// Looks at both programs, and stops one that has taken too long.
+    /// Polls both programs and stops one that has exceeded a time limit.
     async fn look(&mut self) -> Result<(), WallError> {
         if self.looked.elapsed() >= LATE {
             self.looked = Instant::now();
@@ -329,7 +337,8 @@ impl Talking<'_> {
                     .is_ok_and(|outcome| accepted(outcome, self.limits.accepts))
                 && since.elapsed() >= GRACE
             {
-                // A submission that waited for a validator until that had to be stopped was idle.
+                // If the validator had to be stopped, the submission was waiting for it and counts
+                // as idle.
                 let waited = outcome.as_ref().is_ok_and(|outcome| outcome.stop.is_some());
                 return self.submission.stop(waited.then_some(Stop::Idle)).await;
             }
@@ -367,13 +376,13 @@ fn accepted(outcome: &Outcome, codes: &[i32]) -> bool {
     matches!(outcome.exit, Exit::Code(code) if codes.contains(&code)) && outcome.stop.is_none()
 }
 
-/// Registers a reading end with the runtime; its program has ended.
+/// Registers the read end of an ended program's pipe with the runtime.
 fn receiver(pipe: Arc<File>) -> Option<Receiver> {
     let file = pipe.try_clone().ok()?;
     Receiver::from_file(file).ok()
 }
 
-/// Reads the pipe and throws everything away. Never resolves, not even at the end of the pipe.
+/// Reads and discards the pipe's data. Never resolves, even at EOF.
 async fn empty(pipe: &mut Option<Receiver>) {
     let mut buffer = [0; 16 << 10];
     while let Some(receiver) = pipe {

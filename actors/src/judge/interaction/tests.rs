@@ -1,5 +1,6 @@
-//! Dialogues in native sandboxes with the C compiler of this machine: the pipe ends, the order of decision, hostile halves
-//! of either kind, transcripts. The cases named after the ways pipes go wrong are those other judges test their own with.
+//! Tests of interactive problems in native sandboxes with the host's C compiler: closed pipes,
+//! verdict precedence, hostile submissions and validators, and transcripts. The pipe cases are
+//! those that other judges use in their tests.
 
 mod kinds;
 
@@ -12,14 +13,14 @@ use crate::testing::{Package, World};
 
 const INCLUDES: &str = "#include <signal.h>\n#include <stdio.h>\n#include <stdlib.h>\n#include <string.h>\n#include <unistd.h>\n";
 
-/// The body of `main` as a program. Output goes out by the line.
+/// Wraps the body of `main` in a program with line-buffered output.
 fn program(body: &str) -> String {
     format!(
         "{INCLUDES}int main(int argc, char **argv) {{ int x = 0, y = 0; setvbuf(stdout, 0, _IOLBF, 1 << 16); {body} }}\n"
     )
 }
 
-/// Without a time limit of 1 s nothing here would end soon.
+/// Creates an interactive package with a time limit of 1 s, to keep the tests short.
 fn package(id: &'static str, yaml: &'static str, validator: &str) -> Package {
     let directory = match yaml.contains("2025-09") {
         true => "output_validator/talk.c",
@@ -158,10 +159,10 @@ async fn time_runs_out_for_the_right_one() {
     const SILENT: &str = r#"for (;;) scanf("%d", &x);"#;
     const HEARS: &str = r#"return scanf("%d", &x) == 1 ? 0 : 1;"#;
     check(&[
-        // Both wait; then one of them reads the end of its input for ever.
+        // Both programs wait. Then the validator keeps reading at EOF forever.
         ("says_nothing", LEGACY, SILENT, HEARS, Tle),
         ("says_nothing_new", NEW, SILENT, HEARS, Je),
-        // One that hears nothing and sleeps.
+        // The validator never reads and only sleeps.
         ("sleeps", LEGACY, "for (;;) sleep(100);", "return 0;", Wa),
         ("sleeps_new", NEW, "for (;;) sleep(100);", "return 0;", Je),
         ("loops_new", NEW, "for (;;) x++;", "return 0;", Je),

@@ -1,5 +1,6 @@
-//! The transcript of a dialogue, for staff: each line that was written, with its time and who wrote it. The marks are those of the
-//! `.interaction` files of problem packages: `<` comes from the validator, `>` from the submission.
+//! Formats the transcript of a dialogue for staff: each line with its time and sender. The markers
+//! are those of a problem package's `.interaction` files: `<` for the validator and `>` for the
+//! submission.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -39,7 +40,7 @@ fn lines(text: &mut String, message: &RecordedMessage) {
     }
 }
 
-/// Printable characters as they are, all others by their codes.
+/// Escapes control characters and invalid UTF-8.
 fn printable(line: &[u8]) -> String {
     let mut shown = String::with_capacity(line.len());
     for chunk in line.utf8_chunks() {
@@ -57,7 +58,7 @@ fn printable(line: &[u8]) -> String {
     shown
 }
 
-/// Seconds to the microsecond.
+/// Displays a duration in seconds with microsecond precision.
 struct Moment(Duration);
 
 impl std::fmt::Display for Moment {

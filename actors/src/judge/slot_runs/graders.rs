@@ -15,7 +15,7 @@ use crate::judge::errors::{AttemptError, RunError};
 use crate::judge::evidence::evidence;
 use crate::judge::jury::JuryProgram;
 
-/// How much of an answer is read; it is one line.
+/// How much of a grader's output is read. The result is a single line.
 const ANSWER_BYTES: u64 = 4 << 10;
 /// How much of a failed grader's standard error is shown to staff.
 const STDERR_BYTES: usize = 4 << 10;
@@ -32,7 +32,8 @@ impl SlotRuns<'_> {
         Ok(())
     }
 
-    /// Runs the grader of one group in a sandbox of its own. The inner error says, for staff, why the grader gave no result.
+    /// Runs the grader of one group in a sandbox of its own. The inner error says, for staff, why
+    /// the grader gave no result.
     async fn ask_grader(&self, call: &GraderCall) -> Result<Result<GraderReply, String>, RunError> {
         let Some(grader) = &self.prepared.grader else {
             return Ok(Err("there is no grader".to_owned()));

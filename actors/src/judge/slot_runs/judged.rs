@@ -1,4 +1,4 @@
-//! Puts together what the passes over a testcase came to: its verdict, its score, and the evidence that is kept.
+//! Combines the passes of a testcase into its verdict, score and evidence.
 
 use std::fmt::Write;
 use std::io;
@@ -91,7 +91,7 @@ impl SlotRuns<'_> {
         Ok((decision, scores))
     }
 
-    /// The reason of a judge error: `what` the validator of a testcase did.
+    /// Formats the reason for a judge error. `what` says what the testcase's validator did.
     pub(super) fn blamed(&self, testcase: &Testcase, what: &str) -> String {
         if let (Some(_), Some(check)) = (&testcase.static_validation, &self.prepared.sources_check)
         {
@@ -105,7 +105,8 @@ impl SlotRuns<'_> {
         }
     }
 
-    /// The result of a testcase when the kernel would not execute the submission, although it was compiled.
+    /// The result of a testcase when the kernel would not execute the submission, although it was
+    /// compiled.
     pub(super) fn not_executable(&self, index: usize, source: &io::Error) -> Judged {
         self.judged(index, unexecutable(&source.to_string()), Vec::new())
     }
@@ -121,7 +122,7 @@ pub(in crate::judge) fn unexecutable(why: &str) -> Pass {
     }
 }
 
-/// The evidence and the verdict of such a program.
+/// The evidence and verdict for a program that the kernel would not execute.
 pub(in crate::judge) fn never_executed(why: &str) -> (Evidence, RunVerdict) {
     let evidence = Evidence {
         // The exit code that shells give for such a program.
@@ -143,7 +144,8 @@ pub(in crate::judge) fn never_executed(why: &str) -> (Evidence, RunVerdict) {
     )
 }
 
-/// The verdict, a sentence for the contestant, and the reason for staff when the validator is at fault.
+/// The verdict, a sentence for the contestant, and the reason for staff when the validator is at
+/// fault.
 fn said(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option<String>) {
     let (verdict, sentence, fault) = match decision {
         Decision::Accept => (Verdict::Ac, "accepted", None),
@@ -160,7 +162,8 @@ fn said(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option<Str
     (verdict, message, fault)
 }
 
-/// The largest of each counter: limits hold for each pass by itself, so this shows how close the submission came to them.
+/// Takes the maximum of each counter. Limits apply to each pass separately, so this shows how close
+/// the submission came to them.
 fn largest(last: Evidence, earlier: &Evidence) -> Evidence {
     Evidence {
         cpu: last.cpu.max(earlier.cpu),

@@ -1,4 +1,5 @@
-//! Judges one testcase in passes: a run and then its validators, and again with new input as long as a multi-pass validator asks for it.
+//! Judges one testcase in passes: a run and then its validators, and again with new input as long
+//! as a multi-pass validator asks for it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,13 +23,13 @@ use crate::judge::pass::{Pass, PassEnding, Turn};
 use crate::judge::prepared::Submitted;
 use crate::sandbox::SandboxHandle;
 
-/// What is kept of the outputs for one sample, which people read, and for all.
+/// How much output is kept for display: for one sample testcase, and for all samples together.
 const SAMPLE_BYTES: u64 = 64 << 10;
 const SAMPLES_BYTES: u64 = 1 << 20;
 
 impl SlotRuns<'_> {
-    /// Judges a testcase. `first` is the outcome of its first run, if that was started ahead. If `dialogue` is given, each pass is a
-    /// dialogue under these conditions.
+    /// Judges a testcase. `first` is the outcome of its first run, if that was started ahead. If
+    /// `dialogue` is given, each pass is a dialogue under these conditions.
     pub(in crate::judge) async fn judge_passes(
         &mut self,
         sandbox: &mut SandboxHandle,
@@ -89,7 +90,7 @@ impl SlotRuns<'_> {
         self.plain_pass(sandbox, turn, outcome).await
     }
 
-    /// Asks the static validator about the sources.
+    /// Runs the static validator on the sources.
     async fn static_pass(&self, args: &[String]) -> Result<Pass, RunError> {
         let (decision, feedback) = match &self.prepared.sources_check {
             Some(check) => check.ask(self.lease, args).await?,
@@ -105,8 +106,8 @@ impl SlotRuns<'_> {
         })
     }
 
-    /// Runs the submission while nothing else runs on this slot, in a directory with the testcase's files, if it has any (2025-09,
-    /// "Input"), and with `wall_factor` times the usual wall time.
+    /// Runs the submission while nothing else runs on this slot, in a directory with the testcase's
+    /// files, if it has any (2025-09, "Input"), and with `wall_factor` times the usual wall time.
     async fn run_alone(
         &self,
         sandbox: &mut SandboxHandle,
@@ -120,7 +121,7 @@ impl SlotRuns<'_> {
         Ok(sandbox.run(run).await?)
     }
 
-    /// Judges an answer that was handed in, as if a program had printed it in no time.
+    /// Judges a submitted answer as if a program had printed it in zero time.
     async fn answered(
         &mut self,
         turn: &Turn<'_>,
@@ -145,7 +146,7 @@ impl SlotRuns<'_> {
         })
     }
 
-    /// Judges a run that has ended: by its evidence and, if that is in order, by its output.
+    /// Judges a finished run by its evidence and, if the run succeeded, by its output.
     async fn plain_pass(
         &mut self,
         sandbox: &mut SandboxHandle,
@@ -154,7 +155,7 @@ impl SlotRuns<'_> {
     ) -> Result<Pass, RunError> {
         let (mut outcome, mut evidence, mut verdict) = self.verdict(outcome)?;
         if self.is_doubtful(&evidence, verdict.as_ref()) {
-            // Without runs that were started ahead, which would share the processor.
+            // Cancel the queued runs, which would share the processor.
             self.clear(sandbox, 1).await?;
             let again = self.run_alone(sandbox, turn, REPEATED_WALL_FACTOR).await?;
             (outcome, evidence, verdict) = self.verdict(again)?;
@@ -188,7 +189,7 @@ impl SlotRuns<'_> {
         })
     }
 
-    /// Asks the package's output validators, or the default one.
+    /// Validates the output with the package's output validators or the default one.
     async fn validated(
         &mut self,
         turn: &Turn<'_>,
@@ -217,25 +218,25 @@ impl SlotRuns<'_> {
         })
     }
 
-    /// The evidence of a run, and its verdict if it ended badly.
+    /// Returns the evidence of a run, and its verdict if it failed.
     fn verdict(
         &self,
         outcome: Outcome,
     ) -> Result<(Outcome, Evidence, Option<RunVerdict>), RunError> {
         let Some(mut evidence) = evidence(&outcome) else {
-            let reason = "a run was cancelled that nobody cancelled".to_owned();
+            let reason = "a run was cancelled unexpectedly".to_owned();
             return Err(RunError::Wall(WallError::Lost(reason)));
         };
         if self.prepared.package.format == Format::V2025_09 {
-            // "Limits" there: all that a submission writes is output.
+            // In 2025-09 ("Limits"), everything that a submission writes counts as output.
             evidence.output_bytes += outcome.stderr_len;
         }
         let verdict = self.prepared.run_verdict(&evidence, &outcome);
         Ok((outcome, evidence, verdict))
     }
 
-    /// Whether noise may have caused a TLE: the CPU time is close to the limit, or the program was still computing when its wall time ran
-    /// out, as happens on a busy host.
+    /// Whether noise may have caused a TLE: the CPU time is close to the limit, or the program was
+    /// still computing when its wall time ran out, as happens on a busy host.
     pub(in crate::judge) fn is_doubtful(
         &self,
         evidence: &Evidence,

@@ -23,24 +23,26 @@ use crate::judge::slot_runs::never_executed;
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
 
-/// Files that a sandbox takes at once.
+/// The maximum number of files in one request to a sandbox.
 const FURNISHED: usize = 64;
 
 pub(super) struct Running<'a> {
     pub(super) snippet: &'a Snippet,
     pub(super) program: Program,
-    /// The same for runs that may follow each other in one sandbox.
+    /// Runs with the same identity may reuse one sandbox.
     pub(super) identity: judging::ids::ContentHash,
     pub(super) limits: RunLimits,
     pub(super) lease: &'a SlotLease,
-    /// Then it is run [`in_working_directory`].
+    /// Whether it is a script, which is run [`in_working_directory`].
     pub(super) is_script: bool,
 }
 
-/// A script expects to lie where it starts: it imports what it writes, and writes beside itself.
+/// Rewrites a plan so that the script is in its working directory. Scripts expect that, because
+/// they write files next to themselves and import them.
 pub(super) fn in_working_directory(mut plan: RunPlan) -> RunPlan {
     for text in plan.args.iter_mut().chain(&mut plan.env) {
-        // A script of its language may name the box several times, a path only at its beginning.
+        // In a path, replace only the prefix. Other arguments, such as inline scripts, may name the
+        // directory several times.
         *text = text.replacen(
             BOX_DIR,
             FURNISHED_DIR,
@@ -90,7 +92,8 @@ impl Running<'_> {
         Ok(runs)
     }
 
-    /// The first run that fails, else the last one with the means of time and memory.
+    /// Runs the program repeatedly. Returns the first failed run, or else the last one with the
+    /// mean time and memory.
     async fn repeated(
         &self,
         sandbox: &mut SandboxHandle,
@@ -153,7 +156,8 @@ impl Running<'_> {
         Ok(run)
     }
 
-    /// Gives the program its files in its working directory, unless that is one compiled source.
+    /// Places the program's files in its working directory, unless it is a single compiled source
+    /// file.
     async fn furnish(&self, sandbox: &mut SandboxHandle) -> Result<(), WallError> {
         if !self.snippet.fetch.is_empty() {
             sandbox.reset_work(&[]).await?;
@@ -209,7 +213,7 @@ impl Running<'_> {
 
     fn judged(&self, input: &Input, outcome: &Outcome) -> io::Result<RunReport> {
         let evidence = evidence(outcome)
-            .ok_or_else(|| io::Error::other("a run was cancelled that nobody cancelled"))?;
+            .ok_or_else(|| io::Error::other("a run was cancelled unexpectedly"))?;
         let (program, processes) = (&self.program, self.processes());
         let failure = |failed: RunVerdict| report(failed.verdict, &failed.message, evidence);
         if let Some(failed) = program.verdict(&evidence, &self.limits, outcome, processes) {
@@ -217,7 +221,7 @@ impl Running<'_> {
         }
         let shortage = program.shortage_verdict(outcome, processes).map(failure);
         let Some(expected) = &input.expected else {
-            // No output tells whether it succeeded, so only an error that nobody caught counts.
+            // There is no expected output to check, so only an uncaught error counts as a failure.
             let lost_thread = program.shortage(outcome) == Some(Shortage::MemoryEndedThread);
             let failed = shortage.filter(|_| lost_thread);
             return Ok(failed.unwrap_or_else(|| report(Verdict::Ac, "ended well", evidence)));
@@ -243,7 +247,7 @@ fn wrong_output(output: &[u8], expected: &[u8]) -> String {
     }
 }
 
-/// A file that the program has left, if it is a regular one and fits.
+/// Collects a file that the program wrote, if it is a regular file and fits in `room`.
 async fn fetch(
     sandbox: &mut SandboxHandle,
     path: &str,

@@ -1,4 +1,4 @@
-//! What a compiler is given of a snippet.
+//! Converts a snippet into sources for the compiler.
 
 use judging::ids::ContentHash;
 use judging::snippets::{File, Snippet, plain_path};
@@ -51,7 +51,7 @@ pub(super) fn of(snippet: &Snippet, submission: &Submission, language: &Language
     sources
 }
 
-/// Compilers do not start where the files are, so an option that names one gets its whole path.
+/// Makes a file name in a compiler option absolute, because compilers run in another directory.
 fn option(word: &str, files: &[File]) -> String {
     let flag = ["-I", "-L"]
         .into_iter()
@@ -73,7 +73,7 @@ fn has(files: &[File], path: &str) -> bool {
         .any(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// The hash of who runs a program, and of all that it is made of.
+/// Hashes the tenant, the user and everything that the program is built from.
 pub(super) fn identity(of: &Submission, sources: &Sources) -> ContentHash {
     let mut hasher = blake3::Hasher::new();
     let mut field = |bytes: &[u8]| {

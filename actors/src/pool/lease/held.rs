@@ -1,4 +1,5 @@
-//! What the holder of a lease can do: get sandboxes and memory, set the slot aside, give it back.
+//! The operations on a held lease: getting sandboxes and memory, and releasing the slot temporarily
+//! or permanently.
 
 use std::sync::atomic::Ordering;
 
@@ -27,16 +28,17 @@ impl SlotLease {
         &self.pool
     }
 
-    /// A fresh sandbox on this slot: the spare one, or a new one.
+    /// Returns a fresh sandbox on this slot: the spare, or a new one.
     ///
     /// # Errors
-    /// [`WallError`] when the back end cannot make one.
+    /// [`WallError`] if the sandbox backend cannot create one.
     pub async fn sandbox(&self) -> Result<SandboxHandle, WallError> {
         self.fresh_sandbox(None).await
     }
 
-    /// Offers a sandbox to the next run of the same `program`. Only a native one: another may have a kernel of its own, and is there
-    /// because that may be broken into.
+    /// Keeps a sandbox for the next run of the same `program`. Only native sandboxes are reused.
+    /// Other backends may have their own kernel, and are used on the assumption that a program can
+    /// compromise it.
     pub(crate) fn keep(&self, program: ContentHash, sandbox: SandboxHandle) {
         if let Some(addr) = self
             .pool
@@ -45,7 +47,7 @@ impl SlotLease {
             .get()
             .filter(|_| self.pool.wall() == "native")
         {
-            // Else it is destroyed.
+            // If the message cannot be sent, the sandbox is destroyed.
             let _ = addr.try_send(KeepSandbox {
                 slot: self.index(),
                 program,
@@ -54,7 +56,7 @@ impl SlotLease {
         }
     }
 
-    /// A fresh sandbox, or the one that is kept of a program.
+    /// Returns a fresh sandbox, or the one kept for the program `or_of`.
     pub(crate) async fn fresh_sandbox(
         &self,
         or_of: Option<ContentHash>,
@@ -66,25 +68,28 @@ impl SlotLease {
         answer.unwrap_or_else(|_| Err(lost()))
     }
 
-    /// Waits for memory that programs of this lease may use, within the budgets of pool and machine. No other memory of this lease may be
-    /// held meanwhile, or two that wait for each other's would wait for ever.
+    /// Waits for memory for this lease's programs, within the budgets of the pool and the machine.
+    /// The caller must not hold other memory of this lease, because two such callers could
+    /// deadlock.
     pub async fn memory(&self, bytes: u64) -> MemoryLease {
         let pool = &self.pool;
         pool.host().memory(pool.shared.account, bytes).await
     }
 
-    /// Takes memory at once; `None` when there is not enough or somebody waits for it.
+    /// Reserves memory without waiting. Returns `None` if there is not enough or other requests are
+    /// queued.
     #[must_use]
     pub fn try_memory(&self, bytes: u64) -> Option<MemoryLease> {
         let pool = &self.pool;
         pool.host().try_memory(pool.shared.account, bytes)
     }
 
-    /// Gives the slot back while `work` is done, which needs another slot or waits for others, and then takes one again, before
-    /// everybody who came later. No sandbox of this lease may be in use meanwhile.
+    /// Releases the slot while `work` runs, then leases one again ahead of newer requests. Use this
+    /// for work that needs another slot or waits for other tasks. No sandbox of this lease may be
+    /// in use meanwhile.
     ///
     /// # Errors
-    /// [`PoolClosed`] when the pool was closed meanwhile.
+    /// [`PoolClosed`] if the pool was closed in the meantime.
     pub async fn set_aside<T>(&self, work: impl Future<Output = T>) -> Result<T, PoolClosed> {
         if self.held.swap(false, Ordering::Relaxed) {
             self.pool.free(self.index());

@@ -1,4 +1,5 @@
-//! Dialogues of every kind of problem: transcripts, measured limits, scores, passes, testlib, cancelling.
+//! Tests of interactive problems combined with transcripts, measured time limits, scores, passes,
+//! testlib and cancellation.
 
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict::{Ac, Wa};
@@ -26,7 +27,7 @@ fn transcript(report: &VerdictReport) -> Option<String> {
     Some(String::from_utf8(found.content.clone()).unwrap())
 }
 
-/// What was said, without the moments.
+/// The lines of a transcript without their timestamps.
 fn words(transcript: &str) -> Vec<&str> {
     let lines = transcript.lines().filter(|line| !line.starts_with('#'));
     lines.map(|line| line.split_at(12).1).collect()
@@ -127,7 +128,8 @@ async fn scores_come_from_the_validator() {
 const PASSES: &str = "problem_format_version: 2025-09\nname: Talk\nuuid: 1\ntype: [interactive, multi-pass]\nlimits:\n  time_limit: 1\n  \
     validation_time: 1\n  memory: 64\n  validation_passes: 3\n";
 
-/// Passes a secret from pass to pass: the submission must answer what the pass before it said, plus one.
+/// A multi-pass validator. In each pass the submission must print the previous pass's number plus
+/// one.
 const RELAY: &str = r#"
     FILE *file = fopen(argv[1], "r"); int told = 0; fscanf(file, "%d", &told);
     printf("%d\n", told);
@@ -169,11 +171,12 @@ async fn each_pass_is_a_dialogue() {
     let stops = r#"scanf("%d", &x); printf("%d\n", x == 9 ? 0 : x + 1); return 0;"#;
     let report = judge(&world, "relay", stops, Transcripts::Rejected).await;
     assert_eq!(report.verdict, Wa, "{}", said(&report));
-    // The record begins with the first pass, and the validator's notes of the judged run are not in its way.
+    // The recorded run starts at the first pass, unaffected by the files that the validator left in
+    // the judged run.
     assert!(transcript(&report).unwrap().contains("--- pass 3"));
 }
 
-/// As much of testlib as its contract needs: where the interactor writes for the checker.
+/// A minimal testlib, with the file that the interactor writes for the checker.
 const TESTLIB: &str = "#include <cstdio>\n#include <fstream>\nstatic std::ofstream tout;\n\
     static void registerInteraction(int, char **argv) { tout.open(argv[2]); }\nstatic void registerTestlibCmd(int, char **) {}\n";
 const INTERACTOR: &str = r#"#include "testlib.h"
@@ -204,7 +207,7 @@ async fn a_testlib_interactor_talks_and_a_checker_judges_what_it_wrote() {
         ("output_validators/check/testlib.h", TESTLIB.to_owned()),
     ];
     let world = World::real(&[package]);
-    // It goes on for longer than one whose validator has rejected may.
+    // The submission keeps running for longer than would be allowed after a rejection.
     let adds = r#"scanf("%d", &x); printf("%d\n", x + 1); usleep(400000); puts("bye"); return 0;"#;
     let report = judge(&world, "testlib", adds, Transcripts::Off).await;
     assert_eq!(report.verdict, Ac, "{}", said(&report));
