@@ -1,11 +1,13 @@
-//! Connections to RabbitMQ: which nodes, for what purpose, how long to wait, and why it failed.
+//! Connections to RabbitMQ: node selection, timeouts, retries and errors.
 //!
-//! A [`Broker`] is one cluster seen from one process. Callers ask it for a connection per [`Purpose`] and, when that connection is
-//! lost, ask again: lapin's own recovery stays off, because a recovered channel hides which messages became unknown.
+//! A [`Broker`] is one process's view of a RabbitMQ cluster. Callers request one connection per
+//! [`Purpose`] and request a new one when it is lost. lapin's own recovery is disabled, because a
+//! recovered channel hides which messages have an unknown outcome.
 //!
-//! - **Invariant:** no user name, password or whole URL reaches a log line, a `Debug` or a `Display`.
-//! - **Invariant:** only the broker's own watcher listens to a connection's events. lapin hands every event to one listener, not to
-//!   all, so a second listener would take `connection.blocked` away from this one. Ask [`Broker::state`] instead.
+//! - **Invariant:** user names, passwords and full URLs never appear in logs, `Debug` or `Display`.
+//! - **Invariant:** only the broker's own watcher listens to a connection's events. lapin delivers
+//!   each event to just one listener, so a second listener would steal `connection.blocked` from
+//!   the watcher. Use [`Broker::state`] instead.
 
 mod chunks;
 mod config;
@@ -35,18 +37,18 @@ use tokio::sync::watch;
 
 use nodes::{Line, Node};
 
-/// One broker cluster. Cheap to clone; clones share the state.
+/// A RabbitMQ cluster. Cheap to clone; clones share their state.
 #[derive(Clone, Debug)]
 pub struct Broker {
     config: Arc<BrokerConfig>,
     health: Arc<state::Health>,
-    /// The connection that all consumers here share.
+    /// The connection shared by all consumers in this process.
     consuming: Arc<tokio::sync::Mutex<Option<Arc<Connection>>>>,
     nodes: Arc<nodes::Nodes>,
 }
 
 impl Broker {
-    /// Remembers where the broker is; connects to nothing.
+    /// Stores the configuration without connecting.
     pub fn new(config: BrokerConfig) -> Self {
         Self {
             nodes: Arc::new(nodes::Nodes::new(config.urls.len())),
@@ -56,11 +58,11 @@ impl Broker {
         }
     }
 
-    /// Tries each node once, in the order of the configuration.
+    /// Tries each node once, in the configured order.
     ///
     /// # Errors
-    /// What went wrong, in words an operator can act on. Of several nodes the most telling failure wins: wrong credentials at one
-    /// say more than a refused connection at another.
+    /// Returns the most informative of the nodes' errors. For example, wrong credentials at one
+    /// node take precedence over a refused connection at another.
     pub async fn connect_once(&self, purpose: Purpose) -> Result<Connection, BrokerError> {
         let connected = self.connect_from(purpose, 0).await?;
         Ok(connected.connection)
@@ -89,15 +91,17 @@ impl Broker {
         Err(worst.unwrap_or(BrokerError::NoNodes))
     }
 
-    /// Connects, however long it takes: the nodes in turn, waiting 0.2 s and then up to 5 s (with jitter) between rounds.
+    /// Connects, retrying forever. Tries the nodes in turn, with a backoff of 0.2 s to 5 s (with
+    /// jitter) between rounds.
     ///
-    /// Logs the first failure and then one every 30 s. Feeds [`Broker::state`], and so does the connection as long as it lives.
+    /// Logs the first failure and then one every 30 s. Both the attempts and the resulting
+    /// connection update [`Broker::state`].
     pub async fn connect(&self, purpose: Purpose) -> Connection {
         self.connect_watched(purpose).await.0
     }
 
-    /// The connection that all consumers share, each on channels of its own; a new one when the last is gone. However long it
-    /// takes, as [`Broker::connect`]. Nobody closes it.
+    /// Returns the connection shared by all consumers, each of which opens its own channels. If it
+    /// is lost, reconnects like [`Broker::connect`]. Callers must not close it.
     pub async fn shared(&self) -> Arc<Connection> {
         let mut consuming = self.consuming.lock().await;
         if let Some(connection) = &*consuming
@@ -110,7 +114,7 @@ impl Broker {
         connection
     }
 
-    /// As [`Broker::connect`], with the state of this one connection.
+    /// Like [`Broker::connect`], but also returns the state of this connection.
     pub(crate) async fn connect_watched(
         &self,
         purpose: Purpose,
@@ -132,7 +136,7 @@ impl Broker {
                 Err(error) => {
                     self.health.down(purpose, error.to_string());
                     if logged.is_none_or(|at| at.elapsed() >= LOG_EVERY) {
-                        tracing::warn!(purpose = purpose.name(), %error, "the broker cannot be reached; trying on");
+                        tracing::warn!(purpose = purpose.name(), %error, "failed to connect to the broker; retrying");
                         logged = Some(Instant::now());
                     }
                 }
@@ -142,63 +146,66 @@ impl Broker {
         }
     }
 
-    /// The version of the first node that says it, and which node that is; `unknown` when none does.
+    /// Returns the version and address of the first node that reports a version, or `unknown` if
+    /// none does.
     pub(crate) async fn version(&self) -> (String, String) {
         properties::version_of_any(self).await
     }
 
-    /// The broker as this process sees it now: the worst of the connections that submissions need.
+    /// Returns the broker's state: the worst state among the connections that submissions need.
     pub fn state(&self) -> watch::Receiver<BrokerState> {
         self.health.subscribe()
     }
 
-    /// The name that this process has at the broker.
+    /// Returns the user name with which this process logs in to the broker.
     #[must_use]
     pub fn user(&self) -> &str {
         let first = self.config.urls.first();
         first.map_or("", |url| url.uri().authority.userinfo.username.as_str())
     }
 
-    /// For how much of the last `window` the broker was away.
+    /// Returns how long the broker was down during the last `window`.
     #[must_use]
     pub fn away_within(&self, window: Duration) -> Duration {
         self.health.away_within(window)
     }
 
-    /// The node of this connection answers and was of no use to it: new connections begin with another one.
+    /// Makes new connections try another node first, because the node of this connection responds
+    /// but does not work.
     pub(crate) fn avoid_node_of(&self, purpose: Purpose) {
         self.nodes.avoid_that_of(purpose);
     }
 
-    /// A node answers and is of no use to anybody: all connections of this process go to `another`.
+    /// Moves all connections of this process to `another`, because `node` responds but does not
+    /// work.
     fn leave(&self, node: Node, another: Node) {
         let name = self.config.urls.get(node).map(NodeUrl::node);
         tracing::warn!(
             node = name,
-            "a node of the broker is cut off from the others: leaving it"
+            "a broker node is partitioned from its cluster; switching to another node"
         );
         self.nodes.leave(node, another);
     }
 
-    /// Says that the connection for `purpose` is of no use although it stands.
+    /// Marks the connection for `purpose` as unusable although it is still open.
     pub(crate) fn note_down(&self, purpose: Purpose, reason: String) {
         self.health.down(purpose, reason);
     }
 }
 
-/// A fresh connection.
+/// A newly opened connection.
 struct Connected {
     connection: Connection,
     socket: Option<OwnedFd>,
     line: Line,
 }
 
-/// Failures are told once and then at this pace.
+/// Interval between log messages about repeated failures.
 const LOG_EVERY: Duration = Duration::from_secs(30);
-/// A broker that comes back is noticed within this.
+/// Maximum backoff, and so the longest delay before a recovered broker is noticed.
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
-/// Waits between attempts: 0.2 s doubling to 5 s, with jitter, without end.
+/// Returns endless retry delays that double from 0.2 s to 5 s, with jitter.
 pub(crate) fn backoff() -> impl Iterator<Item = Duration> {
     ExponentialBuilder::default()
         .with_min_delay(Duration::from_millis(200))

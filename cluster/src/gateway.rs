@@ -1,7 +1,9 @@
-//! What gateways do beside answering clients. One of them leads. Deferred jobs get into their queues, lost jobs again, and dead letters come to
-//! an end; the journal repairs the stream; uploaded packages reach every gateway; and each process announces itself.
+//! Background tasks of a gateway. They elect a leader, queue deferred jobs, requeue lost jobs,
+//! handle dead letters, repair the stream from the journal, replicate uploaded packages, and
+//! announce the process.
 //!
-//! **Invariants**: everything here is idempotent, so two leaders at once do no harm; nothing is held unacknowledged for long.
+//! **Invariants**: every task is idempotent, so two simultaneous leaders do no harm. No delivery
+//! stays unacknowledged for long.
 
 mod dead_letters;
 mod doubts;
@@ -28,28 +30,30 @@ pub use sharing::Sharing;
 
 use crate::stream_log::StreamLog;
 
-/// Everything a gateway does beside answering.
+/// The background tasks of a gateway.
 #[derive(Clone)]
 pub struct Housekeeping {
     /// The event log of this gateway.
     pub log: StreamLog,
-    /// Whether this gateway leads.
+    /// Whether this gateway is the leader.
     pub leading: Leading,
     /// The other processes of the cluster.
     pub members: Arc<Members>,
-    /// After how long a job without a verdict may be lost; `None` for the usual.
+    /// The time after which a job without a verdict may be considered lost, or `None` for the
+    /// default.
     pub sweep_after: Option<Duration>,
-    /// After how long a stream that nobody can attach to is made anew; `None` for the usual.
+    /// The time after which a stream that cannot be attached to is recreated, or `None` for the
+    /// default.
     pub reseed_after: Option<Duration>,
 }
 
 impl Housekeeping {
-    /// Takes part in choosing a leader, for ever.
+    /// Takes part in leader election. Runs forever.
     pub async fn lead(self) {
         leader::run(&self.log.shared, &self.leading).await;
     }
 
-    /// Queues lost jobs again, while leading, for ever.
+    /// Requeues lost jobs while this gateway is the leader. Runs forever.
     pub async fn sweep(self) {
         sweeping::run(
             &self.log.shared,
@@ -61,22 +65,24 @@ impl Housekeeping {
         .await;
     }
 
-    /// Queues the jobs of deferred submissions when their tenant's turn has come, for ever.
+    /// Queues the jobs of deferred submissions when it is their tenant's turn. Runs forever.
     pub async fn release(self) {
         releasing::run(&self.log.shared, &self.leading, &self.members).await;
     }
 
-    /// Queues again the jobs that this gateway published and the broker never confirmed, for ever.
+    /// Requeues jobs that this gateway published but the broker never confirmed. Runs forever.
     pub async fn settle(self) {
         doubts::run(&self.log.shared).await;
     }
 
-    /// Handles dead letters, for ever: finds another judgehost for jobs that one could not begin, and ends those that nobody can judge.
+    /// Handles dead letters: finds another judgehost for a job that one could not start, and fails
+    /// jobs that no judgehost can judge. Runs forever.
     pub async fn handle_dead_letters(self) {
         dead_letters::run(&self.log.shared, &self.members).await;
     }
 
-    /// Repairs the stream from the journal, gives other gateways the records that they lack, and attaches this replica anew when it has lost the stream, for ever.
+    /// Repairs the stream from the journal, republishes records that other gateways lack, and
+    /// reattaches this replica when it stops receiving the stream. Runs forever.
     pub async fn heal(self) {
         let shared = &self.log.shared;
         tokio::join!(

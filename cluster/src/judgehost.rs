@@ -1,8 +1,13 @@
-//! The judgehost's half: jobs are pulled when a slot is free, and verdicts leave through an outbox.
+//! The judgehost side of the cluster. It pulls a job when a slot is free and publishes verdicts
+//! through an outbox.
 //!
-//! **Invariants**: a job is acknowledged after the broker confirmed its verdict, on the channel that delivered it; a verdict that was
-//! made is never lost to a broker that is away; a host that fails takes nothing more and says why; a job that cannot be begun here is
-//! passed on, and nothing about it ends here.
+//! **Invariants**:
+//!
+//! - A job is acknowledged on the channel that delivered it, after the broker has confirmed its
+//!   verdict.
+//! - A broker outage never loses a verdict.
+//! - A failing host accepts no more jobs and reports why.
+//! - A job that cannot be started here is passed on rather than failed.
 
 mod connection;
 mod jobs;

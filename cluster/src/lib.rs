@@ -1,7 +1,8 @@
-//! One judge over many machines: facts in a RabbitMQ stream, jobs in quorum queues, packages over HTTP.
+//! Runs the judge on several machines. Events go through a RabbitMQ stream, jobs through quorum
+//! queues, and packages over HTTP.
 //!
-//! docs/guides/cluster.md has the rules that it keeps, docs/internals/cluster.md the reasons for its design. Nothing here judges, and nothing
-//! here decides what a verdict means.
+//! docs/guides/cluster.md lists the guarantees, and docs/internals/cluster.md explains how they are
+//! kept. This crate neither judges nor interprets verdicts.
 
 #![forbid(unsafe_code)]
 

@@ -1,8 +1,12 @@
-//! Facts and jobs as messages: what lies in the stream, in the job queues and on the live exchange, and back again.
+//! Encodes and decodes the messages in the stream, in the job queues and on the live exchange.
 //!
-//! **Invariants**: a message's id is decided by what it says, so a repetition has the same id; a verdict carries its submission, so
-//! a replica that sees it first knows what it is about; sources above [`INLINE_BYTES`] travel as messages of their own, once, and are named
-//! by their hash everywhere else.
+//! **Invariants**:
+//!
+//! - A message's id is derived from its content, so a duplicate has the same id.
+//! - A verdict includes its submission, so a replica that sees the verdict first can still apply
+//!   it.
+//! - A source file larger than [`INLINE_BYTES`] is sent once, as a separate message. Other messages
+//!   refer to it by hash.
 
 mod envelope;
 mod passed;
@@ -23,7 +27,8 @@ use crate::topology::{self, Topology};
 pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
 pub use passed::{history, passed_job};
 
-/// A source file above this travels apart: the message that names it lies in two queues and comes back with the verdict.
+/// Larger source files are sent separately, because a submission's message is stored in two queues
+/// and repeated in its verdict.
 pub const INLINE_BYTES: usize = 32 << 10;
 
 /// A submission passed admission; also the job to judge it.
@@ -32,30 +37,32 @@ pub const ACCEPTED: &str = "submission.accepted.v1";
 pub const JUDGED: &str = "submission.judged.v1";
 /// A large source file, which other messages name by its hash.
 pub const ARTIFACT: &str = "artifact.kept.v1";
-/// The jobs of deferred submissions are in their queues.
+/// The jobs of deferred submissions have been queued.
 pub const RELEASED: &str = "submissions.released.v1";
-/// A write of a record.
+/// A record was written.
 pub const RECORD: &str = "record.set.v1";
-/// A step of a judgement, worth nothing once it is over.
+/// A progress event, which is useless once the judgement has ended.
 pub const PROGRESS: &str = "run.progress.v1";
 
-/// When it was written, milliseconds since the epoch: AMQP's own timestamp has seconds.
+/// The header with the time of writing, in milliseconds since the epoch. AMQP's own timestamp has
+/// only seconds.
 pub const AT: &str = "x-gavel-at";
-/// Names one publish, where the message's id names its content. By it a replica recognises the message at which it stopped reading.
+/// The header that identifies one publish, whereas the message id identifies the content. A replica
+/// uses it to recognise the message at which it stopped reading.
 pub const PUBLISH: &str = "x-gavel-publish";
-/// Which judging of the submission a job is for.
+/// The header with the generation of the judgement that a job belongs to.
 pub const GENERATION: &str = "x-gavel-generation";
-/// A job that was put into its queue again.
+/// The header that marks a requeued job.
 pub const RESEND: &str = "x-gavel-resend";
 /// The offset of a message in the stream; the broker sets it.
 pub const OFFSET: &str = "x-stream-offset";
 
-/// A verdict on its way.
+/// The body of a verdict message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Judged {
     /// The verdict.
     pub report: VerdictReport,
-    /// What it is about.
+    /// The submission that was judged.
     pub of: Envelope,
 }
 
@@ -68,24 +75,24 @@ pub enum StreamMessage {
     Judged(Box<Judged>),
     /// A large source file, which other messages name by its hash.
     Artifact(Vec<u8>),
-    /// The jobs of these deferred submissions are in their queues.
+    /// The jobs of these deferred submissions have been queued.
     Released(Vec<SubmissionId>),
-    /// A write of a record.
+    /// A record was written.
     Record(RecordSet),
-    /// A step of a judgement, and when.
+    /// A progress event of a judgement.
     Progress(Box<Event>),
 }
 
 /// Why a message cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum UnreadableMessage {
-    /// Nobody knows this type.
+    /// The message type is unknown.
     #[error("unknown type {0:?}")]
     Type(String),
-    /// The body is not what its type says.
-    #[error("the body is not as its type says")]
+    /// The body does not match the message type.
+    #[error("the body does not match the message type")]
     Body(#[source] serde_json::Error),
-    /// No version writes so large a record.
+    /// The record is larger than any version writes.
     #[error("the record is too large")]
     TooLarge,
 }
@@ -152,16 +159,18 @@ impl StreamMessage {
             .with_headers(headers)
     }
 
-    /// Whether this may come under a routing key. Judgehosts may publish under the key of verdicts, so nothing but verdicts counts there.
+    /// Returns whether this message is allowed with a routing key. Judgehosts may publish with the
+    /// verdict key, so only verdicts are accepted with it.
     #[must_use]
     pub fn may_come_under(&self, key: &str) -> bool {
         key != topology::VERDICTS || matches!(self, Self::Judged(_))
     }
 
-    /// Reads a message.
+    /// Parses a message.
     ///
     /// # Errors
-    /// [`UnreadableMessage`], also for what a newer program may have written.
+    /// Returns [`UnreadableMessage`] if the message is invalid, or has a format from a newer
+    /// version.
     pub fn read(kind: &str, body: &[u8]) -> Result<Self, UnreadableMessage> {
         fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, UnreadableMessage> {
             serde_json::from_slice(body).map_err(UnreadableMessage::Body)
@@ -181,8 +190,8 @@ impl StreamMessage {
     }
 }
 
-/// Tells idle judgehosts that a job waits, and what it needs: one that has the package pulls at once, one that lacks the language leaves it
-/// to others.
+/// Notifies idle judgehosts of a queued job and its requirements. A host that has the package pulls
+/// immediately, and one that lacks the language leaves the job to others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wake {
     /// The problem.
@@ -198,7 +207,7 @@ pub struct Wake {
 }
 
 impl Wake {
-    /// The call that tells of this job.
+    /// Creates the wake-up notice for a job.
     #[must_use]
     pub fn of(job: &Envelope) -> Self {
         let head = job.head();
@@ -210,7 +219,7 @@ impl Wake {
         }
     }
 
-    /// The message; worth nothing a second later.
+    /// Builds the transient message, which is useless a second later.
     #[must_use]
     pub fn message(&self, topology: &Topology, key: String) -> Message {
         Message {
@@ -222,7 +231,7 @@ impl Wake {
     }
 }
 
-/// The id of a verdict's message: it names the judgehost and the attempt.
+/// Returns the id of a verdict's message, which includes the judgehost and the attempt.
 #[must_use]
 pub fn verdict_id(report: &VerdictReport) -> String {
     match &report.provenance {
@@ -231,7 +240,7 @@ pub fn verdict_id(report: &VerdictReport) -> String {
     }
 }
 
-/// A header that is a whole number.
+/// Returns an integer header.
 #[must_use]
 pub fn number(properties: &BasicProperties, name: &str) -> Option<i64> {
     match properties.headers().as_ref()?.inner().get(name)? {
@@ -246,7 +255,7 @@ pub fn number(properties: &BasicProperties, name: &str) -> Option<i64> {
     }
 }
 
-/// A header that is a text.
+/// Returns a string header.
 #[must_use]
 pub fn word(properties: &BasicProperties, name: &str) -> Option<String> {
     match properties.headers().as_ref()?.inner().get(name)? {
@@ -266,7 +275,7 @@ pub fn with_header(properties: BasicProperties, name: &str, value: AMQPValue) ->
     properties.with_headers(headers)
 }
 
-/// A text as a header's value.
+/// Converts a string to a header value.
 #[must_use]
 pub fn text(value: &str) -> AMQPValue {
     AMQPValue::LongString(LongString::from(value.to_owned()))
@@ -381,7 +390,7 @@ mod tests {
         check(&StreamMessage::Released(vec![judgement.submission]));
     }
 
-    /// Anything could be said under the key of verdicts, which judgehosts may use.
+    /// Judgehosts may use the verdict key, and could publish any message type with it.
     #[test]
     fn under_the_key_of_verdicts_only_verdicts_are_believed() {
         let (of, _) = Envelope::pack(submission(&[b"x"]));

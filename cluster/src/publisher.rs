@@ -1,14 +1,17 @@
-//! Publishing so that "published" means stored: persistent, mandatory, confirmed, and again after a lost connection.
+//! Reliable publishing. Messages are persistent, mandatory and confirmed, and are resent after a
+//! lost connection.
 //!
-//! A message is published from its caller's own task, on a confirm channel that is lent to it for that one message. So what the broker
-//! says on that channel (a return, a nack, an error that closes it) is about this message and no other: the client library assigns
-//! returned messages to confirms by arrival, which is wrong as soon as two are under way on one channel, and a missing exchange
-//! costs its channel all its confirms.
+//! Each message is published from the caller's task, on a confirm channel that is borrowed for that
+//! message alone. A return, a nack or a channel error therefore always refers to that message.
+//! Sharing a channel would not work: lapin matches returned messages to confirms by arrival order,
+//! which is wrong when two are in flight, and a missing exchange loses all pending confirms of the
+//! channel.
 //!
-//! - **Invariant:** `Ok` means that every queue bound to the key has the message. Every error but [`PublishError::Blocked`] and
-//!   [`PublishError::Unroutable`] leaves open whether some have it: send the same message with the same id again.
-//! - **Invariant:** nothing waits longer than its patience, and no try longer than [`CONFIRM`]: during a resource alarm the broker
-//!   stops reading without a word.
+//! - **Invariant:** `Ok` means that every queue bound to the key has the message. After any error
+//!   except [`PublishError::Blocked`] and [`PublishError::Unroutable`], some queues may have it.
+//!   Resend the same message with the same id.
+//! - **Invariant:** no call waits longer than its timeout, and no attempt longer than [`CONFIRM`].
+//!   During a resource alarm the broker silently stops reading.
 
 mod link;
 mod telling;
@@ -27,47 +30,49 @@ use crate::topology::Topology;
 use link::{Link, Outcome};
 use telling::Telling;
 
-/// Messages under way at once, and so channels of the connection. With more of them the broker confirms fewer at a time: 256 store
-/// less per second than 64.
+/// Maximum messages in flight, and so the number of channels. With more, the broker confirms
+/// smaller batches: 256 gives lower throughput than 64.
 const IN_FLIGHT: usize = 64;
-/// Transient messages waiting for the socket; older ones are worth nothing soon, so more are dropped.
+/// Maximum queued transient messages. They become stale quickly, so further ones are dropped.
 const TRANSIENT: usize = 1024;
-/// How long one try waits for its confirm.
+/// How long one attempt waits for its confirm.
 pub const CONFIRM: Duration = Duration::from_secs(2);
-/// Between a try that failed at once and the next.
+/// Delay after an attempt that failed immediately.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// A message and where it goes.
+/// A message and its destination.
 #[derive(Clone, Debug, Default)]
 pub struct Message {
     /// The exchange; empty for the default one, whose keys are names of queues.
     pub exchange: String,
     /// The routing key.
     pub key: String,
-    /// The content.
+    /// The message body.
     pub body: Vec<u8>,
     /// Properties and headers; the delivery mode is set by the publisher.
     pub properties: BasicProperties,
 }
 
-/// Why a message was not published, or not surely.
+/// Why a message was not published, or may not have been.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PublishError {
     /// No queue is bound to its key: nothing was stored.
     #[error("no queue takes the message")]
     Unroutable,
-    /// A queue refused it, for example because it is full. Other queues bound to the key may have it.
+    /// A queue refused it, for example because it is full. Other queues bound to the key may have
+    /// it.
     #[error("a queue refused the message")]
     Refused,
-    /// A resource alarm: the broker takes nothing, and this message was not sent.
+    /// A resource alarm is active. The broker accepts no messages, and this one was not sent.
     #[error("the broker takes no messages: {0}")]
     Blocked(String),
-    /// No answer in time or a lost connection: it may or may not be stored.
+    /// The confirm timed out or the connection was lost. The message may or may not be stored.
     #[error("the broker did not confirm the message: {0}")]
     Unknown(String),
 }
 
-/// Publishes over one connection that it keeps up. Cheap to clone; when the last clone is gone, the connection is closed.
+/// Publishes over one connection and reconnects as needed. Cheap to clone; dropping the last clone
+/// closes the connection.
 #[derive(Clone, Debug)]
 pub struct Publisher {
     shared: Arc<Shared>,
@@ -75,7 +80,7 @@ pub struct Publisher {
 
 #[derive(Debug)]
 struct Shared {
-    /// Timers and the client's tasks live here, whatever runtime a caller has.
+    /// The runtime for timers and lapin's tasks, whichever runtime the caller uses.
     runtime: Handle,
     link: watch::Receiver<Option<Arc<Link>>>,
     slots: Semaphore,
@@ -84,8 +89,8 @@ struct Shared {
 }
 
 impl Publisher {
-    /// Starts to connect, on the current tokio runtime, and goes on to whenever the connection is lost; each new connection
-    /// declares the topology first.
+    /// Starts connecting on the current tokio runtime, and reconnects whenever the connection is
+    /// lost. Each new connection declares the topology first.
     pub fn start(broker: &Broker, topology: &Topology) -> Self {
         let (up, link) = watch::channel(None);
         let (transient, waiting) = mpsc::channel(TRANSIENT);
@@ -103,22 +108,24 @@ impl Publisher {
         }
     }
 
-    /// Publishes and waits until every queue bound to the key has stored the message. Works on any thread.
+    /// Publishes a message and waits until every queue bound to its key has stored it. Works on any
+    /// thread.
     ///
-    /// What stays unconfirmed, for [`CONFIRM`] or because the connection is lost, is published again as long as `patience` lasts:
-    /// consumers see such a message twice. Many callers may publish at once; their messages keep no order.
+    /// If no confirm arrives within [`CONFIRM`] or the connection is lost, the message is resent
+    /// until the timeout expires, so consumers may see it twice. Concurrent calls are allowed, and
+    /// their messages are not ordered.
     ///
     /// # Errors
-    /// See [`PublishError`]; [`PublishError::Blocked`] comes at once.
+    /// See [`PublishError`]. [`PublishError::Blocked`] is returned immediately.
     pub async fn publish(&self, message: Message, patience: Duration) -> Result<(), PublishError> {
         let deadline = Instant::now() + patience;
         let Some(_slot) = self.slot(deadline).await else {
             return Err(PublishError::Unknown(
-                "too many messages are under way".to_owned(),
+                "too many messages are in flight".to_owned(),
             ));
         };
         let message = message.persistent();
-        // What the first try left open; the reasons of later ones are less telling.
+        // The error of the first inconclusive attempt. Later errors are less informative.
         let mut open: Option<String> = None;
         loop {
             let link = match self.link(deadline).await {
@@ -143,7 +150,8 @@ impl Publisher {
                     self.before(deadline, self.pause()).await;
                 }
                 None => {
-                    // A caller with less patience than that proves nothing.
+                    // An attempt that the caller's deadline cut short says nothing about the
+                    // connection.
                     if end < deadline {
                         link.note_silence(&message.key, begun.into_std());
                     }
@@ -156,31 +164,32 @@ impl Publisher {
         }
     }
 
-    /// Sends without asking what became of it: for progress that is worthless a moment later. Never waits; drops when the broker is
-    /// away, blocked or behind.
+    /// Sends a message without a confirm, for progress that becomes stale quickly. Never blocks.
+    /// Drops the message if the broker is down, blocked or slow.
     pub fn transient(&self, message: Message) {
         if self.shared.transient.try_send(message).is_err() {
             metrics::counter!("gavel_broker_transient_dropped_total").increment(1);
         }
     }
 
-    /// Sends something that somebody elsewhere waits for, such as a reply, in the background: again for a minute, until the broker has it.
-    /// It may come twice. `false` when too much is on its way already; then nothing was done.
+    /// Sends a message, such as a reply, in the background, and retries for a minute until the
+    /// broker confirms it. It may be delivered twice. Returns `false` and sends nothing if too much
+    /// is already pending.
     pub fn tell(&self, message: Message) -> bool {
         self.shared.telling.tell(message)
     }
 
-    /// Waits until nothing is on its way that [`Publisher::tell`] sends.
+    /// Waits until no message from [`Publisher::tell`] is pending.
     pub async fn told(&self) {
         self.shared.telling.told().await;
     }
 
-    /// Whether nothing is on its way that [`Publisher::tell`] sends.
+    /// Returns whether no message from [`Publisher::tell`] is pending.
     pub(crate) fn has_told(&self) -> bool {
         self.shared.telling.has_told()
     }
 
-    /// Leave to have one more message under way.
+    /// Acquires a permit for one more message in flight.
     async fn slot(&self, deadline: Instant) -> Option<SemaphorePermit<'_>> {
         let slots = &self.shared.slots;
         if let Ok(slot) = slots.try_acquire() {
@@ -189,7 +198,7 @@ impl Publisher {
         self.before(deadline, slots.acquire()).await?.ok()
     }
 
-    /// A connection that stands, waiting for one if need be.
+    /// Returns an open connection, waiting for one if necessary.
     async fn link(&self, deadline: Instant) -> Option<Arc<Link>> {
         let now = self.shared.link.borrow().clone();
         if now.as_ref().is_some_and(|link| link.stands()) {
@@ -200,17 +209,17 @@ impl Publisher {
         self.before(deadline, waiting).await?.ok()?.clone()
     }
 
-    /// A channel that fails at once must not be replaced in a tight loop.
+    /// Prevents a tight loop when channels fail immediately.
     async fn pause(&self) {
         let _ = self
             .before(Instant::now() + PAUSE, std::future::pending::<()>())
             .await;
     }
 
-    /// `future`, unless the deadline comes first.
+    /// Awaits `future`, or returns `None` at the deadline.
     async fn before<F: Future>(&self, deadline: Instant, future: F) -> Option<F::Output> {
         let limited = {
-            // A timer belongs to the runtime it is made in, and the caller may have none.
+            // A timer belongs to the runtime in which it is created, and the caller may have none.
             let _entered = self.shared.runtime.enter();
             tokio::time::timeout_at(deadline, future)
         };

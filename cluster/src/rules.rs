@@ -1,7 +1,9 @@
-//! The rules of the cluster as pure cores: no broker, no clock, no task. Time and facts are arguments, decisions are answers.
+//! The cluster's rules as pure state machines, without a broker, clock or task. They take the time
+//! and events as arguments and return decisions.
 //!
-//! The gateways and judgehosts act on what these say, and the simulation runs thousands of broken clusters through the very same
-//! code. Times are [`Millis`] of a monotonic clock; nothing here compares clocks of two machines.
+//! Gateways and judgehosts carry out those decisions, and the simulation runs the same code in
+//! thousands of faulty clusters. Times are [`Millis`] of a monotonic clock. Clocks of different
+//! machines are never compared.
 
 pub mod deferral;
 pub mod delivery;

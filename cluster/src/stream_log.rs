@@ -1,8 +1,14 @@
-//! The event log of a gateway: facts go to RabbitMQ, and count once they came back through the stream and lie in the store.
+//! The event log of a gateway. Events are published to RabbitMQ, and take effect once they have
+//! been read back from the stream and stored.
 //!
-//! **Invariants**: an append resolves only when the broker has confirmed the event *and* the event came back through the stream and is on
-//! disk; the store holds what the stream says and nothing else; a message that is published again keeps its id. Progress is no fact: it
-//! goes over the live exchange and is not kept.
+//! **Invariants**:
+//!
+//! - An append resolves only when the broker has confirmed the event *and* the event has been read
+//!   back from the stream and is on disk.
+//! - The store holds exactly what the stream contains.
+//! - A republished message keeps its id.
+//!
+//! Progress goes over the live exchange and is not stored.
 
 mod apply;
 mod attach;
@@ -47,14 +53,16 @@ use echoes::Echoes;
 pub(crate) use repair::publish_records;
 use turns::Turns;
 
-/// How long a publish may take, retries included: what a client waits at most for its 202.
+/// Timeout for a publish, including retries. It limits how long a client waits for its 202
+/// response.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(8);
-/// After the first refusal; twice as long after each further one.
+/// Delay after the first refusal. It doubles after each further one.
 const REFUSED: Duration = Duration::from_millis(50);
-/// How long after its confirm an event may take to come back. Beyond that the stream is in trouble.
+/// How long a confirmed event may take to be read back. A longer delay means that the stream is
+/// faulty.
 const ECHO: Duration = Duration::from_secs(5);
 
-/// Where a submission goes, as its gateway sees it.
+/// The pool and package that a gateway assigns to a submission.
 #[derive(Clone, Copy, Debug)]
 pub struct Destination {
     /// The pool.
@@ -66,22 +74,23 @@ pub struct Destination {
 /// Finds the destination of a submission.
 pub type Route = Arc<dyn Fn(&Submission) -> Destination + Send + Sync>;
 
-/// Called for each message once it is on disk, with when it was written and whether it changed anything.
+/// Called for each message once it is on disk, with the time of writing and whether it changed the
+/// store.
 pub type Hook = Arc<dyn Fn(&StreamMessage, judging::ids::Timestamp, bool) + Send + Sync>;
 
-/// What a log is made of.
+/// The dependencies of a [`StreamLog`].
 pub struct LogParts {
     /// The broker.
     pub broker: Broker,
-    /// The names on it.
+    /// The names of the exchanges and queues.
     pub topology: Topology,
-    /// Where facts go out.
+    /// Publishes the events.
     pub publisher: Publisher,
-    /// Where they come in.
+    /// Stores the events that are read from the stream.
     pub store: Store,
-    /// The time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
-    /// Where submissions go.
+    /// Finds the destination of a submission.
     pub route: Route,
     /// The name of this gateway.
     pub name: String,
@@ -89,7 +98,7 @@ pub struct LogParts {
     pub hook: Hook,
 }
 
-/// What the parts of the log share.
+/// The state shared by the log's tasks.
 pub(crate) struct Shared {
     pub(crate) broker: Broker,
     pub(crate) topology: Topology,
@@ -108,30 +117,31 @@ pub(crate) struct Shared {
     pub(crate) hook: Hook,
     /// Notes of submissions that are about to be published.
     notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, Note>>,
-    /// Milliseconds of the monotonic clock when the replica last stood at the end of the stream.
+    /// The monotonic time, in milliseconds, at which the replica was last at the end of the stream.
     current_at: AtomicU64,
-    /// How often the stream turned out not to be the one that this replica knew.
+    /// How many times the stream was found to have lost its tail or been recreated.
     pub(crate) regressed: AtomicU64,
-    /// Until when, by the monotonic clock, the stream is read over AMQP only.
+    /// The monotonic time until which the stream is read only over AMQP.
     chunks_not_before: AtomicU64,
-    /// For how long no attachment has held, milliseconds; 0 while one does.
+    /// How long attaching has been failing, in milliseconds, or 0 while the replica is attached.
     unusable: AtomicU64,
-    /// Whether something was confirmed and did not come back in time, and nothing else has come since.
+    /// Whether a confirmed message was not read back in time, and no other message has arrived
+    /// since.
     missed: AtomicBool,
 }
 
-/// What travels with a submission and is not stored with it.
+/// Metadata that is sent with a submission but not stored with it.
 #[derive(Clone, Debug, Default)]
 pub struct Note {
     /// Where to send a reply with the verdict.
     pub reply: Option<ReplyTo>,
     /// W3C trace context.
     pub traceparent: Option<String>,
-    /// From when on nobody has use for the verdict.
+    /// The time after which the verdict is no longer needed.
     pub expires_at: Option<judging::ids::Timestamp>,
 }
 
-/// The log; cheap to clone.
+/// The event log of a gateway. Cheap to clone.
 #[derive(Clone)]
 pub struct StreamLog {
     pub(crate) shared: Arc<Shared>,
@@ -139,7 +149,8 @@ pub struct StreamLog {
 }
 
 impl StreamLog {
-    /// A log whose replica is the store of `parts`. Start [`run`] beside it, or nothing ever comes back.
+    /// Creates a log whose replica is the store in `parts`. Also start [`run`], or no event is ever
+    /// read back.
     #[must_use]
     pub fn new(parts: LogParts) -> Self {
         Self {
@@ -176,7 +187,8 @@ impl StreamLog {
         self.shared.notes.lock().remove(&submission);
     }
 
-    /// For how long the replica has not stood at the end of the stream; `None` before it ever did.
+    /// Returns the time since the replica was last at the end of the stream, or `None` if it has
+    /// never been.
     #[must_use]
     pub fn lag(&self) -> Option<Duration> {
         self.shared.lag()
@@ -280,12 +292,12 @@ impl Shared {
             confirmed => confirmed?,
         };
         self.doubts.settled(id);
-        // After the confirm, so that a judgehost that wakes up finds the job.
+        // Sent after the confirm, so that a judgehost that wakes up finds the job.
         self.publisher.transient(wake.message(&self.topology, key));
         self.came(echo).await
     }
 
-    /// Publishes a fact and waits until it came back and is on disk.
+    /// Publishes an event and waits until it has been read back and is on disk.
     pub(crate) async fn publish_fact(
         &self,
         message: &StreamMessage,
@@ -294,7 +306,7 @@ impl Shared {
         self.came(self.confirmed(message, key).await?).await
     }
 
-    /// Publishes a fact; when this returns, the broker has it in every queue it belongs to.
+    /// Publishes an event and waits until the broker has stored it in every bound queue.
     pub(crate) async fn confirmed(
         &self,
         message: &StreamMessage,
@@ -313,9 +325,10 @@ impl Shared {
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
             match self.publisher.publish(message.clone(), left).await {
                 Ok(()) => return Ok(echo),
-                // Nothing was sent: it certainly is not stored.
+                // Nothing was sent, so the message is certainly not stored.
                 Err(PublishError::Blocked(_)) if pause == REFUSED => return Err(LogError::Busy),
-                // One queue is full or has no leader for a moment. The others have the message, so it must be published until all have it.
+                // One queue is full or briefly has no leader. The other queues have the message, so
+                // retry until all have it.
                 Err(PublishError::Refused) if pause < left => {
                     tokio::time::sleep(pause).await;
                     pause *= 2;
@@ -325,17 +338,18 @@ impl Shared {
         }
     }
 
-    /// Waits until a confirmed fact came back.
+    /// Waits until a confirmed event has been read back.
     async fn came(&self, echo: echoes::Echo<'_>) -> Result<u64, LogError> {
         let came = tokio::time::timeout(ECHO, echo.came()).await;
         came.map_err(|_| {
             self.misses();
-            LogError::Failed("the stream did not give the event back in time".to_owned())
+            LogError::Failed("the event did not appear in the stream in time".to_owned())
         })
     }
 
-    /// Notes that a message of the stream did not come here in time. When nothing else comes either, this replica has lost the stream although
-    /// its connection stands: a consumer of RabbitMQ's can go silent when the stream moves to another node.
+    /// Records that a message did not arrive from the stream in time. If no other message arrives
+    /// either, the consumer is stalled although its connection is open. This can happen when the
+    /// stream moves to another node.
     pub(crate) fn misses(&self) {
         self.missed.store(true, Ordering::Relaxed);
     }
@@ -351,7 +365,7 @@ impl Shared {
         }
     }
 
-    /// Whether the stream cannot be attached to, and for how long.
+    /// Records how long attaching has been failing, or `None` if it works.
     fn note_unusable(&self, since: Option<Duration>) {
         let since = since.map_or(0, |since| {
             u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
@@ -359,7 +373,7 @@ impl Shared {
         self.unusable.store(since, Ordering::Relaxed);
     }
 
-    /// For how long the stream could not be attached to.
+    /// Returns how long attaching to the stream has been failing.
     pub(crate) fn unusable(&self) -> Duration {
         Duration::from_millis(self.unusable.load(Ordering::Relaxed))
     }
@@ -368,12 +382,13 @@ impl Shared {
         self.clock.monotonic_ms()
     }
 
-    /// Changes when more is on disk.
+    /// Returns a receiver that changes when more events are on disk.
     pub(crate) fn store_grown(&self) -> watch::Receiver<u64> {
         self.store.log().watch()
     }
 
-    /// Whether a fact is on disk here, or was read and counts for nothing. A fact counts as missing while the store cannot answer.
+    /// Returns whether an event is on disk here, or was read and ignored. Returns `false` if the
+    /// store fails.
     pub(crate) fn has(&self, message: &StreamMessage) -> bool {
         match message {
             // A submission that only repeated an idempotency key is never stored.
@@ -401,7 +416,8 @@ impl Shared {
         .unwrap_or(false)
     }
 
-    /// Whether a verdict counts for nothing, because another submission was accepted first under the same id or idempotency key.
+    /// Returns whether a verdict is ignored, because another submission was accepted first with the
+    /// same id or idempotency key.
     fn is_about_nothing(&self, envelope: &Envelope) -> Result<bool, actors::store::StoreError> {
         if let Some(first) = self.store.submission(envelope.id())? {
             return Ok(!Envelope::pack(first).0.repeats(envelope));
@@ -421,7 +437,7 @@ impl Shared {
         }
     }
 
-    /// The replica stands at the end of the stream.
+    /// Records that the replica is at the end of the stream.
     pub(crate) fn is_current(&self) {
         let now = self.clock.monotonic_ms();
         self.current_at.store(now.max(1), Ordering::Relaxed);

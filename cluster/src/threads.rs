@@ -1,12 +1,12 @@
-//! Each part of the cluster lives on a supervised thread of its own: a part that panics is started again, one that hangs is noticed,
-//! and none stands in the way of those who judge or answer clients.
+//! Runs each cluster task on its own supervised thread. A task that panics is restarted, one that
+//! hangs is detected, and none can block judging or client requests.
 
 use std::future::Future;
 
 use actors::supervision::Supervision;
 use tokio::sync::watch;
 
-/// Told to all parts at once: the end.
+/// A shutdown signal for all tasks.
 #[derive(Clone)]
 pub struct Closing {
     closed: watch::Sender<bool>,
@@ -21,18 +21,18 @@ impl Default for Closing {
 }
 
 impl Closing {
-    /// Ends every part.
+    /// Stops every task.
     pub fn close(&self) {
         self.closed.send_replace(true);
     }
 
-    /// Whether it was.
+    /// Returns whether the signal was sent.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         *self.closed.borrow()
     }
 
-    /// Waits for it.
+    /// Waits for the signal.
     pub async fn closed(&self) {
         let mut closed = self.closed.subscribe();
         // The sender lives in self.
@@ -40,10 +40,11 @@ impl Closing {
     }
 }
 
-/// Starts a part. `work` is called anew after a panic; it ends when it returns, or with `closing`.
+/// Starts a task. `work` is called again after a panic. The task ends when `work` returns or
+/// `closing` is signalled.
 ///
 /// # Errors
-/// When the operating system refuses a thread.
+/// Fails if the thread cannot be created.
 pub fn start<F>(
     supervision: &Supervision,
     name: &'static str,
@@ -66,7 +67,7 @@ where
                 () = beat.answer() => {}
             }
         });
-        // What was spawned and blocks must not keep the process.
+        // Spawned tasks that block must not keep the process alive.
         runtime.shutdown_background();
     })
 }

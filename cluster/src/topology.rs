@@ -1,13 +1,16 @@
-//! Exchanges, queues and bindings: their names, their arguments, and how they come to be.
+//! The names, arguments and declaration of exchanges, queues and bindings.
 //!
-//! Every process declares everything at every start; what exists already with the same arguments is left as it is. Arguments cannot
-//! be changed later, so the names carry a version: other arguments mean another prefix and a drain of the old queues.
+//! Every process declares everything at startup, which leaves existing objects with the same
+//! arguments unchanged. Arguments cannot be changed later, so the names include a version. Changing
+//! arguments requires a new prefix and draining the old queues.
 //!
-//! - **Invariant:** the stream is bound to each exact `job.<pool>.<priority>` and never to `job.#`: a message for an unknown pool
-//!   must find no queue at all, so that its publisher hears of it.
-//! - **Invariant:** no alternate exchange: it would swallow what should be returned.
-//! - **Invariant:** every quorum queue names its delivery limit. The default differs between versions of RabbitMQ, and `-1` means
-//!   "dead-letter at once" to 3.10; "without limit" is [`WITHOUT_LIMIT`].
+//! - **Invariant:** the stream is bound to each exact `job.<pool>.<priority>` and never to `job.#`.
+//!   A message for an unknown pool must match no queue, so that it is returned to its publisher.
+//! - **Invariant:** there is no alternate exchange, because it would swallow messages that should
+//!   be returned.
+//! - **Invariant:** every quorum queue sets its delivery limit. The default differs between
+//!   RabbitMQ versions, and 3.10 treats `-1` as "dead-letter immediately". Use [`WITHOUT_LIMIT`]
+//!   for no limit.
 
 mod arguments;
 mod checking;
@@ -23,20 +26,20 @@ use lapin::{Channel, Connection};
 
 use crate::broker::{Broker, BrokerError};
 
-/// The kinds of pools, in the words of routing keys and queue names.
+/// The pool kinds as they appear in routing keys and queue names.
 pub const KINDS: [&str; 3] = ["container", "microvm", "trusted"];
-/// What follows the pool there: the priorities of submissions, and those of runs.
+/// The part after the pool in those names: the priorities of submissions and of runs.
 pub const PRIORITIES: [&str; 6] = ["high", "normal", "low", "run.high", "run.normal", "run.low"];
 /// The prefix of everything this version declares.
 pub const PREFIX: &str = "gavel.v1";
-/// The routing key of verdicts, the only one of facts under which judgehosts may publish.
+/// The routing key of verdicts. It is the only event key that judgehosts may publish with.
 pub const VERDICTS: &str = "ev.judged";
-/// The routing key of jobs that a judgehost could not begin; it leads to the dead letters.
+/// The routing key of jobs that a judgehost could not start. It is bound to the dead-letter queue.
 pub const PASSED: &str = "passed";
-/// A delivery limit nobody reaches; see the invariants above.
+/// A delivery limit that is never reached; see the module's invariants.
 pub const WITHOUT_LIMIT: i64 = 1_000_000;
 
-/// The names of one topology on a broker. Tests give each its own prefix and live side by side.
+/// The names of one topology on a broker. Tests use separate prefixes to share a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
     prefix: String,
@@ -56,7 +59,7 @@ impl Topology {
         }
     }
 
-    /// What every name begins with.
+    /// Returns the prefix of every name.
     pub fn prefix(&self) -> &str {
         &self.prefix
     }
@@ -65,7 +68,7 @@ impl Topology {
         format!("{}.{rest}", self.prefix)
     }
 
-    /// The topic exchange of jobs and facts.
+    /// The topic exchange of jobs and events.
     pub fn exchange(&self) -> String {
         self.prefix.clone()
     }
@@ -80,7 +83,8 @@ impl Topology {
         self.named("dlx")
     }
 
-    /// The fanout exchange that leads to the stream alone: facts that the stream lost come back through it.
+    /// The fanout exchange that is bound only to the stream. Lost events are republished through
+    /// it.
     pub fn repair_exchange(&self) -> String {
         self.named("repair")
     }
@@ -100,32 +104,34 @@ impl Topology {
         self.named(&format!("job.{pool}.{priority}"))
     }
 
-    /// Jobs that ended too many judgehosts, or that too many gave back.
+    /// The queue of jobs that crashed too many judgehosts or were requeued too often.
     pub fn quarantine(&self, pool: &str) -> String {
         self.named(&format!("quarantine.{pool}"))
     }
 
-    /// Dead letters: jobs that even the quarantine gave up, and those that a judgehost could not begin. A gateway reads them.
+    /// The dead-letter queue, which gateways consume. It receives jobs that also failed in
+    /// quarantine, and jobs that a judgehost could not start.
     pub fn dead(&self) -> String {
         self.named("dead")
     }
 
-    /// The stream of facts.
+    /// The event stream.
     pub fn events(&self) -> String {
         self.named("events")
     }
 
-    /// Facts once more, in a queue that survives a power cut, until every gateway has them on disk.
+    /// The queue that keeps a copy of each event until every gateway has it on disk. It survives a
+    /// power cut.
     pub fn journal(&self) -> String {
         self.named("journal")
     }
 
-    /// Submissions of external producers.
+    /// The queue of submissions from external producers.
     pub fn intake(&self) -> String {
         self.named("intake")
     }
 
-    /// Messages of producers that can never become a submission.
+    /// The queue of producers' messages that can never become a submission.
     pub fn invalid(&self) -> String {
         self.named("invalid")
     }
@@ -135,12 +141,14 @@ impl Topology {
         self.named("leader")
     }
 
-    /// The routing key of a job, `job.<pool>.<priority>`: the same for the queue and for the stream.
+    /// The routing key of a job, `job.<pool>.<priority>`: the same for the queue and for the
+    /// stream.
     pub fn job_key(pool: &str, priority: &str) -> String {
         format!("job.{pool}.{priority}")
     }
 
-    /// The routing key of a submission that waits for its tenant's turn; it goes to the stream alone.
+    /// The routing key of a submission that waits for its tenant's turn. It is bound to no job
+    /// queue.
     pub fn deferred_key(pool: &str, priority: &str) -> String {
         format!("deferred.{pool}.{priority}")
     }
@@ -150,28 +158,32 @@ impl Topology {
         format!("quarantine.{pool}")
     }
 
-    /// Declares everything that lasts. Idempotent; uses channels of its own and gives them back.
+    /// Declares all durable exchanges and queues. Idempotent; opens and closes its own channels.
     ///
     /// # Errors
-    /// [`BrokerError::Topology`] when something exists with other arguments, [`BrokerError::Permission`], or a lost connection.
+    /// [`BrokerError::Topology`] when something exists with other arguments,
+    /// [`BrokerError::Permission`], or a lost connection.
     pub async fn declare(&self, connection: &Connection) -> Result<(), BrokerError> {
         match declaring::declare(self, connection).await {
-            // Judgehosts may not declare what lasts: then it must be there.
+            // Judgehosts may not declare durable objects, so those must already exist.
             Err(BrokerError::Permission { .. }) => declaring::find(self, connection).await,
             declared => declared,
         }
     }
 
-    /// Looks at the broker as `gavel doctor` and every start do: its version, whether it takes streams and quorum queues, and
-    /// whether what already exists of this topology is what this version declares. Creates nothing that stays.
+    /// Checks the broker, for `gavel doctor` and at startup: its version, its support for streams
+    /// and quorum queues, and whether the existing queues match this version's declarations. Leaves
+    /// nothing behind.
     ///
     /// # Errors
-    /// As [`Broker::connect_once`]; [`BrokerError::Topology`] names the queue that differs and what to do.
+    /// As [`Broker::connect_once`]; [`BrokerError::Topology`] names the queue that differs and what
+    /// to do.
     pub async fn check(&self, broker: &Broker) -> Result<BrokerFacts, BrokerError> {
         checking::check(self, broker).await
     }
 
-    /// Declares one lasting queue of [`Topology::queue_names`] and its bindings again, for example the stream after a reseed.
+    /// Declares one durable queue of [`Topology::queue_names`] and its bindings again, for example
+    /// the stream after a reseed.
     ///
     /// # Errors
     /// As [`Topology::declare`].
@@ -183,7 +195,7 @@ impl Topology {
         declaring::declare_one(self, connection, queue).await
     }
 
-    /// The names of all lasting queues, in the order they are declared.
+    /// The names of all durable queues, in the order they are declared.
     pub fn queue_names(&self) -> Vec<String> {
         self.queues().into_iter().map(|queue| queue.name).collect()
     }
@@ -193,9 +205,11 @@ impl Topology {
         declaring::exchanges(self).map(|(name, _)| name).into()
     }
 
-    /// Declares this process's queue of transient messages with these keys (`run.#`, `host.#`) and returns its name. It lives and dies with the connection.
+    /// Declares this process's queue of transient messages with these keys (`run.#`, `host.#`) and
+    /// returns its name. The queue is deleted when the connection closes.
     ///
-    /// The name carries a random end: after a torn connection the broker keeps the old queue locked until it notices.
+    /// The name has a random suffix, because the broker keeps the old queue locked until it notices
+    /// a broken connection.
     ///
     /// # Errors
     /// As [`Topology::declare`].
@@ -208,7 +222,8 @@ impl Topology {
         declaring::declare_live(self, channel, node, keys).await
     }
 
-    /// Declares this process's queue of wake-up calls for jobs of `pools` and returns its name; else as [`Topology::declare_live`].
+    /// Like [`Topology::declare_live`], but declares the queue of wake-up messages for the jobs of
+    /// `pools`.
     ///
     /// # Errors
     /// As [`Topology::declare`].

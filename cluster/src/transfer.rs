@@ -1,8 +1,8 @@
-//! What travels between gateways and judgehosts over HTTP, since it is too large for messages: problem packages and artifacts
-//! by their content hash, and the snapshot that a gateway begins with.
+//! HTTP transfers between gateways and judgehosts, for data that is too large for messages: problem
+//! packages and artifacts by content hash, and the snapshot that initialises a gateway.
 //!
-//! **Invariants**: what arrives is checked against its hash before anybody sees it; every route needs the secret of the
-//! cluster; a package in the cache is whole or not there, and stays while it is pinned.
+//! **Invariants**: downloads are verified against their hash before use. Every route requires the
+//! cluster secret. A cached package is either complete or absent, and is kept while it is pinned.
 
 mod cache;
 mod client;

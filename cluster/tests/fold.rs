@@ -1,8 +1,9 @@
-//! The fold of the rules against the fold of the real store: the same entries of a stream, in the same order, with the same crashes,
-//! must leave the same state and change it at the same entries. So what the simulation proves about one holds for the other.
+//! Compares the model's fold with the real store's. Given the same stream entries, order and
+//! crashes, both must change at the same entries and end in the same state. The simulation's
+//! results for the model therefore also hold for the store.
 //!
-//! Content that differs under one id is decided before the store is asked, and rejudges are not in the store's events yet; both are
-//! left to the tests of those places.
+//! Two cases are tested elsewhere: different content with the same id, which is resolved before the
+//! store sees it, and rejudges, for which the store has no events yet.
 
 #[path = "common/model.rs"]
 mod model;
@@ -24,7 +25,7 @@ use uuid::Uuid;
 
 const VERDICTS: [Verdict; 4] = [Verdict::Ac, Verdict::Wa, Verdict::Tle, Verdict::Je];
 
-/// The payload of the model; every submission has its own content, the same each time.
+/// The model's payload. A constant suffices, because each submission always has the same content.
 const PAYLOAD: u64 = 7;
 
 fn id(number: u8) -> SubmissionId {
@@ -77,14 +78,14 @@ fn judged(number: u8, verdict: Verdict) -> Event {
     }))
 }
 
-/// A step of a case: an entry of the stream, or something that happens to the replica.
+/// A step of a test case: a stream entry, or something that happens to the replica.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Accepted(u8),
     Judged(u8, Verdict),
-    /// The process ends and comes back.
+    /// The process restarts.
     Reopen,
-    /// The stream is another one: everything is read again from its beginning.
+    /// The stream has regressed, and is read again from the start.
     ReadAgain,
 }
 
@@ -110,7 +111,7 @@ struct Pair {
     store: Store,
     model: State<Verdict>,
     stream: Vec<Step>,
-    /// Events that changed something, by the model.
+    /// The number of events that changed the model.
     applied: u64,
 }
 
@@ -153,11 +154,11 @@ impl Pair {
         }
     }
 
-    /// Folds one entry into both and compares what it did.
+    /// Folds one entry into both replicas and compares the effects.
     async fn entry(&mut self, offset: u64, step: Step) {
         let (facts, events) = match step {
             Step::Accepted(number) => (vec![accepted_fact(number)], vec![accepted(number)]),
-            // A verdict brings its submission along.
+            // A verdict includes its submission.
             Step::Judged(number, verdict) => (
                 vec![
                     accepted_fact(number),

@@ -1,8 +1,9 @@
-//! RabbitMQ's stream protocol: chunks of a stream as they lie on the broker's disk, for replicas that have much to read. Over AMQP the broker
-//! takes each chunk apart and sends every message alone, which costs it more than folding them costs us.
+//! A client for RabbitMQ's stream protocol, used by replicas that are far behind. It reads chunks
+//! as they are stored on the broker's disk. Over AMQP the broker splits each chunk and sends every
+//! message separately, which costs the broker more than applying them costs the replica.
 //!
-//! It needs the plugin `rabbitmq_stream`. A node that listens elsewhere than usual says so with the property `stream_port`, or
-//! `stream_tls_port`, among those that it shows its clients.
+//! This requires the `rabbitmq_stream` plugin. A node that listens on a non-default port advertises
+//! it in the server property `stream_port` or `stream_tls_port`.
 
 use std::io;
 use std::time::Duration;
@@ -27,52 +28,54 @@ use rabbitmq_stream_protocol::{FromResponse, Request, Response, ResponseCode};
 use super::stored::Stored;
 use super::{Broker, BrokerConfig, BrokerError, NodeUrl, connecting, properties};
 
-/// Where a node listens unless it says something else.
+/// The default port of the stream protocol.
 const PORT: u16 = 5552;
 const TLS_PORT: u16 = 5551;
-/// The only subscription of a connection.
+/// The id of a connection's only subscription.
 const SUBSCRIPTION: u8 = 1;
-/// Chunks on their way at once: one is read while the next one comes.
+/// Chunks in flight: one is processed while the next one arrives.
 const AHEAD: u16 = 2;
-/// A chunk with more bytes is left to AMQP, which sends a message at a time.
+/// Maximum chunk size in bytes. Larger chunks are read over AMQP, one message at a time.
 const LARGEST: usize = 64 << 20;
-/// What a frame is that the broker sends unasked: messages, or that the stream is gone from this node.
+/// Keys of the frames that the broker sends unprompted: a chunk of messages, and the notice that
+/// the stream has left this node.
 const DELIVER: u16 = 8;
 const METADATA_UPDATE: u16 = 16;
-/// How long the broker may be silent while there is more to read.
+/// How long to wait for the next frame while there is more to read.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Why a stream cannot be read in chunks. Its messages can still be read over AMQP.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ChunksError {
-    /// No node can be reached at its port for streams.
-    #[error("no node takes readers of streams")]
+    /// No node is reachable on its stream port.
+    #[error("no node accepts stream protocol connections")]
     Unreachable(#[from] BrokerError),
     /// The connection broke.
     #[error("the connection broke")]
     Broken(#[from] io::Error),
-    /// No answer in time.
-    #[error("the broker is silent")]
+    /// The broker did not respond in time.
+    #[error("the broker did not respond in time")]
     Silent,
-    /// The broker does not want to.
-    #[error("the broker refuses: {0:?}")]
+    /// The broker returned an error code.
+    #[error("the broker refused the request: {0:?}")]
     Refused(ResponseCode),
-    /// Another answer than asked for, or one that cannot be read.
-    #[error("the broker's answer makes no sense: {0}")]
+    /// The response is malformed or does not match the request.
+    #[error("invalid response from the broker: {0}")]
     Senseless(String),
 }
 
 trait Line: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Line for T {}
 
-/// A stream that is being read.
+/// A subscription to a stream.
 pub(crate) struct Chunks {
     line: Box<dyn Line>,
     questions: u32,
 }
 
 impl Broker {
-    /// Reads `stream` from the chunk on that has the offset `from`; the messages before it in that chunk come too.
+    /// Reads `stream`, starting at the chunk that contains offset `from`. Earlier messages of that
+    /// chunk are included.
     pub(crate) async fn chunks(&self, stream: &str, from: u64) -> Result<Chunks, ChunksError> {
         let nodes = self.config.urls.len();
         let first = self.nodes.first();
@@ -137,7 +140,7 @@ impl Chunks {
             .await?;
         accepted(known.code())?;
         let offered: TunesCommand = self.answer().await?;
-        // No heartbeats: reading takes seconds, and silence is noticed.
+        // Heartbeats are disabled: reading takes only seconds and has its own timeout.
         self.send(TunesCommand::new(offered.max_frame_size, 0))
             .await?;
         let vhost = url.uri().vhost.clone();
@@ -147,7 +150,7 @@ impl Chunks {
         accepted(opened.code())
     }
 
-    /// The next messages, as many as the broker wrote at once.
+    /// Returns the messages of the next chunk.
     pub(crate) async fn next(&mut self) -> Result<Vec<Stored>, ChunksError> {
         loop {
             let frame = tokio::time::timeout(PATIENCE, self.frame());
@@ -160,7 +163,7 @@ impl Chunks {
                     self.send(CreditCommand::new(SUBSCRIPTION, 1)).await?;
                     let messages = messages(&frame);
                     let senseless =
-                        || ChunksError::Senseless("a chunk of an unknown form".to_owned());
+                        || ChunksError::Senseless("unknown chunk format".to_owned());
                     return messages.ok_or_else(senseless);
                 }
                 Some(METADATA_UPDATE) => {
@@ -186,7 +189,7 @@ impl Chunks {
         let (_, answer) = decoded.map_err(|error| ChunksError::Senseless(format!("{error:?}")))?;
         answer
             .get()
-            .ok_or_else(|| ChunksError::Senseless("it answers something else".to_owned()))
+            .ok_or_else(|| ChunksError::Senseless("unexpected response type".to_owned()))
     }
 
     async fn send(&mut self, request: impl Into<Request>) -> Result<(), ChunksError> {
@@ -197,7 +200,7 @@ impl Chunks {
         Ok(self.line.flush().await?)
     }
 
-    /// A frame, with its length before it.
+    /// Reads a frame, including its length prefix.
     async fn frame(&mut self) -> Result<Vec<u8>, ChunksError> {
         let mut head = [0; 4];
         self.line.read_exact(&mut head).await?;
@@ -212,9 +215,12 @@ impl Chunks {
     }
 }
 
-/// The messages of a frame that delivers a chunk. Behind length, key, version and subscription lies the chunk's head: a magic number and
-/// the version of its form, its type, the number of entries (u16) and of messages (u32), when, in which epoch and from which offset
-/// (u64 each), a checksum, and how long messages, trailer and filter are (u32 each). Before each message stands its length.
+/// Parses the messages of a deliver frame.
+///
+/// The chunk header follows the length, key, version and subscription id. It holds a magic number
+/// with the format version, the chunk type, the number of entries (u16) and messages (u32), the
+/// timestamp, epoch and first offset (u64 each), a checksum, and the lengths of the messages,
+/// trailer and filter (u32 each). Each message is prefixed with its length.
 fn messages(frame: &[u8]) -> Option<Vec<Stored>> {
     const HEAD: usize = 48;
     let chunk = frame.get(9..)?;
@@ -228,7 +234,8 @@ fn messages(frame: &[u8]) -> Option<Vec<Stored>> {
     let mut messages = Vec::new();
     for offset in (first..).take(usize::try_from(count).ok()?) {
         let (length, rest) = entries.split_first_chunk()?;
-        // The first bit says that the entry holds several, compressed: so only clients of this protocol publish.
+        // The top bit marks a compressed batch of messages. Only stream protocol clients publish
+        // those.
         let length = usize::try_from(i32::from_be_bytes(*length)).ok()?;
         let (sections, rest) = rest.split_at_checked(length)?;
         messages.push(Stored {

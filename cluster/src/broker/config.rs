@@ -1,4 +1,4 @@
-//! Where the broker is and what lets us in. Nothing here can be printed with a secret in it.
+//! Broker addresses and credentials. No type here prints a secret.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use lapin::uri::AMQPUri;
 
 use super::BrokerError;
 
-/// A word that must not be printed. `Debug` and `Display` show stars.
+/// A secret string. `Debug` and `Display` print asterisks.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
@@ -18,7 +18,7 @@ impl Secret {
         Self(text.into())
     }
 
-    /// The secret itself, for the one place that needs it.
+    /// Returns the secret in plain text.
     pub fn reveal(&self) -> &str {
         &self.0
     }
@@ -41,10 +41,10 @@ impl fmt::Display for Secret {
 pub struct NodeUrl(AMQPUri);
 
 impl NodeUrl {
-    /// Reads `amqp://user:password@host:port/vhost` or `amqps://…`.
+    /// Parses `amqp://user:password@host:port/vhost` or `amqps://…`.
     ///
     /// # Errors
-    /// [`BrokerError::Url`], which does not repeat the URL.
+    /// Returns [`BrokerError::Url`], which does not include the URL.
     pub fn parse(text: &str) -> Result<Self, BrokerError> {
         let wrong = |reason: &str| BrokerError::Url {
             reason: reason.to_owned(),
@@ -56,7 +56,7 @@ impl NodeUrl {
             ));
         };
         if scheme != "amqp" && scheme != "amqps" {
-            // What stands before "://" may be anything, even a password: it is not repeated.
+            // The text before "://" could be a password, so the error does not quote it.
             return Err(wrong("the scheme must be amqp or amqps"));
         }
         let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
@@ -69,11 +69,12 @@ impl NodeUrl {
         let mut uri: AMQPUri = text.parse().map_err(|_| {
             wrong("user, host, port or vhost cannot be read (special characters of a password must be percent-encoded)")
         })?;
-        // A bare slash means the default virtual host for every operator we know; to the client it means one without a name.
+        // Operators write a bare slash for the default virtual host, but lapin parses it as an
+        // empty name.
         if uri.vhost.is_empty() {
             "/".clone_into(&mut uri.vhost);
         }
-        // The client takes IPv6 and IPv4 addresses for no host at all and would go to localhost.
+        // lapin ignores a host that is an IPv4 or IPv6 address and would connect to localhost.
         let bare = host_of(host);
         if uri.authority.host != bare {
             bare.clone_into(&mut uri.authority.host);
@@ -81,12 +82,12 @@ impl NodeUrl {
         Ok(Self(uri))
     }
 
-    /// `host:port`, for messages.
+    /// Returns `host:port` for use in messages.
     pub fn node(&self) -> String {
         format!("{}:{}", self.0.authority.host, self.0.authority.port)
     }
 
-    /// Another port of the same node.
+    /// Returns this URL with another port.
     pub(super) fn at(&self, port: u16) -> Self {
         let mut there = self.clone();
         there.0.authority.port = port;
@@ -124,23 +125,24 @@ impl fmt::Debug for NodeUrl {
     }
 }
 
-/// How to reach the broker.
+/// Settings for connecting to the broker.
 #[derive(Clone, Debug)]
 pub struct BrokerConfig {
     /// The nodes of one cluster.
     pub urls: Vec<NodeUrl>,
-    /// Instead of the password in the URLs, so that it can come from a file.
+    /// Overrides the password in the URLs, so that it can be read from a file.
     pub password: Option<Secret>,
-    /// Certificates (PEM) to trust beside those of the host.
+    /// A PEM file with CA certificates to trust instead of the host's.
     pub ca_file: Option<PathBuf>,
     /// Shown in the broker's list of connections, for example `gavel-gateway@host`.
     pub client_name: String,
-    /// How long silence may last before a connection is given up; the leader's connection takes half.
+    /// The heartbeat interval, used to detect dead connections. The leader's connection uses half
+    /// of it.
     pub heartbeat: Duration,
 }
 
 impl BrokerConfig {
-    /// Reads the URLs; everything else gets its default.
+    /// Parses the URLs and uses defaults for all other settings.
     ///
     /// # Errors
     /// [`BrokerError::Url`] or [`BrokerError::NoNodes`].

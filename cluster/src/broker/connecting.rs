@@ -1,4 +1,4 @@
-//! One attempt to open one connection to one node, with a limit on how long it may take.
+//! Opens one connection to one node, with a timeout and without retries.
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
@@ -16,26 +16,27 @@ use rustls_pki_types::pem::PemObject;
 
 use super::{BrokerConfig, BrokerError, NodeUrl};
 
-/// What a connection is for. An alarm blocks a whole connection, so publishing and consuming never share one.
+/// The purpose of a connection. A resource alarm blocks a whole connection, so publishing and
+/// consuming never share one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Purpose {
-    /// Messages with confirms.
+    /// Publishing with confirms.
     Publish,
-    /// Jobs, dead letters, what is live.
+    /// Consuming jobs, dead letters and live messages.
     Consume,
-    /// Submissions of other services.
+    /// Consuming submissions from other services.
     Intake,
-    /// The stream of facts.
+    /// Reading the event stream.
     Stream,
-    /// Ticks of the leader's queue; notices a dead peer twice as fast.
+    /// Ticks of the leader queue. This connection detects a dead peer twice as fast.
     Leader,
-    /// Whether a node still belongs to the others.
+    /// Checking whether a node is partitioned from its cluster.
     Lookout,
 }
 
 impl Purpose {
-    /// Whether submissions are neither taken nor judged without it. The others are lost alone by a message that cannot be decoded, or to a
-    /// heartbeat that is faster.
+    /// Returns whether accepting or judging submissions needs this connection. The other
+    /// connections can fail on their own, because of an undecodable message or a shorter heartbeat.
     pub(super) fn is_vital(self) -> bool {
         match self {
             Self::Publish | Self::Consume | Self::Stream => true,
@@ -43,7 +44,7 @@ impl Purpose {
         }
     }
 
-    /// What stands behind the slash of the connection's name.
+    /// Returns the part of the connection name after the slash.
     pub fn name(self) -> &'static str {
         match self {
             Self::Publish => "pub",
@@ -56,10 +57,10 @@ impl Purpose {
     }
 }
 
-/// A node that does not finish the handshake in this time counts as gone.
+/// A node that does not complete the handshake within this time is treated as down.
 pub(super) const HANDSHAKE: Duration = Duration::from_secs(5);
 
-/// A connection, and a second handle on its socket: to shut it from outside.
+/// Opens a connection. Also returns a duplicate of its socket, for shutting it down from outside.
 pub(super) async fn open(
     config: &BrokerConfig,
     url: &NodeUrl,
@@ -111,8 +112,8 @@ pub(super) async fn open(
     }
 }
 
-/// The socket of an attempt. The client's thread waits for the handshake without a limit, and a node that is frozen would keep one thread per
-/// attempt: so it is shut when the attempt is given up.
+/// Shuts down the socket of an abandoned connection attempt. lapin's thread waits for the handshake
+/// without a timeout, so a frozen node would otherwise leak one thread per attempt.
 #[derive(Default)]
 struct Socket(Arc<Mutex<Option<OwnedFd>>>);
 
@@ -124,13 +125,14 @@ impl Drop for Socket {
     }
 }
 
-/// Ends a connection for its users and for the client's thread, without asking the node.
+/// Closes a connection for its users and for lapin's thread, without waiting for the node.
 pub(super) fn shut(socket: &OwnedFd) {
-    // Not connected any more is as good as shut.
+    // An error means that the socket is already disconnected.
     let _ = rustix::net::shutdown(socket, rustix::net::Shutdown::Both);
 }
 
-/// A bare stream to a node, encrypted if its URL says so, for protocols that the client library does not speak.
+/// Opens a TCP stream to a node, with TLS if its URL requires it, for protocols that lapin does not
+/// support.
 pub(super) async fn stream(
     config: &BrokerConfig,
     url: &NodeUrl,
@@ -147,15 +149,16 @@ pub(super) async fn stream(
         .map_err(|error| failed(error.into()))
 }
 
-/// How a connection is encrypted, if it is.
+/// The TLS settings of a connection.
 struct Tls {
     connector: Option<RustlsConnector>,
-    /// Whose certificates are trusted, for messages.
+    /// Describes the trusted certificates, for error messages.
     trusted: String,
 }
 
 impl Tls {
-    /// A configured file replaces the host's certificates: an operator who names an authority means that one, and a container may have none.
+    /// A configured CA file replaces the host's certificates. An operator who names a CA wants only
+    /// that one, and a container may have no certificates.
     fn of(config: &BrokerConfig, url: &NodeUrl) -> Result<Self, BrokerError> {
         let trusted = match &config.ca_file {
             Some(path) => path.display().to_string(),
@@ -200,7 +203,7 @@ impl Tls {
     }
 }
 
-/// The certificates of a PEM file; one that holds none is as wrong as one that is missing.
+/// Reads the certificates of a PEM file. A file without certificates is an error.
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, BrokerError> {
     let failed = |source| BrokerError::CaFile {
         path: path.to_owned(),

@@ -1,4 +1,4 @@
-//! Why the broker did not do as asked, in words an operator can act on.
+//! Broker errors, with messages that tell an operator what to do.
 
 use std::io;
 use std::path::PathBuf;
@@ -8,65 +8,65 @@ use lapin::protocol::{AMQPErrorKind, AMQPHardError, AMQPSoftError};
 
 use super::NodeUrl;
 
-/// A failure at the broker. No variant holds a user name, a password or a whole URL.
+/// A broker error. No variant contains a user name, a password or a full URL.
 #[derive(Debug, thiserror::Error)]
 pub enum BrokerError {
     /// No URL is configured.
     #[error("no URL of a broker is configured")]
     NoNodes,
-    /// A URL cannot be read.
+    /// A URL is invalid.
     #[error("a URL of the broker is wrong: {reason}")]
     Url {
-        /// What is wrong with it.
+        /// The reason why it is invalid.
         reason: String,
     },
-    /// The file with certificates cannot be read.
+    /// The CA file cannot be read.
     #[error("failed to read the certificates in {}", path.display())]
     CaFile {
         /// The configured file.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
-    /// No certificate to trust.
+    /// The host has no usable root certificates.
     #[error(
-        "no certificate of this host can be trusted: install ca-certificates or name a file with the broker's authority"
+        "this host has no trusted root certificates: install ca-certificates or configure a file with the broker's CA certificate"
     )]
     NoRoots {
-        /// What TLS said.
+        /// The TLS error.
         #[source]
         source: io::Error,
     },
-    /// The name of the host means nothing.
+    /// The host name cannot be resolved.
     #[error("the host of {node} is unknown: is the URL of the broker right?")]
     Host {
         /// `host:port`.
         node: String,
-        /// What the resolver said.
+        /// The resolver's error.
         #[source]
         source: Box<lapin::Error>,
     },
-    /// Nobody listens there.
+    /// The connection was refused.
     #[error("{node} refuses connections: is the broker running, and is this its port?")]
     Refused {
         /// `host:port`.
         node: String,
-        /// What the system said.
+        /// The underlying error.
         #[source]
         source: Box<lapin::Error>,
     },
-    /// User or password is wrong.
+    /// The user name or password is wrong.
     #[error(
-        "{node} refuses user or password (a user named guest may come from the broker's own host only)"
+        "{node} refuses user or password (the user guest can only connect from the broker's own host)"
     )]
     Credentials {
         /// `host:port`.
         node: String,
     },
-    /// The virtual host does not exist or is closed to this user.
+    /// The virtual host does not exist, or this user has no access to it.
     #[error(
-        "{node} refuses the virtual host {vhost:?}: does it exist, and may this user enter it?"
+        "{node} refuses the virtual host {vhost:?}: does it exist, and does this user have access to it?"
     )]
     Vhost {
         /// `host:port`.
@@ -74,77 +74,78 @@ pub enum BrokerError {
         /// The virtual host of the URL.
         vhost: String,
     },
-    /// No encrypted connection came about.
+    /// The TLS connection failed.
     #[error(
-        "no encrypted connection to {node}: is it the TLS port, and does {trusted} vouch for its certificate?"
+        "no encrypted connection to {node}: is it the TLS port, and is its certificate signed by {trusted}?"
     )]
     Tls {
         /// `host:port`.
         node: String,
-        /// Whose certificates are trusted.
+        /// A description of the trusted certificates.
         trusted: String,
-        /// What TLS said.
+        /// The TLS error.
         #[source]
         source: Box<lapin::Error>,
     },
-    /// No answer in time.
-    #[error("{node} did not answer within {seconds} s")]
+    /// The node did not respond in time.
+    #[error("{node} did not respond within {seconds} s")]
     Timeout {
         /// `host:port`.
         node: String,
-        /// How long we waited.
+        /// The timeout in seconds.
         seconds: u64,
     },
     /// A queue or exchange exists with other arguments than this version declares.
     #[error(
-        "{queue} exists with other properties than this version declares ({reason}). It was made by another version or by hand: \
-         let its messages be worked off, delete it, and start again, or use another prefix"
+        "{queue} exists with other properties than this version declares ({reason}). It was created by another version or manually: \
+         wait until it is empty, delete it and restart, or use another prefix"
     )]
     Topology {
         /// The queue or exchange.
         queue: String,
-        /// The broker's words.
+        /// The broker's error message.
         reason: String,
     },
-    /// The broker lacks something the cluster is built on.
+    /// The broker lacks a required feature.
     #[error(
-        "the broker does not take {what}: {reason}. RabbitMQ 3.10 or later with its feature flags enabled is needed"
+        "the broker does not support {what}: {reason}. RabbitMQ 3.10 or later with its feature flags enabled is needed"
     )]
     Unsupported {
         /// `quorum queues` or `streams`.
         what: &'static str,
-        /// The broker's words.
+        /// The broker's error message.
         reason: String,
     },
-    /// The user may not do this.
+    /// The user lacks a permission.
     #[error("the user of the broker may not {action} {what}: {reason}")]
     Permission {
-        /// What was tried.
+        /// The operation that was denied.
         action: &'static str,
-        /// On what.
+        /// The queue or exchange.
         what: String,
-        /// The broker's words.
+        /// The broker's error message.
         reason: String,
     },
-    /// The user may not declare, and what others declare is not there yet.
+    /// A queue does not exist yet, and this user may not declare it.
     #[error("{queue} is not there yet: a gateway declares it, and this user of the broker may not")]
     Missing {
         /// The queue.
         queue: String,
     },
-    /// Anything else the client or the broker reports.
+    /// Any other error from lapin or the broker.
     #[error("the broker failed to {action}")]
     Protocol {
-        /// What was tried.
+        /// The operation that failed.
         action: String,
-        /// What the client said.
+        /// The underlying error.
         #[source]
         source: Box<lapin::Error>,
     },
 }
 
 impl BrokerError {
-    /// How much the failure tells: of several nodes' failures the heaviest is shown.
+    /// Ranks how informative the error is. If several nodes fail, the highest-ranked error is
+    /// reported.
     pub(super) fn weight(&self) -> u8 {
         match self {
             Self::Credentials { .. }
@@ -158,7 +159,7 @@ impl BrokerError {
         }
     }
 
-    /// What a failed attempt to connect means.
+    /// Classifies the error of a connection attempt.
     pub(super) fn of_connecting(url: &NodeUrl, trusted: String, source: lapin::Error) -> Self {
         let node = url.node();
         let source = Box::new(source);
@@ -194,7 +195,7 @@ impl BrokerError {
         }
     }
 
-    /// What a failed declaration or binding of `what` means.
+    /// Classifies an error from declaring or binding `what`.
     pub(crate) fn of_declaring(what: &str, source: lapin::Error) -> Self {
         let source = Box::new(source);
         let ErrorKind::ProtocolError(e) = source.kind() else {
@@ -222,7 +223,7 @@ impl BrokerError {
     }
 }
 
-/// getaddrinfo's failures have no kind of their own.
+/// Errors from `getaddrinfo` have no `ErrorKind` of their own.
 fn is_resolver(error: &io::Error) -> bool {
     error.to_string().contains("failed to lookup address")
         || error.kind() == io::ErrorKind::AddrNotAvailable

@@ -1,10 +1,13 @@
-//! Whether the node of this process still belongs to the others.
+//! Detects that the node this process uses is partitioned from its cluster.
 //!
-//! Up to RabbitMQ 4.1 a node that is cut off closes its port. From 4.2 on it stays open, calls every queue empty and confirms nothing. But it
-//! cannot make a queue, for that takes a majority. So one is made every few seconds; where that takes long, other nodes are asked for the
-//! same, and when one of them can and the silent one still cannot, all connections of this process leave it.
+//! Up to RabbitMQ 4.1, a partitioned node closes its port. From 4.2 on it keeps the port open,
+//! reports every queue as empty and confirms nothing. It cannot create a queue, however, because
+//! that needs a majority. This module therefore creates a queue every few seconds. If that times
+//! out, it tries the other nodes. If one of them succeeds and the first node still fails, all
+//! connections of this process move to the working node.
 //!
-//! **Invariant**: no node is left because the whole cluster is slow, or without a majority: then nobody answers.
+//! **Invariant**: connections do not move when the whole cluster is slow or has no majority,
+//! because then no node responds.
 
 use std::os::fd::OwnedFd;
 use std::time::Duration;
@@ -17,15 +20,16 @@ use super::nodes::Node;
 use super::{Broker, BrokerError, Purpose, connecting};
 use crate::topology::Topology;
 
-/// Between two queues.
+/// Interval between probes.
 const EVERY: Duration = Duration::from_secs(2);
-/// How long making one may take before others are asked; it takes milliseconds.
+/// How long creating a queue may take before other nodes are tried. It normally takes milliseconds.
 const PATIENCE: Duration = Duration::from_millis(1500);
-/// How long it may take to begin.
+/// Timeout for opening the probe connection.
 const BEGIN: Duration = Duration::from_secs(10);
 
 impl Broker {
-    /// Watches over the nodes that this process has connections to, for ever. With a single node there is nowhere to go.
+    /// Monitors the nodes that this process is connected to, forever. Does nothing if only one node
+    /// is configured.
     pub async fn keep_watch(self, topology: Topology) {
         let number = self.nodes.number();
         if number > 1 {
@@ -39,14 +43,14 @@ async fn keep_watch_over(broker: &Broker, topology: &Topology, node: Node) {
         if broker.nodes.has(node)
             && let Err(error) = watch(broker, topology, node).await
         {
-            // Everybody notices that it is gone.
-            tracing::debug!(%error, "the lookout begins anew");
+            // The other connections notice a dead node by themselves.
+            tracing::debug!(%error, "the partition probe failed; reconnecting");
         }
         tokio::time::sleep(EVERY).await;
     }
 }
 
-/// Until nothing of this process is at a node any more, or it was silent.
+/// Probes a node until this process no longer uses it or a probe times out.
 async fn watch(broker: &Broker, topology: &Topology, node: Node) -> Result<(), BrokerError> {
     let Ok(post) = tokio::time::timeout(BEGIN, Post::take(broker, node)).await else {
         return Ok(());
@@ -70,7 +74,8 @@ async fn leave_if_another_answers(broker: &Broker, topology: &Topology, silent: 
         let others = (1..broker.nodes.number()).map(|turn| broker.nodes.after(silent, turn));
         for node in others {
             if answers(broker, topology, node).await {
-                // What was asked first may have waited for a node that died, and the silent one be as well as this.
+                // The first probe may have waited for a node that died, so the silent node may be
+                // healthy by now.
                 if !answers(broker, topology, silent).await {
                     broker.leave(silent, node);
                 }
@@ -81,7 +86,7 @@ async fn leave_if_another_answers(broker: &Broker, topology: &Topology, silent: 
     }
 }
 
-/// Whether a node makes a queue, asked over a new connection.
+/// Returns whether a node can create a queue over a new connection.
 async fn answers(broker: &Broker, topology: &Topology, node: Node) -> bool {
     let asked = async {
         let post = Post::take(broker, node).await?;
@@ -90,7 +95,7 @@ async fn answers(broker: &Broker, topology: &Topology, node: Node) -> bool {
     matches!(tokio::time::timeout(PATIENCE, asked).await, Ok(Ok(())))
 }
 
-/// A connection to one node, for nothing else.
+/// A dedicated connection for probing one node.
 struct Post {
     _connection: Connection,
     socket: Option<OwnedFd>,
@@ -110,7 +115,7 @@ impl Post {
         })
     }
 
-    /// Makes a queue and removes it.
+    /// Creates a queue and deletes it.
     async fn makes_a_queue(&self, topology: &Topology) -> Result<(), BrokerError> {
         let queue = topology.declare_wake(&self.channel, "lookout", &[]).await?;
         let options = QueueDeleteOptions::default();
@@ -121,7 +126,7 @@ impl Post {
 }
 
 impl Drop for Post {
-    /// A node that is frozen would never answer that the connection is closed, and its thread would wait.
+    /// A frozen node would never confirm the close, and the connection's thread would wait forever.
     fn drop(&mut self) {
         if let Some(socket) = &self.socket {
             connecting::shut(socket);

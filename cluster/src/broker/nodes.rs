@@ -1,4 +1,4 @@
-//! Which of the broker's nodes this process goes to, and how it leaves one.
+//! Selects the broker node that this process connects to, and moves connections away from a node.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -10,23 +10,23 @@ use tokio::sync::watch;
 
 use super::{Purpose, connecting};
 
-/// A node, by its place in the configuration.
+/// A node's index in the configuration.
 pub(super) type Node = usize;
 
 #[derive(Debug)]
 pub(super) struct Nodes {
-    /// The one that is tried first.
+    /// The node to try first.
     first: AtomicUsize,
-    /// Where the newest connection for each purpose went.
+    /// The node of the newest connection for each purpose.
     at: Mutex<HashMap<Purpose, Node>>,
-    /// How often each was left.
+    /// How many times each node was abandoned.
     left: watch::Sender<Vec<u64>>,
 }
 
 impl Nodes {
     pub(super) fn new(number: usize) -> Self {
         Self {
-            // Processes start at different nodes, so one node does not carry them all.
+            // Processes start at different nodes to spread the load.
             first: AtomicUsize::new(std::process::id() as usize % number.max(1)),
             at: Mutex::default(),
             left: watch::Sender::new(vec![0; number]),
@@ -41,19 +41,20 @@ impl Nodes {
         self.first.load(Ordering::Relaxed)
     }
 
-    /// The one so many places after `node`.
+    /// Returns the node `places` positions after `node`.
     pub(super) fn after(&self, node: Node, places: usize) -> Node {
         (node + places) % self.number().max(1)
     }
 
-    /// To be asked for before connecting: a node may be left while it shakes hands.
+    /// Call this before connecting, because the node may be abandoned during the handshake.
     pub(super) fn line(&self, node: Node) -> Line {
         let mut left = self.left.subscribe();
         let before = left.borrow_and_update()[node];
         Line { node, before, left }
     }
 
-    /// A connection goes to a node. The next ones begin there, so that all of a process are in one place.
+    /// Records a new connection. Later connections try the same node first, so that a process uses
+    /// a single node.
     pub(super) fn arrived(&self, purpose: Purpose, line: &Line) {
         if !line.is_left() {
             self.first.store(line.node, Ordering::Relaxed);
@@ -61,7 +62,8 @@ impl Nodes {
         self.at.lock().insert(purpose, line.node);
     }
 
-    /// The node of this connection was of no use to it: the next connections begin elsewhere, unless they do already.
+    /// Makes later connections try another node than that of this connection first, unless they
+    /// already do.
     pub(super) fn avoid_that_of(&self, purpose: Purpose) {
         if let Some(node) = self.at.lock().get(&purpose) {
             self.avoid(*node);
@@ -74,23 +76,23 @@ impl Nodes {
         let _ = self.first.compare_exchange(node, next, order, order);
     }
 
-    /// Whether a connection went to a node, and none for the same purpose elsewhere since.
+    /// Returns whether the newest connection for any purpose uses this node.
     pub(super) fn has(&self, node: Node) -> bool {
         self.at.lock().values().any(|at| *at == node)
     }
 
-    /// All connections to a node end, and the next ones begin at `another`.
+    /// Closes all connections to `node`. Later connections try `another` first.
     pub(super) fn leave(&self, node: Node, another: Node) {
         self.first.store(another, Ordering::Relaxed);
         self.left.send_modify(|left| left[node] += 1);
     }
 }
 
-/// A connection's way of hearing that its node is left.
+/// Notifies a connection when its node is abandoned.
 #[derive(Debug)]
 pub(super) struct Line {
     node: Node,
-    /// How often that happened before.
+    /// How many times the node had been abandoned before this connection was opened.
     before: u64,
     left: watch::Receiver<Vec<u64>>,
 }
@@ -100,7 +102,7 @@ impl Line {
         self.left.borrow()[self.node] > self.before
     }
 
-    /// Shuts the connection's socket when its node is left: its users see a lost connection.
+    /// Shuts down the socket when the node is abandoned, so that its users see a lost connection.
     pub(super) async fn ends(mut self, socket: Option<OwnedFd>) -> Infallible {
         let (node, before) = (self.node, self.before);
         let left = self.left.wait_for(|left| left[node] > before).await;
@@ -145,7 +147,7 @@ mod tests {
         nodes.leave(0, 1);
         left.readable().await.unwrap();
         assert_eq!(left.try_read(&mut [0]).unwrap(), 0);
-        // Whoever follows the other one has heard of it as well.
+        // Let the task that watches the other node see the change too.
         tokio::task::yield_now().await;
         let open = right.try_read(&mut [0]).unwrap_err();
         assert_eq!(open.kind(), ErrorKind::WouldBlock);

@@ -1,12 +1,12 @@
-//! When the broker was away: it tells how much of a silence was the broker's fault.
+//! Records broker outages, to determine how much of a silent period the broker caused.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// Outages that are remembered: of a broker that comes and goes every second, the last minute.
+/// Number of outages kept. This covers the last minute of a broker that fails every second.
 const REMEMBERED: usize = 64;
 
-/// The outages of late, times being arguments.
+/// Recent outages. The caller supplies the time.
 #[derive(Debug, Default)]
 pub(super) struct Outages {
     since: Option<Instant>,
@@ -14,7 +14,7 @@ pub(super) struct Outages {
 }
 
 impl Outages {
-    /// The broker is away, or is not.
+    /// Records whether the broker is down.
     pub(super) fn note(&mut self, is_away: bool, now: Instant) {
         if is_away {
             self.since.get_or_insert(now);
@@ -26,7 +26,7 @@ impl Outages {
         }
     }
 
-    /// For how much of the last `window` it was away.
+    /// Returns how long the broker was down during the last `window`.
     pub(super) fn within(&self, window: Duration, now: Instant) -> Duration {
         let last = self.since.map(|since| (since, now));
         let away = self.over.iter().copied().chain(last);

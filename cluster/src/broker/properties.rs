@@ -1,10 +1,11 @@
-//! What a node says of itself in its first frame, which the client library keeps to itself: so that frame is asked for once more.
+//! Reads the server properties from a node's first AMQP frame. lapin does not expose them, so this
+//! module opens a separate connection.
 
 use futures_util::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::{Broker, BrokerConfig, NodeUrl, connecting};
 
-/// The version of the first node that says it, and the node.
+/// Returns the version and address of the first node that reports a version.
 pub(super) async fn version_of_any(broker: &Broker) -> (String, String) {
     for url in &broker.config.urls {
         if let Ok(Some(version)) =
@@ -28,7 +29,7 @@ async fn version_of(broker: &Broker, url: &NodeUrl) -> Option<String> {
     property(&broker.config, url, "version").await
 }
 
-/// A text among the properties that a node shows its clients.
+/// Returns a server property of type string.
 pub(super) async fn property(config: &BrokerConfig, url: &NodeUrl, name: &str) -> Option<String> {
     let mut stream = connecting::stream(config, url).await.ok()?;
     stream.write_all(b"AMQP\x00\x00\x09\x01").await.ok()?;
@@ -43,7 +44,7 @@ pub(super) async fn property(config: &BrokerConfig, url: &NodeUrl, name: &str) -
             .filter(|size| *size <= LARGEST_FRAME)?
     ];
     stream.read_exact(&mut body).await.ok()?;
-    // The answer is not waited for: the broker notes one connection that ended early.
+    // The handshake is not completed, so the broker logs a connection that closed early.
     let _ = stream.close().await;
     property_in(&body, name)
 }
@@ -51,7 +52,7 @@ pub(super) async fn property(config: &BrokerConfig, url: &NodeUrl, name: &str) -
 /// A first frame is about 500 bytes.
 const LARGEST_FRAME: usize = 65_536;
 
-/// The long string of a field in a table of properties.
+/// Finds a long string field in a table of properties.
 fn property_in(body: &[u8], name: &str) -> Option<String> {
     let mut field = vec![u8::try_from(name.len()).ok()?];
     field.extend(name.as_bytes());

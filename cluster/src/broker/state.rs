@@ -1,4 +1,5 @@
-//! What this process knows of the broker's health: the worst of the connections that submissions need, published to those parts that watch it.
+//! Tracks the broker's health as the worst state among the connections that submissions need, and
+//! publishes it to watchers.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -13,24 +14,25 @@ use tokio::sync::watch;
 use super::Purpose;
 use super::outages::Outages;
 
-/// The broker as seen from here.
+/// The broker's state as seen by this process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BrokerState {
-    /// Every connection that was asked for and that submissions need stands.
+    /// All requested connections that submissions need are open.
     Up,
-    /// A resource alarm: the broker takes no messages, and publishers hear nothing of it.
+    /// A resource alarm is active. The broker accepts no messages and returns no error to
+    /// publishers.
     Blocked {
-        /// The broker's words, for example `low on memory`.
+        /// The broker's reason, for example `low on memory`.
         reason: String,
     },
-    /// Such a connection is missing, or none was ever asked for.
+    /// A needed connection is down, or none has been requested yet.
     Down {
-        /// What the last attempt said.
+        /// The error of the last attempt.
         reason: String,
     },
 }
 
-/// One state per purpose; what is published is the worst of those that submissions need.
+/// Holds one state per purpose, and publishes the worst of those that submissions need.
 #[derive(Debug)]
 pub(crate) struct Health {
     parts: Arc<Mutex<Parts>>,
@@ -38,7 +40,7 @@ pub(crate) struct Health {
 
 #[derive(Debug)]
 struct Parts {
-    /// The number tells a late word of an old connection from one of its successor.
+    /// The number identifies the connection, so that late events of an old connection are ignored.
     states: HashMap<Purpose, (u64, BrokerState)>,
     next: u64,
     published: watch::Sender<BrokerState>,
@@ -70,14 +72,16 @@ impl Health {
         self.parts.lock().outages.within(window, Instant::now())
     }
 
-    /// The next connection for `purpose` is being looked for, or its user found it broken.
+    /// Marks the connection for `purpose` as down, because connecting failed or its user found it
+    /// broken.
     pub(crate) fn down(&self, purpose: Purpose, reason: String) {
         self.parts
             .lock()
             .begin(purpose, BrokerState::Down { reason });
     }
 
-    /// Follows the events of a fresh connection until it ends, and tells them of this connection alone too. It ends with its `line`.
+    /// Follows the events of a new connection until it ends, and returns a receiver for the state
+    /// of this connection alone. `line` closes the connection when its node is abandoned.
     pub(super) fn watch(
         &self,
         purpose: Purpose,
@@ -94,7 +98,8 @@ impl Health {
                 let state = match event {
                     Event::ConnectionBlocked(reason) => BrokerState::Blocked { reason },
                     Event::ConnectionUnblocked => BrokerState::Up,
-                    // It closed a channel. The client library may end the connection with the same error.
+                    // Only a channel was closed. lapin may also close the connection with the same
+                    // error.
                     Event::Error(error) if is_soft(&error) && !status.errored() => continue,
                     Event::Error(error) => BrokerState::Down {
                         reason: error.to_string(),
@@ -104,7 +109,8 @@ impl Health {
                 own.send_replace(state.clone());
                 parts.lock().set(purpose, number, Some(state));
             }
-            // Every handle is gone. A connection that ended in an error stays down; one that was put away is no longer asked for.
+            // All handles were dropped. A failed connection stays down, and a cleanly closed one is
+            // no longer tracked.
             parts.lock().forget_unless_down(purpose, number);
         };
         tokio::spawn(async move {
@@ -117,7 +123,7 @@ impl Health {
     }
 }
 
-/// Whether an error is of a channel and not of its connection.
+/// Returns whether an error affects only a channel rather than its connection.
 fn is_soft(error: &lapin::Error) -> bool {
     match error.kind() {
         ErrorKind::ProtocolError(error) => {
@@ -209,7 +215,7 @@ mod tests {
             .lock()
             .set(Purpose::Consume, consume, Some(down("gone")));
         assert_eq!(*seen.borrow(), down("gone"));
-        // A connection put away in peace is forgotten; one that broke is not.
+        // A cleanly closed connection is forgotten, but a failed one is not.
         health
             .parts
             .lock()
@@ -219,7 +225,7 @@ mod tests {
             .lock()
             .forget_unless_down(Purpose::Consume, consume);
         assert_eq!(*seen.borrow(), down("gone"));
-        // The successor's word counts, not a late one of the old connection.
+        // A late event of the old connection does not override the state of the new one.
         health.parts.lock().begin(Purpose::Consume, BrokerState::Up);
         health
             .parts
@@ -228,7 +234,7 @@ mod tests {
         assert_eq!(*seen.borrow(), BrokerState::Up);
     }
 
-    /// A message that the client library cannot decode ends the connection of the intake, again and again.
+    /// A message that lapin cannot decode closes the intake connection repeatedly.
     #[test]
     fn who_loses_the_intake_or_the_lead_still_takes_submissions() {
         let health = Health::default();

@@ -1,36 +1,36 @@
-//! A message as a stream keeps it: sections of AMQP 1.0, whatever it was published over. They are looked through where they lie.
+//! Parses messages as a stream stores them: as AMQP 1.0 sections, whichever protocol published
+//! them. Parsing is done in place.
 //!
-//! **Invariant**: no message can bring the reader down, however its values lie within each other: judgehosts may publish, and programs
-//! of strangers run beside them.
+//! **Invariant**: no message can crash the parser, however deeply its values are nested. Judgehosts
+//! may publish messages, and they run untrusted programs.
 
 use std::iter;
 
-/// Numbers of the sections that matter, by AMQP 1.0, 3.2.
+/// Descriptors of the relevant sections (AMQP 1.0, section 3.2).
 const ANNOTATIONS: i64 = 0x72;
 const PROPERTIES: i64 = 0x73;
 const APPLICATION_PROPERTIES: i64 = 0x74;
 const DATA: i64 = 0x75;
 
-/// A message of a stream, and where it lies.
+/// A stream message with its offset.
 pub(crate) struct Stored {
-    /// Its offset.
     pub(crate) offset: u64,
     pub(super) sections: Vec<u8>,
 }
 
-/// A value as far as anybody here asks.
+/// An AMQP 1.0 value, limited to the types that are needed here.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Value<'a> {
     Text(&'a str),
     Number(i64),
     Bytes(&'a [u8]),
-    /// The values in a list, or in a map: each key before what it names.
+    /// The encoded elements of a list, or the alternating keys and values of a map.
     Several(&'a [u8]),
     Other,
 }
 
 impl Stored {
-    /// What was published.
+    /// Returns the message body.
     pub(crate) fn body(&self) -> &[u8] {
         match self.section(DATA) {
             Some(Value::Bytes(body)) => body,
@@ -38,7 +38,7 @@ impl Stored {
         }
     }
 
-    /// Its id, when that is a text.
+    /// Returns the message id if it is a string.
     pub(crate) fn id(&self) -> Option<&str> {
         match self.section(PROPERTIES)? {
             Value::Several(values) => text(Input(values).value()?),
@@ -46,24 +46,24 @@ impl Stored {
         }
     }
 
-    /// Its type.
+    /// Returns the message type.
     pub(crate) fn kind(&self) -> Option<&str> {
         self.word("x-basic-type")
     }
 
-    /// The key it was published with, which only the broker says.
+    /// Returns the routing key, which only the broker can set.
     pub(crate) fn key(&self) -> Option<&str> {
         let mut found = self.named(ANNOTATIONS, "x-routing-key");
         let key = text(found.next()?);
         key.filter(|_| found.next().is_none())
     }
 
-    /// A header that is a text.
+    /// Returns a string header.
     pub(crate) fn word(&self, name: &str) -> Option<&str> {
         text(self.header(name)?)
     }
 
-    /// A header that is a whole number.
+    /// Returns an integer header.
     pub(crate) fn number(&self, name: &str) -> Option<i64> {
         match self.header(name)? {
             Value::Number(number) => Some(number),
@@ -71,7 +71,8 @@ impl Stored {
         }
     }
 
-    /// The broker keeps headers, and what AMQP 1.0 has no place for, in either section, by name and version.
+    /// The broker stores headers, and properties that AMQP 1.0 lacks, in either of two sections.
+    /// Which one depends on the name and on the broker's version.
     fn header(&self, name: &str) -> Option<Value<'_>> {
         let mut found = self.named(ANNOTATIONS, name);
         let mut others = self.named(APPLICATION_PROPERTIES, name);
@@ -87,7 +88,8 @@ impl Stored {
         pairs.filter_map(move |(key, value)| (key == Value::Text(name)).then_some(value))
     }
 
-    /// The first section of a kind: what the broker says comes before what a publisher may have said in its place.
+    /// Returns the first section of a kind. The broker's section precedes any that a publisher has
+    /// forged.
     fn section(&self, wanted: i64) -> Option<Value<'_>> {
         let mut input = Input(&self.sections);
         loop {
@@ -106,7 +108,7 @@ fn text(value: Value<'_>) -> Option<&str> {
     }
 }
 
-/// What is left to read of some values.
+/// The unread part of a sequence of encoded values.
 struct Input<'a>(&'a [u8]);
 
 impl<'a> Input<'a> {
@@ -124,7 +126,7 @@ impl<'a> Input<'a> {
         usize::try_from(unsigned(self.take(bytes)?)).ok()
     }
 
-    /// A value behind what describes it.
+    /// Reads a descriptor and its value.
     fn described(&mut self) -> Option<(Value<'a>, Value<'a>)> {
         match self.byte()? {
             0 => Some((self.value()?, self.value()?)),
@@ -132,9 +134,9 @@ impl<'a> Input<'a> {
         }
     }
 
-    /// The next value, without what describes it.
+    /// Reads the next value and skips its descriptors.
     fn value(&mut self) -> Option<Value<'a>> {
-        // A description comes before its value, and each of both may be described in turn.
+        // A descriptor precedes its value, and both can have descriptors of their own.
         let mut owed = 1_usize;
         loop {
             match self.byte()? {
@@ -150,7 +152,7 @@ impl<'a> Input<'a> {
         }
     }
 
-    /// The upper half of a value's code says how long it is.
+    /// The upper four bits of the format code determine the length.
     fn plain(&mut self, code: u8) -> Option<Value<'a>> {
         let bytes = match code >> 4 {
             0x4 => 0,
@@ -174,7 +176,7 @@ impl<'a> Input<'a> {
                 let unused = 64 - 8 * bytes;
                 Value::Number((unsigned(content) << unused).cast_signed() >> unused)
             }
-            // Not signed.
+            // Unsigned.
             0x43 | 0x44 | 0x50 | 0x52 | 0x53 | 0x60 | 0x70 | 0x80 => {
                 Value::Number(i64::try_from(unsigned(content)).ok()?)
             }
@@ -225,7 +227,7 @@ mod tests {
         assert_eq!(message.body(), b"{}");
     }
 
-    /// A newer broker keeps a body that claims to be AMQP 1.0 as sections of its own.
+    /// If a body claims to be AMQP 1.0, newer brokers store it as additional sections.
     #[test]
     fn a_publisher_does_not_say_what_the_broker_says() {
         let other = b"\x00\x53\x72\xc1\x18\x02\xa3\x0dx-routing-key\xa1\x06job.c1";

@@ -1,8 +1,10 @@
-//! Dead letters: jobs that no judgehost judged. A job that a judgehost could not begin goes to another one, or back into its queue later;
-//! a job that was delivered as often as it may be ends as a judge error.
+//! Handles dead letters, which are jobs that no judgehost judged. A job that a judgehost could not
+//! start goes to another judgehost, or is requeued later. A job that has used up its deliveries
+//! ends as a judge error.
 //!
-//! **Invariants**: no job is ended while a judgehost still works on it; while a job rests here the sweeper leaves it alone; a job that a
-//! judgehost passes on counts only if its submission was accepted.
+//! **Invariants**: a job is never failed while a judgehost is working on it. The sweeper ignores
+//! jobs that are held here. A job that a judgehost passes on counts only if its submission was
+//! accepted.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,26 +30,29 @@ use crate::rules::passing::{DEADLY, Fate, Lack, Passed, Resting};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue};
 
-/// Between two connections, and before something is tried again.
+/// Delay before reconnecting or retrying.
 const PAUSE: Duration = Duration::from_millis(500);
-/// How long one publish may take.
+/// Timeout for one publish.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Jobs that rest here at once: more than ever wait for the same package. Further ones wait in the queue.
+/// Maximum number of jobs held here, which is more than ever wait for one package. Further jobs
+/// wait in the queue.
 const PREFETCH: u16 = 512;
-/// How long one may be held: the broker takes back what is held for half an hour, and the whole connection with it.
+/// Maximum time to hold a delivery. After half an hour the broker requeues it and closes the whole
+/// connection.
 const HELD_AT_MOST: Duration = Duration::from_secs(1200);
-/// How long this replica may take to read of a submission that is passed on.
+/// How long to wait for this replica to read the submission of a job that was passed on.
 const UNKNOWN_FOR: Millis = 300_000;
 
 pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
     loop {
         let connection = shared.broker.shared().await;
         if let Err(error) = consume(shared, members, &connection).await {
-            tracing::debug!(%error, "lost the queue of dead letters");
-            // The queue may be gone: dead letters wait in quarantine until it is there again.
+            tracing::debug!(%error, "lost the connection to the dead-letter queue");
+            // The queue may have been deleted. Dead letters wait in quarantine until it exists
+            // again.
             let queue = shared.topology.dead();
             if let Err(error) = shared.topology.declare_one(&connection, &queue).await {
-                tracing::debug!(%error, "the queue of dead letters cannot be declared yet");
+                tracing::debug!(%error, "the dead-letter queue cannot be declared yet");
             }
         }
         tokio::time::sleep(PAUSE).await;
@@ -81,7 +86,7 @@ async fn consume(
     }
 }
 
-/// Handles a delivery and answers it; one that takes too long goes back into the queue.
+/// Handles a delivery and acknowledges it, or requeues it if that takes too long.
 async fn settle(
     shared: &Arc<Shared>,
     members: &Members,
@@ -99,7 +104,7 @@ async fn settle(
     delivery.acker.nack(back).await.map(drop)
 }
 
-/// Returns when nothing is left to do for a delivery.
+/// Returns when the delivery can be acknowledged.
 async fn handle(shared: &Arc<Shared>, members: &Members, delivery: &Delivery) {
     let kind = delivery.properties.kind().as_ref();
     let kind = kind.map_or("", |kind| kind.as_str());
@@ -129,15 +134,16 @@ async fn handle(shared: &Arc<Shared>, members: &Members, delivery: &Delivery) {
     }
 }
 
-/// Ends a job that was delivered as often as it may be. A judgehost that only lost its connection each time may still be judging it: then
-/// it is left to the sweeper, like every job that is being judged.
+/// Fails a job that has used up its deliveries. A judgehost that merely lost its connection each
+/// time may still be judging it. In that case the job is left to the sweeper, like any running job.
 async fn end_unless_judged(
     shared: &Arc<Shared>,
     members: &Members,
     judgement: JudgementId,
     of: Envelope,
 ) {
-    // By then a judgehost that judges it has said so, and one that died of it is forgotten.
+    // After this delay, a judgehost that is running the job has announced it, and one that crashed
+    // has been forgotten.
     tokio::time::sleep(Duration::from_millis(FORGET_AFTER)).await;
     if members.is_judged(judgement) || shared.store.has_verdict(judgement).unwrap_or(false) {
         return;
@@ -147,17 +153,18 @@ async fn end_unless_judged(
 }
 
 async fn end(shared: &Arc<Shared>, judgement: JudgementId, reason: &str, of: &Envelope) {
-    tracing::error!(%judgement, reason, "a job is dead: judge error");
+    tracing::error!(%judgement, reason, "giving up on a job; its verdict is judge error");
     while let Err(error) = publish_end(shared, judgement, reason, of.clone()).await {
-        tracing::warn!(%judgement, %error, "failed to end a judgement; again");
+        tracing::warn!(%judgement, %error, "failed to publish a judge error; retrying");
         tokio::time::sleep(PAUSE).await;
     }
 }
 
-/// What this replica knows of a submission whose job was passed on.
+/// The state, in this replica, of a submission whose job was passed on.
 enum Known {
     Accepted,
-    /// Another submission was accepted under its id or its idempotency key: nobody waits for this verdict.
+    /// Another submission was accepted with its id or idempotency key, so its verdict is not
+    /// needed.
     Superseded,
     Unknown,
 }
@@ -179,7 +186,7 @@ async fn known(shared: &Shared, envelope: &Envelope) -> Known {
     Known::Unknown
 }
 
-/// Keeps a job until another judgehost can take it, or ends it when none ever will.
+/// Holds a job until another judgehost can take it, or fails it if none ever will.
 async fn find_another(
     shared: &Arc<Shared>,
     members: &Members,
@@ -206,7 +213,7 @@ async fn find_another(
     }
 }
 
-/// Puts a job back into a queue.
+/// Requeues a job.
 async fn hand_over(
     shared: &Arc<Shared>,
     judgement: JudgementId,
@@ -216,9 +223,11 @@ async fn hand_over(
     let destination = (shared.route)(envelope.head());
     let pool = destination.pool;
     let priority = match passed.lack {
-        // It has had its turn: at the end of its queue it would wait once more for each host that cannot judge it.
+        // The job has already waited its turn. At the end of its queue it would wait again for each
+        // host that cannot judge it.
         Lack::Ability => Priority::High,
-        // The version that it names may be gone for good; what is judged with now is at every gateway.
+        // The requested package version may be gone for good, but every gateway has the current
+        // one.
         Lack::Content | Lack::Gone => {
             envelope.package = destination.package.or(envelope.package);
             envelope.head().priority
@@ -241,16 +250,17 @@ async fn hand_over(
         ..passed_job(envelope, judgement, &passed, shared.clock.now())
     };
     while let Err(error) = shared.publisher.publish(message.clone(), PATIENCE).await {
-        tracing::warn!(%judgement, %error, "failed to hand over a job; again");
+        tracing::warn!(%judgement, %error, "failed to requeue a job; retrying");
         tokio::time::sleep(PAUSE).await;
     }
     let wake = wake.message(&shared.topology, queue.key());
     shared.publisher.transient(wake);
 }
 
-/// Keeps a message that makes no sense among the invalid ones, where an operator finds it.
+/// Moves a message that cannot be processed to the queue of invalid messages, where an operator can
+/// inspect it.
 async fn park(shared: &Arc<Shared>, delivery: &Delivery) {
-    tracing::error!("a dead message makes no sense; it is kept among the invalid ones");
+    tracing::error!("cannot process a dead letter; moving it to the queue of invalid messages");
     let message = Message {
         exchange: shared.topology.dead_letter_exchange(),
         key: "invalid".to_owned(),

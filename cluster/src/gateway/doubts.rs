@@ -1,7 +1,10 @@
-//! Queues a job again when its submission came back through the stream but the broker never confirmed that the job is in a queue.
+//! Requeues a job if its submission arrived through the stream but the broker never confirmed that
+//! the job is in a queue.
 //!
-//! The sweeper would do so too, after minutes. But a client that repeats a failed request is told that the submission is accepted, and should
-//! not wait for minutes because a broker crashed. If the job was in its queue after all, it is judged twice, and the first verdict counts.
+//! The sweeper would also do this, but only after minutes. A client that retries a failed request
+//! gets the response that its submission is accepted, and should not wait for minutes because a
+//! broker crashed. If the job was in its queue after all, it is judged twice and the first verdict
+//! counts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +16,11 @@ use crate::rules::Millis;
 use crate::stream_log::{PATIENCE, Shared};
 use crate::topology::JobQueue;
 
-/// How often it looks.
+/// Interval between checks.
 const EVERY: Duration = Duration::from_secs(1);
-/// For so long the request may still be trying to publish it.
+/// The original request may still be publishing the job until this time has passed.
 const SETTLED_BY_NOW: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
-/// A submission that has not come back by then was never stored.
+/// A submission that has not arrived through the stream after this time was never stored.
 const NEVER_STORED: Millis = 600_000;
 
 pub(super) async fn run(shared: &Arc<Shared>) {
@@ -32,7 +35,7 @@ pub(super) async fn run(shared: &Arc<Shared>) {
     }
 }
 
-/// Whether nothing is left to do for a submission.
+/// Requeues the job if necessary. Returns whether the submission needs no further attention.
 async fn settle(shared: &Arc<Shared>, id: SubmissionId) -> bool {
     let judgement = JudgementId {
         submission: id,

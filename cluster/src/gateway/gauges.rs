@@ -1,4 +1,5 @@
-//! Gauges for scaling judgehosts, the same on every gateway: what waits and runs in each pool, and how many slots that needs.
+//! Gauges for scaling judgehosts: the queued and running jobs of each pool, and the number of slots
+//! needed. Every gateway reports the same values.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -13,9 +14,9 @@ use super::Members;
 use crate::rules::Millis;
 use crate::topology::{JobQueue, Topology, depth};
 
-/// How often the gauges move.
+/// Interval between updates.
 const EVERY: Millis = 5_000;
-/// As [`Need`] has it: waits longer than this ask for more.
+/// The wait target for [`Need`]. Longer waits call for more slots.
 const SLO: Duration = Duration::from_secs(10);
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 const PRIORITIES: [Priority; 3] = [Priority::High, Priority::Normal, Priority::Low];
@@ -28,7 +29,7 @@ struct Pool {
     service: Option<Duration>,
 }
 
-/// The gauges.
+/// The state behind the gauges.
 pub(super) struct Gauges {
     pools: HashMap<PoolKind, Pool>,
     sampled_at: Millis,
@@ -55,19 +56,19 @@ impl Gauges {
         }
     }
 
-    /// A submission was accepted for a pool.
+    /// Records that a submission was accepted for a pool.
     pub(super) fn arrived(&mut self, pool: PoolKind) {
         if let Some(pool) = self.pools.get_mut(&pool) {
             pool.arrived += 1;
         }
     }
 
-    /// A judgement of a pool ended.
+    /// Records that a judgement in a pool has ended.
     pub(super) fn judged(&mut self, pool: PoolKind, report: &VerdictReport) {
         let took = report.ended_at.0.saturating_sub(report.started_at.0);
         let took = Duration::from_millis(u64::try_from(took).unwrap_or(0));
         if let Some(pool) = self.pools.get_mut(&pool) {
-            // The last ten count for most of it.
+            // An exponential moving average, dominated by the last ten judgements.
             let mean = pool
                 .service
                 .map_or(took, |mean| mean.mul_f64(0.9) + took.mul_f64(0.1));
@@ -75,7 +76,7 @@ impl Gauges {
         }
     }
 
-    /// Looks at the queues and moves the gauges, when it is time.
+    /// Reads the queue depths and updates the gauges, if an update is due.
     pub(super) async fn sample(
         &mut self,
         channel: &Channel,
@@ -128,7 +129,8 @@ impl Gauges {
     }
 }
 
-/// How many judgements run in each pool. A judgehost says what it judges and not in which pool, so all count for its first one.
+/// Counts the running judgements in each pool. A judgehost does not announce which pool runs a
+/// judgement, so all of them count towards its first pool.
 fn running(members: &Members) -> HashMap<PoolKind, usize> {
     let mut running = HashMap::new();
     members.each(|member| {

@@ -1,5 +1,6 @@
-//! Reads the journal, a queue of facts that survives a power cut. A fact stays there until this replica has it on disk; one that the stream
-//! does not show within seconds is published to the stream again.
+//! Consumes the journal, a queue of events that survives a power cut. An event stays in it until
+//! this replica has the event on disk. An event that does not appear in the stream within seconds
+//! is republished to the stream.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,11 +17,11 @@ use crate::publisher::Message;
 use crate::rules::journal::Journal;
 use crate::stream_log::Shared;
 
-/// Entries held at once.
+/// Maximum number of unacknowledged entries.
 const PREFETCH: u16 = 256;
-/// How often to look for facts that are late.
+/// Interval between checks for overdue events.
 const LOOK: Duration = Duration::from_millis(500);
-/// How long one publish may take.
+/// Timeout for one publish.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 struct Entry {
@@ -32,7 +33,7 @@ pub(super) async fn run(shared: &Arc<Shared>) {
     loop {
         let connection = shared.broker.shared().await;
         if let Err(error) = read_entries(shared, &connection).await {
-            tracing::debug!(%error, "lost the journal");
+            tracing::debug!(%error, "lost the connection to the journal");
         }
         tokio::time::sleep(LOOK).await;
     }
@@ -59,7 +60,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
                 let Some(delivery) = delivery else { return Ok(()) };
                 let delivery = delivery?;
                 let Some(message) = read(&delivery) else {
-                    // It is in the stream as well, whose reader logs it.
+                    // The message is also in the stream, whose reader logs the error.
                     delivery.acker.ack(BasicAckOptions::default()).await?;
                     continue;
                 };
@@ -72,14 +73,15 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
             }
             _ = grown.changed(), if !entries.is_empty() => {
                 settle(shared, &mut core, &mut entries).await?;
-                // The log grows with every commit; what lies here can wait a moment.
+                // The log grows with every commit, so limit how often the entries are checked.
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
             _ = looking.tick() => {
                 settle(shared, &mut core, &mut entries).await?;
                 let due = core.due(shared.now());
                 if !due.is_empty() {
-                    // Either the stream has lost them, and they come now, or this replica has lost the stream.
+                    // Either the stream lost these events and republishing restores them, or this
+                    // replica has stopped receiving the stream.
                     shared.misses();
                 }
                 for tag in due {
@@ -92,8 +94,8 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     }
 }
 
-/// The message of an entry, unless its sender may not send it. Published again through the repair exchange it would lose its routing key, by
-/// which replicas know what its sender may send.
+/// Parses an entry, and returns `None` if its sender may not send it. This must be checked here,
+/// because the repair exchange drops the routing key that replicas use for the same check.
 fn read(delivery: &Delivery) -> Option<StreamMessage> {
     let kind = delivery.properties.kind().as_ref();
     let message = StreamMessage::read(kind.map_or("", |kind| kind.as_str()), &delivery.data);
@@ -123,7 +125,7 @@ async fn settle(
 async fn give_back(shared: &Shared, message: &StreamMessage) {
     tracing::warn!(
         event = message.id(),
-        "the stream does not show what the journal has: publishing it again"
+        "an event from the journal is missing from the stream; republishing it"
     );
     metrics::counter!("gavel_journal_repaired_total").increment(1);
     let message = Message {
@@ -133,6 +135,6 @@ async fn give_back(shared: &Shared, message: &StreamMessage) {
         properties: message.properties(shared.clock.now()),
     };
     if let Err(error) = shared.publisher.publish(message, PATIENCE).await {
-        tracing::warn!(%error, "failed to repair the stream; later");
+        tracing::warn!(%error, "failed to repair the stream; will retry");
     }
 }

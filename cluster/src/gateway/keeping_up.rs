@@ -1,5 +1,6 @@
-//! Notices that this replica has lost the stream although its connection stands: the others read on, and here nothing comes. A consumer
-//! of RabbitMQ's can go silent when the stream moves to another node.
+//! Detects that this replica has stopped receiving the stream although its connection is open:
+//! other gateways advance while this one does not. A RabbitMQ consumer can go silent when the
+//! stream moves to another node.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,17 +10,18 @@ use super::Members;
 use crate::rules::presence::Role;
 use crate::stream_log::Shared;
 
-/// How often members say how far they have read, and how often this is looked at.
+/// Interval at which members announce their position, and at which it is checked.
 const EVERY: Duration = Duration::from_secs(2);
-/// What others have read comes here within this time, or not at all.
+/// A message that others have read arrives here within this time or not at all.
 const LATE: Duration = Duration::from_secs(4);
 
-/// Another gateway.
+/// The progress of another gateway.
 #[derive(Clone, Copy)]
 struct Other {
-    /// How far it has read.
+    /// The sequence number that it has reached.
     seq: u64,
-    /// How far it is ahead when both stand still: more than nothing where the stream was lost once and replicas count differently.
+    /// How far it is ahead when both replicas are idle. This is non-zero if the stream was lost at
+    /// some point and the replicas number events differently.
     lead: u64,
 }
 
@@ -53,7 +55,8 @@ pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
         } else if behind.get_or_insert_with(Instant::now).elapsed() >= LATE {
             shared.misses();
             behind = None;
-            // A gateway that stays ahead although this replica has attached anew counts differently.
+            // If a gateway is still ahead after this replica reattaches, it numbers events
+            // differently.
             for other in others.values_mut() {
                 other.lead = other.seq.saturating_sub(own);
             }

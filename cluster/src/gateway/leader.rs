@@ -1,5 +1,5 @@
-//! Chooses a leader without a consensus of our own: all gateways publish ticks into a queue with a single active consumer, and the one that
-//! receives them leads.
+//! Leader election without a consensus protocol of its own. All gateways publish ticks to a queue
+//! with a single active consumer, and the gateway that receives them is the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,17 +15,17 @@ use crate::rules::Millis;
 use crate::rules::leadership::{Leadership, TICK_EVERY};
 use crate::stream_log::Shared;
 
-/// Between two connections.
+/// Delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(300);
 
-/// Whether this gateway leads; cheap to clone.
+/// Tracks whether this gateway is the leader. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Leading {
     core: Arc<Mutex<Leadership>>,
 }
 
 impl Leading {
-    /// Whether it does now.
+    /// Returns whether this gateway is the leader at `now`.
     #[must_use]
     pub fn is_leader(&self, now: Millis) -> bool {
         self.core.lock().is_leader(now)
@@ -36,7 +36,7 @@ pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading) {
     loop {
         let connection = shared.broker.connect(Purpose::Leader).await;
         if let Err(error) = ticking(shared, leading, &connection).await {
-            tracing::debug!(%error, "lost the leader's queue");
+            tracing::debug!(%error, "lost the connection to the leader queue");
         }
         leading.core.lock().resign();
         let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
@@ -66,7 +66,7 @@ async fn ticking(
             _ = every.tick() => {
                 let transient = BasicProperties::default().with_delivery_mode(1);
                 let options = BasicPublishOptions::default();
-                // Nobody waits for a confirm: the next tick comes soon.
+                // No confirm is needed, because the next tick follows soon.
                 drop(out.basic_publish("".into(), queue.as_str().into(), options, b"tick", transient).await?);
             }
             tick = ticks.next() => {
@@ -76,7 +76,7 @@ async fn ticking(
                 let was = leading.is_leader(now);
                 leading.core.lock().ticked(now);
                 if !was {
-                    tracing::info!(gateway = shared.name, "leads");
+                    tracing::info!(gateway = shared.name, "this gateway now leads");
                 }
                 tick.acker.ack(BasicAckOptions::default()).await?;
             }

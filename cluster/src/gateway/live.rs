@@ -1,4 +1,5 @@
-//! The live exchange: announcements of all processes, cancellations and progress, which nobody needs a moment later.
+//! The live exchange, which carries short-lived messages: process announcements, cancellations and
+//! progress.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,47 +19,48 @@ use crate::publisher::{Message, Publisher};
 use crate::rules::presence::Role;
 use crate::topology::Topology;
 
-/// The type of an announcement.
+/// The message type of an announcement.
 const ANNOUNCED: &str = "member.announced.v1";
-/// The type of the word to judgehosts that a judgement was cancelled.
+/// The message type that notifies judgehosts of a cancelled judgement.
 const CANCELLED: &str = "judgement.cancelled.v1";
-/// How often a process announces itself.
+/// Interval between announcements.
 const EVERY: Duration = Duration::from_secs(2);
-/// Between two connections.
+/// Delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(300);
 
-/// What announcing and listening need.
+/// The dependencies of [`announce_and_listen`].
 #[derive(Clone)]
 pub struct LiveParts {
     /// The broker.
     pub broker: Broker,
-    /// The names on it.
+    /// The names of the exchanges and queues.
     pub topology: Topology,
-    /// Where announcements go out.
+    /// Publishes the announcements.
     pub publisher: Publisher,
-    /// The processes of the cluster that are there.
+    /// The live processes of the cluster.
     pub members: Arc<Members>,
-    /// Makes this process's announcements; it may be two members.
+    /// Builds this process's announcements. A process can be both a gateway and a judgehost.
     pub announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
-    /// Notified when the others should hear of a change at once.
+    /// Notify this to announce a change immediately.
     pub now: Arc<Notify>,
-    /// Whether it hears judgehosts too, as a gateway does.
+    /// Whether to receive messages from judgehosts too, as a gateway does.
     pub hears_all: bool,
-    /// Called with what is heard of judgements.
+    /// Called for each update about a judgement.
     pub news: Arc<dyn Fn(News) + Send + Sync>,
 }
 
-/// What is heard of a judgement.
+/// An update about a judgement.
 pub enum News {
-    /// It made a step, and when.
+    /// A progress event and its time.
     Progress(Event, Timestamp),
-    /// A judgehost announces that it has it.
+    /// A judgehost announced that it holds the judgement.
     Held(JudgementId),
-    /// A gateway says that it was cancelled.
+    /// A gateway cancelled the judgement.
     Cancelled(JudgementId),
 }
 
-/// Tells judgehosts that a judgement was cancelled. It goes under the key of the gateway's announcements, the only one that they may read.
+/// Builds the message that notifies judgehosts of a cancelled judgement. It uses the routing key of
+/// the gateway's announcements, the only key that judgehosts may read.
 #[must_use]
 pub fn cancellation(topology: &Topology, gateway: &str, judgement: JudgementId) -> Message {
     Message {
@@ -69,9 +71,10 @@ pub fn cancellation(topology: &Topology, gateway: &str, judgement: JudgementId) 
     }
 }
 
-/// Announces this process and listens to the others, for ever.
+/// Announces this process and listens to the others. Runs forever.
 pub async fn announce_and_listen(parts: LiveParts) {
-    // A process that is new should know the others at once, so everybody announces itself when one comes.
+    // Every process announces itself when a new one appears, so that the new one learns of the
+    // others immediately.
     let now = &parts.now;
     let announcing = async {
         loop {
@@ -84,7 +87,7 @@ pub async fn announce_and_listen(parts: LiveParts) {
                     .transient(message(&parts.topology, &announcement));
             }
             let _ = tokio::time::timeout(EVERY, now.notified()).await;
-            // However many come at once.
+            // Limits the rate when many processes appear together.
             tokio::time::sleep(PAUSE / 3).await;
         }
     };
@@ -92,7 +95,7 @@ pub async fn announce_and_listen(parts: LiveParts) {
         loop {
             let connection = parts.broker.shared().await;
             if let Err(error) = listen(&parts, &connection, now).await {
-                tracing::debug!(%error, "lost the live exchange");
+                tracing::debug!(%error, "lost the connection to the live exchange");
             }
             parts.members.listens(false);
             tokio::time::sleep(PAUSE).await;
@@ -101,8 +104,9 @@ pub async fn announce_and_listen(parts: LiveParts) {
     tokio::join!(announcing, listening);
 }
 
-/// What counts of an announcement that came under this key: nothing when it is in another member's name, and no address when it is not a
-/// gateway's, because others would send the secret of the cluster there.
+/// Validates an announcement against its routing key. Rejects it if it uses another member's name.
+/// Removes the URL unless it comes from a gateway, because other processes would send the cluster
+/// secret to that URL.
 fn believed(announcement: Announcement, under: &str) -> Option<Announcement> {
     let url = announcement
         .url
@@ -155,7 +159,7 @@ async fn listen(
                 Ok(announcement) => {
                     let under = delivery.routing_key.as_str();
                     let Some(announcement) = believed(announcement, under) else {
-                        tracing::error!(under, "somebody announces himself as somebody else");
+                        tracing::error!(under, "ignoring an announcement whose name does not match its routing key");
                         continue;
                     };
                     if announcement.role == Role::Judgehost {

@@ -1,4 +1,4 @@
-//! Which announcements count, and which judgehosts are there for a job.
+//! Tests which announcements are trusted and which judgehosts are available for a job.
 
 use actors::clock::SystemClock;
 use judging::ids::SubmissionId;
@@ -36,7 +36,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
     }
 }
 
-/// A judgehost that announced itself as a gateway was sent the secret of the cluster, and asked for snapshots.
+/// A judgehost that posed as a gateway would receive the cluster secret and snapshot requests.
 #[test]
 fn a_judgehost_is_not_believed_to_be_a_gateway() {
     let check = |role, under: &str, expected: Option<bool>| {
@@ -84,7 +84,8 @@ fn who_can_judge_is_told_from_who_may_later() {
     check("d", (Who::Later, false));
 }
 
-/// What nobody has is refused; what somebody may have is taken and waits.
+/// A language that no judgehost has is rejected. If one may have it, the submission is accepted and
+/// waits.
 #[test]
 fn a_language_is_lacking_only_when_all_judgehosts_have_said_so() {
     let members = Members::new(SystemClock::shared(), Vec::new());

@@ -1,4 +1,4 @@
-//! The processes of the cluster that are there, by what they announce.
+//! Tracks the live processes of the cluster through their announcements.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,116 +16,121 @@ use crate::rules::Millis;
 use crate::rules::passing::Who;
 use crate::rules::presence::{Member, Presence, Role};
 
-/// A process that was silent for so long counts as gone.
+/// A process that has been silent for this long is considered gone.
 pub(super) const FORGET_AFTER: Millis = 15_000;
-/// Who has listened for so long has heard everybody: a little more than from one announcement to the next.
+/// After listening for this long, a process has heard from every member. It is slightly longer than
+/// the announcement interval.
 const ROUND: Millis = 2500;
 
-/// When to ask again while all judgehosts are unfit, which do not say for how long.
+/// The retry delay to report while all judgehosts are unfit. They do not announce when they will
+/// recover.
 const UNFIT: Millis = 5000;
 
-/// What a process says of itself.
+/// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Announcement {
-    /// What it is.
+    /// The role of the process.
     pub role: Role,
     /// Its name, unique within its role.
     pub name: String,
     /// The version of the program.
     pub version: String,
-    /// Gateways: where judgehosts and other gateways reach it.
+    /// Gateways only: the URL at which judgehosts and other gateways reach it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// Gateways: how far they have read, as a sequence number.
+    /// Gateways only: the sequence number of the last event that it has read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
-    /// Gateways: the digest of the uploaded packages that it has; others ask it when theirs is another.
+    /// Gateways only: the digest of its uploaded packages. A gateway with a different digest
+    /// requests the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inventory: Option<String>,
-    /// Gateways: the kinds of records that it acts on.
+    /// Gateways only: the kinds of records that it supports.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reads: Vec<String>,
-    /// Gateways: the digest of its records.
+    /// Gateways only: the digest of its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub records: Option<String>,
-    /// Gateways: whether it leads.
+    /// Gateways only: whether it is the leader.
     #[serde(default)]
     pub leads: bool,
-    /// Judgehosts: programs at once.
+    /// Judgehosts only: the number of programs that it can run concurrently.
     #[serde(default)]
     pub slots: usize,
-    /// Judgehosts: pools it has, with the wall of each.
+    /// Judgehosts only: its pools, each with its sandbox backend.
     #[serde(default)]
     pub walls: Vec<(PoolKind, String)>,
-    /// Judgehosts: the kinds of work that it serves, by whatever pool.
+    /// Judgehosts only: the kinds of work that it serves, in any of its pools.
     #[serde(default)]
     pub serves: Vec<PoolKind>,
-    /// Judgehosts: those for which the breakers of all its pools are open, with the milliseconds until one may work again.
+    /// Judgehosts only: the kinds of work for which the circuit breakers of all its pools are open,
+    /// each with the milliseconds until a pool may work again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub broken: Vec<(PoolKind, u64)>,
-    /// Judgehosts: languages that work, by id.
+    /// Judgehosts only: the ids of the working languages.
     #[serde(default)]
     pub languages: Vec<String>,
-    /// Judgehosts: whether other languages are still being tried out.
+    /// Judgehosts only: whether other languages are still being tested.
     #[serde(default)]
     pub testing: bool,
-    /// Judgehosts: what they judge.
+    /// Judgehosts only: the running judgements.
     #[serde(default)]
     pub running: Vec<JudgementId>,
-    /// Jobs that rest there: a judgehost fetches what they need, a gateway looks for a judgehost.
+    /// Jobs that the process holds without running them. A judgehost is fetching their files, and a
+    /// gateway is looking for a judgehost.
     #[serde(default)]
     pub resting: Vec<JudgementId>,
-    /// The load of the machine over the last minute.
+    /// The machine's one-minute load average.
     #[serde(default)]
     pub load: f64,
-    /// Whether it takes nothing more because it ends.
+    /// Whether the process is shutting down and accepts no more work.
     #[serde(default)]
     pub draining: bool,
-    /// Judgehosts: why they take nothing, if they do not.
+    /// Judgehosts only: the reason why it accepts no work, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfit: Option<String>,
 }
 
 impl Announcement {
-    /// Whether it is a gateway that would not act on records of a kind.
+    /// Returns whether this is a gateway that would ignore records of this kind.
     fn passes_over(&self, kind: &str) -> bool {
         self.role == Role::Gateway && !self.reads.iter().any(|read| read == kind)
     }
 
-    /// All judgements that it works on or keeps.
+    /// Returns all judgements that the process runs or holds.
     pub(super) fn at(&self) -> impl Iterator<Item = &JudgementId> {
         self.running.iter().chain(&self.resting)
     }
 }
 
-/// A gateway that shows its uploaded packages to others.
+/// A gateway that serves its uploaded packages to other gateways.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Peer {
-    /// Its name among gateways.
+    /// The gateway's name.
     pub name: String,
-    /// Where it is asked.
+    /// The gateway's URL.
     pub url: String,
-    /// The digest of what it has.
+    /// The digest of its uploaded packages.
     pub inventory: String,
 }
 
-/// The processes of the cluster that are there.
+/// The live processes of the cluster.
 pub struct Members {
     clock: Arc<dyn Clock>,
     presence: Mutex<Presence<Announcement>>,
     gateways: watch::Sender<Vec<String>>,
     peers: watch::Sender<Vec<Peer>>,
-    /// Gateways that the configuration names.
+    /// Gateway URLs from the configuration.
     configured: Vec<String>,
-    /// Judgements whose jobs rest in this process.
+    /// Judgements whose jobs this process holds.
     pub(super) resting: Mutex<Vec<JudgementId>>,
-    /// Since when this process hears the others.
+    /// The time since which this process has been receiving announcements.
     listening: Mutex<Option<Millis>>,
 }
 
 impl Members {
-    /// Knows nobody yet but the gateways of the configuration.
+    /// Creates a table that knows only the configured gateways.
     #[must_use]
     pub fn new(clock: Arc<dyn Clock>, configured: Vec<String>) -> Arc<Self> {
         Arc::new(Self {
@@ -143,7 +148,7 @@ impl Members {
         self.clock.monotonic_ms()
     }
 
-    /// Takes note of an announcement. Whether its process was not there before.
+    /// Records an announcement. Returns whether the process is new.
     pub(super) fn heard(&self, announcement: Announcement) -> bool {
         let now = self.now();
         let mut presence = self.presence.lock();
@@ -166,30 +171,31 @@ impl Members {
         is_new
     }
 
-    /// Where gateways are reached, as they come and go.
+    /// Watches the URLs of the gateways.
     #[must_use]
     pub fn gateways(&self) -> watch::Receiver<Vec<String>> {
         self.gateways.subscribe()
     }
 
-    /// Gateways that are to be asked for their uploaded packages, as they and what they have change: none once all read records.
+    /// Watches the gateways whose package lists must be requested. The list is empty once all
+    /// gateways support package records.
     #[must_use]
     pub fn peers(&self) -> watch::Receiver<Vec<Peer>> {
         self.peers.subscribe()
     }
 
-    /// Takes note that this process begins or ceases to hear the others.
+    /// Records that this process has started or stopped receiving announcements.
     pub(super) fn listens(&self, listens: bool) {
         *self.listening.lock() = listens.then(|| self.now());
     }
 
-    /// Whether everybody who is there has been heard.
+    /// Returns whether this process has listened long enough to know all members.
     pub fn are_known(&self) -> bool {
         let since = *self.listening.lock();
         since.is_some_and(|since| self.now().saturating_sub(since) >= ROUND)
     }
 
-    /// A gateway that would not act on records of a kind.
+    /// Returns the name of a gateway that would ignore records of this kind, if there is one.
     pub fn passing_over(&self, kind: &str) -> Option<String> {
         let presence = self.presence.lock();
         let mut members = presence.members(self.now());
@@ -197,14 +203,15 @@ impl Members {
         found.map(|member| member.name.to_owned())
     }
 
-    /// Looks at all members.
+    /// Calls `look` for each member.
     pub fn each(&self, mut look: impl FnMut(&Member<'_, Announcement>)) {
         let now = self.now();
         let presence = self.presence.lock();
         presence.members(now).for_each(|member| look(&member));
     }
 
-    /// Whether there are judgehosts, and none of them has a language or is still trying some out.
+    /// Returns whether there are judgehosts and none of them has the language or is still testing
+    /// languages.
     #[must_use]
     pub fn lack(&self, language: &LanguageId) -> bool {
         let (mut hosts, mut may_have_it) = (0, false);
@@ -218,8 +225,9 @@ impl Members {
         hosts > 0 && !may_have_it
     }
 
-    /// When the first judgehost may work again, if all that could judge a kind of work in a language are unfit or have no pool for it. Without
-    /// any such judgehost work waits for one.
+    /// If every judgehost that could judge this kind of work and language is unfit or has no
+    /// working pool for it, returns the time until the first may recover. Returns `None` if there
+    /// is no such judgehost at all, so that the work waits for one.
     #[must_use]
     pub fn back_in(&self, kind: PoolKind, language: Option<&str>) -> Option<Duration> {
         let presence = self.presence.lock();
@@ -237,7 +245,7 @@ impl Members {
         waits.min()?.map(Duration::from_millis)
     }
 
-    /// What each member says that it works on.
+    /// Returns the judgements that each member has announced.
     pub(super) fn running(&self) -> Vec<(String, Vec<JudgementId>)> {
         let mut running = Vec::new();
         self.each(|member| {
@@ -247,7 +255,7 @@ impl Members {
         running
     }
 
-    /// Whether a judgehost says that it is at this judgement.
+    /// Returns whether a judgehost has announced this judgement.
     pub(super) fn is_judged(&self, judgement: JudgementId) -> bool {
         let mut is_judged = false;
         self.each(|member| {
@@ -257,8 +265,8 @@ impl Members {
         is_judged
     }
 
-    /// Whether a judgehost is there for work of this kind in a language, leaving out those that are `unable` to do it; and whether
-    /// any judgehost has the language at all.
+    /// Returns whether a judgehost that is not in `unable` is available for this kind of work and
+    /// language, and whether any judgehost has the language at all.
     pub(super) fn who_judges(
         &self,
         kind: PoolKind,
@@ -283,7 +291,7 @@ impl Members {
         (who, is_spoken)
     }
 
-    /// Says that a job rests here, until the answer is dropped.
+    /// Announces that this process holds a job, until the returned guard is dropped.
     pub(super) fn rests(&self, judgement: JudgementId) -> Rests<'_> {
         self.resting.lock().push(judgement);
         Rests {
@@ -292,7 +300,7 @@ impl Members {
         }
     }
 
-    /// The slots of all judgehosts that take work of this kind.
+    /// Counts the slots of all judgehosts that accept this kind of work.
     pub(super) fn slots_for(&self, kind: PoolKind) -> usize {
         let mut slots = 0;
         self.each(|member| {
@@ -305,19 +313,19 @@ impl Members {
         slots
     }
 
-    /// Whether a judgehost is there that takes work of this kind.
+    /// Returns whether any judgehost accepts this kind of work.
     pub(super) fn serves(&self, kind: PoolKind) -> bool {
         self.slots_for(kind) > 0
     }
 
-    /// How many gateways are there, this one included.
+    /// Counts the live gateways, including this one.
     pub(super) fn gateway_count(&self) -> usize {
         let mut count = 0;
         self.each(|member| count += usize::from(member.role == Role::Gateway));
         count.max(1)
     }
 
-    /// Whether a gateway is there.
+    /// Returns whether the named gateway is live.
     #[must_use]
     pub fn has_gateway(&self, name: &str) -> bool {
         let now = self.now();
@@ -325,7 +333,7 @@ impl Members {
     }
 }
 
-/// A job that rests in this process.
+/// A guard for a job that this process holds.
 pub(super) struct Rests<'a> {
     members: &'a Members,
     judgement: JudgementId,
@@ -357,7 +365,8 @@ fn replace<T: PartialEq>(sender: &watch::Sender<T>, new: T) {
     });
 }
 
-/// The routing key of an announcement. The broker lets judgehosts use none of a gateway.
+/// Returns the routing key of an announcement. The broker does not let judgehosts use a gateway's
+/// key.
 pub(super) fn key(announcement: &Announcement) -> String {
     let role = match announcement.role {
         Role::Gateway => "gateway",

@@ -1,6 +1,8 @@
-//! Uploads and deletions of packages as records: what is on this disk and not in the log is written, what is in the log is heard.
+//! Synchronises package uploads and deletions with records. Local changes are written to the log,
+//! and changes in the log are applied locally.
 //!
-//! **Invariant**: the disk comes first, so an upload needs no broker, and what was uploaded before there were records is not lost.
+//! **Invariant**: an upload is stored on disk first. It therefore needs no broker, and packages
+//! that were uploaded before records existed are not lost.
 
 use std::time::Duration;
 
@@ -12,11 +14,12 @@ use tokio::sync::{Notify, watch};
 
 use super::sharing::{ShareError, Sharing, blocking};
 
-/// After a failure, and while an upgrade is unfinished.
+/// Retry delay after a failure, or while an upgrade is unfinished.
 const AGAIN: Duration = Duration::from_secs(1);
 
 impl Sharing {
-    /// Keeps this gateway's uploaded packages as the records say, for ever. When `gateways` come, what is lacking is tried again at once.
+    /// Keeps this gateway's uploaded packages in sync with the records. Retries missing packages
+    /// immediately when `gateways` changes. Runs forever.
     pub async fn run_with(self, records: Records, gateways: watch::Receiver<Vec<String>>) {
         let wanted = Notify::new();
         tokio::join!(
@@ -37,7 +40,7 @@ impl Sharing {
             if let Err(error) = self.hear_news(records, &mut heard).await {
                 tracing::warn!(
                     error = in_full(&error),
-                    "failed to take over uploads; again"
+                    "failed to apply package records; retrying"
                 );
                 tokio::time::sleep(AGAIN).await;
                 continue;

@@ -1,4 +1,5 @@
-//! Records in a cluster: they go through the stream, and only while every gateway that is there acts on their kind.
+//! Writes records through the stream. A record is written only if every live gateway supports its
+//! kind.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,18 +14,20 @@ use super::members::Members;
 use crate::messages::StreamMessage;
 use crate::stream_log::{PATIENCE, Shared, StreamLog, publish_records};
 
-/// It leads to the stream and the journal, and judgehosts may not publish under it.
+/// The routing key of records. It is bound to the stream and the journal, and judgehosts may not
+/// publish with it.
 const KEY: &str = "ev.record";
-/// Between two looks whether the members are known.
+/// Interval between checks whether all members are known.
 const LOOK: Duration = Duration::from_millis(50);
-/// Gateways whose records differ and stay as they are for so long will not come to agree by reading on.
+/// If the records of two gateways differ and do not change for this long, reading further will not
+/// make them agree.
 const SETTLED: Duration = Duration::from_secs(5);
 
-/// The stream as the log of records.
+/// The record log of a cluster, backed by the stream.
 pub struct StreamRecords {
     /// The event log of this gateway.
     pub log: StreamLog,
-    /// Who else reads it.
+    /// The other processes of the cluster.
     pub members: Arc<Members>,
 }
 
@@ -50,8 +53,9 @@ impl RecordLog for StreamRecords {
     }
 }
 
-/// Publishes all records again when another gateway has other ones for good. Records outlive the stream's retention, and a gateway may
-/// have got no snapshot, or that of a version that keeps none.
+/// Republishes all records when another gateway's records differ persistently. Records outlive the
+/// stream's retention, and a gateway may have received no snapshot, or one from a version without
+/// records.
 pub(super) async fn even_out(shared: &Shared, members: &Members) {
     let (mut before, mut offered) = (BTreeSet::new(), BTreeSet::new());
     loop {
@@ -66,7 +70,7 @@ pub(super) async fn even_out(shared: &Shared, members: &Members) {
         {
             match publish_records(shared, sets).await {
                 Ok(()) => offered.clone_from(&digests),
-                Err(error) => tracing::warn!(%error, "failed to publish records again; later"),
+                Err(error) => tracing::warn!(%error, "failed to republish records; will retry"),
             }
         }
         before = digests;

@@ -1,5 +1,5 @@
-//! Queues the jobs of deferred submissions, whose tenants have had more than their share, a few at a time. A job that lies in a queue can no
-//! longer be overtaken by another tenant's, so the queues are kept short.
+//! Queues the jobs of deferred submissions, whose tenants exceeded their share, a few at a time.
+//! Another tenant's job cannot overtake a queued job, so the queues are kept short.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,22 +14,23 @@ use crate::publisher::Message;
 use crate::stream_log::Shared;
 use crate::topology::{JobQueue, depth};
 
-/// How often it looks when nothing happens.
+/// Interval between checks while idle.
 const EVERY: Duration = Duration::from_millis(250);
-/// Between two looks, however much happens.
+/// Minimum interval between checks.
 const PAUSE: Duration = Duration::from_millis(20);
-/// Jobs that may lie in a queue for each slot that could take them: enough that no slot waits for the next look.
+/// Queued jobs allowed per eligible slot. This is enough that no slot is idle until the next check.
 const PER_SLOT: usize = 2;
-/// A replica that is this far behind the stream does not know which submissions have a job, or even a verdict.
+/// A replica that lags this far behind the stream does not know which submissions already have a
+/// job or a verdict.
 const BEHIND: Duration = Duration::from_secs(5);
-/// How long one publish may take.
+/// Timeout for one publish.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 struct Releasing<'a> {
     shared: &'a Arc<Shared>,
     leading: &'a Leading,
     members: &'a Members,
-    /// Submissions whose jobs are queued, which the other gateways have not been told yet.
+    /// Released submissions that have not been reported to the other gateways yet.
     untold: Vec<SubmissionId>,
 }
 
@@ -55,7 +56,7 @@ impl Releasing<'_> {
     async fn connected(&mut self, channel: &Channel) -> Result<(), lapin::Error> {
         let mut grown = self.shared.store_grown();
         loop {
-            // Every verdict makes room.
+            // Every verdict frees a slot.
             let _ = tokio::time::timeout(EVERY, grown.changed()).await;
             if self.shared.lag().is_none_or(|lag| lag >= BEHIND) {
                 continue;
@@ -71,7 +72,7 @@ impl Releasing<'_> {
         }
     }
 
-    /// Fills a job queue up.
+    /// Tops up a job queue.
     async fn fill(&mut self, channel: &Channel, queue: JobQueue) -> Result<(), lapin::Error> {
         let window = self.members.slots_for(queue.pool) * PER_SLOT;
         if window == 0 {
@@ -79,7 +80,7 @@ impl Releasing<'_> {
         }
         let name = queue.name(&self.shared.topology);
         let ready = depth(channel, &name).await? as usize;
-        // The others see the same room and fill it as well.
+        // The other gateways see the same free space and fill their share of it.
         let room = window
             .saturating_sub(ready)
             .div_ceil(self.members.gateway_count());
@@ -96,7 +97,7 @@ impl Releasing<'_> {
         Ok(())
     }
 
-    /// Puts a job into its queue. The submission, when the broker has confirmed it.
+    /// Publishes a job to its queue. Returns the submission id if the broker confirmed it.
     async fn hand_out(
         &self,
         id: SubmissionId,
@@ -118,7 +119,7 @@ impl Releasing<'_> {
             properties: message.properties(shared.clock.now()),
         };
         if let Err(error) = shared.publisher.publish(message, PATIENCE).await {
-            tracing::warn!(submission = %id, %error, "failed to hand out a deferred job; later");
+            tracing::warn!(submission = %id, %error, "failed to queue a deferred job; will retry");
             shared.turns.put_back(id);
             return None;
         }
@@ -128,7 +129,7 @@ impl Releasing<'_> {
         Some(id)
     }
 
-    /// Tells the other gateways, so that none of them queues the same jobs.
+    /// Notifies the other gateways, so that they do not queue the same jobs.
     async fn tell(&mut self) {
         if self.untold.is_empty() {
             return;
@@ -137,7 +138,7 @@ impl Releasing<'_> {
         match self.shared.confirmed(&message, "ev.released").await {
             Ok(_) => self.untold.clear(),
             Err(error) => {
-                tracing::warn!(%error, "failed to say which deferred jobs are out; later")
+                tracing::warn!(%error, "failed to report the released jobs; will retry")
             }
         }
     }

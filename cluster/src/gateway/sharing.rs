@@ -1,8 +1,9 @@
-//! Brings uploaded packages to every gateway: fetches what the records name and this one lacks. While a gateway is there that reads no
-//! records, all ask each other for their lists instead.
+//! Replicates uploaded packages to every gateway. Each gateway fetches the packages that the
+//! records name and that it lacks. While any gateway does not support records, they request each
+//! other's package lists instead.
 //!
-//! **Invariants**: a gateway or a package that cannot be had keeps no other one waiting, and is tried again; what is fetched is checked
-//! against its hash before anybody judges with it.
+//! **Invariants**: an unavailable gateway or package does not delay the others, and is retried. A
+//! fetched package is verified against its hash before it is used.
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -22,33 +23,34 @@ use tokio::sync::{Notify, watch};
 use super::members::Peer;
 use crate::transfer::{PinnedPackage, Transfer, TransferError};
 
-/// When to look again for what failed before.
+/// Interval between checks for failed work to retry.
 const LOOK: Duration = Duration::from_secs(1);
-/// The pause after a gateway was asked in vain; it doubles up to the second number.
+/// Initial and maximum delay after a failed request to a gateway. The delay doubles after each
+/// failure.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
-/// Packages that are fetched at once: a small one comes while large ones are on their way.
+/// Maximum concurrent downloads, so that large packages do not delay a small one.
 const FETCHES: usize = 4;
 
-/// What takes part in it.
+/// The task that replicates packages, with its dependencies.
 #[derive(Clone)]
 pub struct Sharing {
     /// The name of this gateway.
     pub name: String,
-    /// Gateways that show what they have.
+    /// The gateways that serve their package lists.
     pub peers: watch::Receiver<Vec<Peer>>,
-    /// What fetches from them.
+    /// The client that fetches from them.
     pub transfer: Transfer,
-    /// Where packages come to.
+    /// The library that stores the packages.
     pub library: ProblemLibrary,
-    /// The time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
-    /// Told when the others should hear of a change here.
+    /// Notified when a local change should be announced.
     pub speak: Arc<Notify>,
     /// Called after a change that came from another gateway.
     pub changed: Arc<dyn Fn() + Send + Sync>,
 }
 
-/// Why a package was not taken in.
+/// Why a package could not be imported.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ShareError {
     #[error(transparent)]
@@ -57,39 +59,41 @@ pub(super) enum ShareError {
     Transfer(#[from] TransferError),
     #[error(transparent)]
     Upload(#[from] UploadError),
-    #[error("failed to put the package in its place: {0}")]
+    #[error("failed to copy the package from the cache: {0}")]
     Place(io::Error),
-    #[error("the work on it was given up")]
+    #[error("the task was aborted")]
     Ended,
 }
 
-/// What came to its end.
+/// The result of a finished task.
 enum Done {
-    /// A gateway was asked for its list; it had this digest.
+    /// A gateway's package list was requested. The `Peer` holds the digest at the time of the
+    /// request.
     Asked(Peer, Result<bool, ShareError>),
     Fetched(Entry, Result<bool, ShareError>),
 }
 
-/// What is under way.
+/// The tasks in progress.
 #[derive(Default)]
 struct Works {
     all: FuturesUnordered<BoxFuture<'static, Done>>,
-    /// By URL.
+    /// URLs of the gateways with a request in progress.
     asked: HashSet<String>,
     fetched: HashSet<(ProblemId, ContentHash)>,
-    /// What each gateway had when it was heard last, by URL.
+    /// The digest of each gateway's last received list, by URL.
     heard: HashMap<String, String>,
-    /// How often each was asked in vain since.
+    /// Failed requests to each gateway since then.
     failures: HashMap<String, u32>,
 }
 
 impl Sharing {
-    /// Keeps this gateway's uploaded packages the same as those in the lists of its peers, for ever.
+    /// Keeps this gateway's uploaded packages in sync with the lists of its peers. Runs forever.
     pub async fn run(self) {
         self.fetch_all(&Notify::new()).await;
     }
 
-    /// The same; `wanted` says that the library has heard of more in another way.
+    /// Like `run`. `wanted` signals that the library has learned of more packages from another
+    /// source.
     pub(super) async fn fetch_all(&self, wanted: &Notify) {
         let Ok(mut own) = self.library.inventory() else {
             return;
@@ -116,10 +120,12 @@ impl Sharing {
         }
     }
 
-    /// Asks each gateway whose packages differ from the ones here, and have changed since it was asked last.
+    /// Requests the list of each gateway whose packages differ from the local ones and have changed
+    /// since the last request.
     fn ask(&self, peers: &[Peer], own: &str, works: &mut Works) {
         let is_there = |url: &String| peers.iter().any(|peer| peer.url == *url);
-        // A gateway that comes back is asked again: it may have what no other one had.
+        // A gateway that returns is queried again, because it may have packages that no other
+        // gateway had.
         works.heard.retain(|url, _| is_there(url));
         works.failures.retain(|url, _| is_there(url));
         for peer in peers.iter().filter(|peer| peer.name != self.name) {
@@ -142,14 +148,14 @@ impl Sharing {
             Err(error) => Err(error.into()),
         };
         if let Err(error) = &heard {
-            tracing::warn!(gateway = peer.name, %error, "cannot tell which packages another gateway has");
+            tracing::warn!(gateway = peer.name, %error, "failed to fetch the package list of another gateway");
             let pause = AGAIN.0.saturating_mul(1 << failures.min(16));
             tokio::time::sleep(pause.min(AGAIN.1)).await;
         }
         Done::Asked(peer, heard)
     }
 
-    /// Begins to fetch what is wanted, as far as there is room.
+    /// Starts fetching missing packages, up to the concurrency limit.
     fn fetch(&self, works: &mut Works) {
         if works.fetched.len() >= FETCHES {
             return;
@@ -190,11 +196,11 @@ impl Sharing {
                 let (problem, hash) = (&entry.problem, entry.hash);
                 match &taken {
                     Ok(true) => {
-                        tracing::info!(%problem, %hash, "took in what was uploaded to another gateway");
+                        tracing::info!(%problem, %hash, "imported a package that was uploaded to another gateway");
                     }
                     Ok(false) => {}
                     Err(error) => {
-                        tracing::warn!(%problem, %hash, %error, "what was uploaded to another gateway is not here yet");
+                        tracing::warn!(%problem, %hash, %error, "failed to import a package that was uploaded to another gateway; will retry");
                     }
                 }
                 works.fetched.remove(&(entry.problem, hash));
@@ -207,7 +213,7 @@ impl Sharing {
     }
 }
 
-/// Takes in a package that was fetched, as if it had been uploaded here.
+/// Imports a fetched package as if it had been uploaded here.
 fn place(
     library: &ProblemLibrary,
     package: &PinnedPackage,
@@ -222,7 +228,8 @@ fn place(
     Ok(library.take_in(&incoming, entry)?)
 }
 
-/// Copies a directory of the cache. Files are linked where the file system can, so that they take up the disk once.
+/// Copies a directory from the cache. Uses hard links where the file system allows it, to save disk
+/// space.
 fn link(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir(to)?;
     for entry in fs::read_dir(from)? {

@@ -1,8 +1,9 @@
-//! Carries out what [`crate::rules::sweeper`] decides: lost jobs are published again, straight into their queues; a job that was lost too
-//! often ends as a judge error. A stream that nobody can attach to is made anew.
+//! Carries out the decisions of [`crate::rules::sweeper`]. Lost jobs are republished directly to
+//! their queues, and a job that was lost too often ends as a judge error. Also recreates the stream
+//! if replicas cannot attach to it.
 //!
-//! A job that may still lie in its queue is not lost, however long it waits there: jobs count as lost only while their queue is empty and a
-//! judgehost is there to pull from it.
+//! A job that may still be in its queue is not lost, however long it waits. A job counts as lost
+//! only while its queue is empty and a judgehost is available to pull from it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -25,25 +26,25 @@ use crate::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue, depth};
 
-/// How often it looks.
+/// Interval between sweeps.
 const EVERY: Duration = Duration::from_secs(1);
-/// How long one publish may take.
+/// Timeout for one publish.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// A stream that could not be attached to for so long is made anew.
+/// The stream is recreated after attaching to it has failed for this long.
 pub(super) const USELESS: Duration = Duration::from_secs(60);
-/// Events read at once.
+/// Number of events read per batch.
 const CHUNK: usize = 512;
 
 struct Sweeping<'a> {
     shared: &'a Arc<Shared>,
     sweeper: Sweeper,
-    /// The queue of each job whose verdict is owed.
+    /// The queue of each job that has no verdict yet.
     owed: HashMap<JudgementId, JobQueue>,
     cursor: u64,
-    /// After how long a stream that nobody can attach to is made anew.
+    /// The stream is recreated after attaching to it has failed for this long.
     useless: Duration,
     gauges: Gauges,
-    /// How often the stream had been found to be another one.
+    /// The number of stream regressions handled so far.
     regressed: u64,
 }
 
@@ -86,7 +87,7 @@ impl<'a> Sweeping<'a> {
         sweeping
     }
 
-    /// Notes which queue its job goes to.
+    /// Determines and records the queue of a job.
     fn place(&mut self, judgement: JudgementId, submission: &Submission) -> JobQueue {
         let queue = JobQueue::of((self.shared.route)(submission).pool, submission);
         self.owed.insert(judgement, queue);
@@ -99,7 +100,7 @@ impl<'a> Sweeping<'a> {
         self.sweeper.accepted(judgement, priority, pool, now);
     }
 
-    /// Its job has just been queued.
+    /// Restarts the timeout of a job that has just been queued.
     fn owe_from_now(&mut self, judgement: JudgementId) {
         if self.owed.contains_key(&judgement)
             && let Ok(Some(submission)) = self.shared.store.submission(judgement.submission)
@@ -144,12 +145,12 @@ impl<'a> Sweeping<'a> {
             if leads && self.shared.unusable() > self.useless {
                 self.reseed(connection).await;
             }
-            // Once a second is enough, however fast the log grows.
+            // Limits the sweep rate, however fast the log grows.
             tokio::time::sleep(EVERY / 2).await;
         }
     }
 
-    /// Reads what the log has since the last time.
+    /// Processes the events that were logged since the last call.
     fn follow(&mut self) {
         let log = self.shared.store.log();
         loop {
@@ -186,7 +187,7 @@ impl<'a> Sweeping<'a> {
     ) -> Result<(), lapin::Error> {
         let (Sweep::Resend(judgement) | Sweep::GiveUp(judgement)) = sweep;
         if self.shared.turns.holds(judgement.submission) {
-            // It has no job yet.
+            // The submission is deferred and has no job yet.
             self.owe_from_now(judgement);
             return Ok(());
         }
@@ -199,7 +200,7 @@ impl<'a> Sweeping<'a> {
             || depth(channel, &topology.quarantine(queue.pool.name())).await? > 0
             || depth(channel, &topology.dead()).await? > 0
         {
-            // It may wait there; that is not lost.
+            // The job may still be waiting in a queue, so it is not lost.
             self.sweeper.waits(judgement, self.shared.now());
             return Ok(());
         }
@@ -213,13 +214,13 @@ impl<'a> Sweeping<'a> {
     }
 
     async fn give_up(&self, judgement: JudgementId) {
-        let reason = "it was handed out again five times and nobody gave a verdict";
+        let reason = "the job was requeued five times and no judgehost returned a verdict";
         end(self.shared, judgement, reason).await;
     }
 
-    /// Deletes the stream and makes it again; every replica then gives back what it has.
+    /// Deletes and recreates the stream. Every replica then republishes its events.
     async fn reseed(&self, connection: &Connection) {
-        tracing::error!("nobody can attach to the stream: making it anew");
+        tracing::error!("cannot attach to the stream; recreating it");
         metrics::counter!("gavel_stream_reseeds_total").increment(1);
         let queue = self.shared.topology.events();
         let deleted = async {
@@ -243,7 +244,8 @@ fn first(submission: SubmissionId) -> JudgementId {
     }
 }
 
-/// The usual configuration, or for tests that cannot wait for minutes one with another patience.
+/// Returns the default configuration, or one with another timeout for tests that cannot wait for
+/// minutes.
 fn config(patience: Option<Duration>) -> SweeperConfig {
     match patience {
         Some(patience) => SweeperConfig {
@@ -255,13 +257,13 @@ fn config(patience: Option<Duration>) -> SweeperConfig {
     }
 }
 
-/// Puts a job into its queue once more. Whether it is there.
+/// Republishes a job to its queue. Returns whether the broker confirmed it.
 pub(super) async fn hand_out(shared: &Shared, judgement: JudgementId, queue: JobQueue) -> bool {
     let Ok(Some(submission)) = shared.store.submission(judgement.submission) else {
         return false;
     };
     let queue = queue.name(&shared.topology);
-    tracing::warn!(%judgement, queue, "a job was lost: handing it out again");
+    tracing::warn!(%judgement, queue, "a job was lost; requeueing it");
     metrics::counter!("gavel_jobs_resent_total").increment(1);
     let package = (shared.route)(&submission).package;
     let (mut envelope, _) = Envelope::pack(submission);
@@ -278,12 +280,12 @@ pub(super) async fn hand_out(shared: &Shared, judgement: JudgementId, queue: Job
     };
     let published = shared.publisher.publish(message, PATIENCE).await;
     if let Err(error) = &published {
-        tracing::warn!(%judgement, %error, "failed to hand a job out again; later");
+        tracing::warn!(%judgement, %error, "failed to requeue a job; will retry");
     }
     published.is_ok()
 }
 
-/// Ends a judgement as a judge error. Of several such the first one counts.
+/// Ends a judgement with a judge error. If this happens more than once, the first verdict counts.
 pub(super) async fn end(shared: &Arc<Shared>, judgement: JudgementId, reason: &str) {
     tracing::error!(%judgement, reason, "a judgement ends as a judge error");
     let Ok(Some(submission)) = shared.store.submission(judgement.submission) else {
@@ -291,7 +293,7 @@ pub(super) async fn end(shared: &Arc<Shared>, judgement: JudgementId, reason: &s
     };
     let (of, _) = Envelope::pack(submission);
     if let Err(error) = publish_end(shared, judgement, reason, of).await {
-        tracing::warn!(%judgement, %error, "failed to end a judgement; later");
+        tracing::warn!(%judgement, %error, "failed to publish a judge error; will retry");
     }
 }
 

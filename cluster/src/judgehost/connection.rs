@@ -1,5 +1,5 @@
-//! Keeps a judgehost connected, and finds out where jobs wait: from transient messages of gateways, and from a look at the depths of the
-//! queues every second.
+//! Keeps a judgehost connected and tracks which queues have jobs. It uses wake-up messages from
+//! gateways, and polls the queue depths every second.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,25 +18,26 @@ use crate::messages::Wake;
 use crate::rules::Millis;
 use crate::topology::{JobQueue, depth, is_refused};
 
-/// How often the depths are looked at.
+/// Interval between polls of the queue depths.
 const LOOK: Duration = Duration::from_millis(1000);
-/// How long a host that lacks the package lets others go first: longer than a pull takes, and nothing beside fetching a package.
+/// How long a host without the package lets other hosts pull first. This is longer than a pull
+/// takes, and negligible compared to fetching a package.
 const HESITATION: Duration = Duration::from_millis(25);
-/// Between two looks for queues that are missing: the broker logs each.
+/// Interval between checks for missing queues. The broker logs every such check.
 const PROBE: Duration = Duration::from_secs(10);
-/// A host that is not fit tries again after so long.
+/// An unfit host tries again after this time.
 const UNFIT_FOR: Millis = 60_000;
-/// Between two connections.
+/// Delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Keeps a judgehost connected and its outbox empty, for ever.
+/// Keeps a judgehost connected and publishes its outbox. Runs forever.
 pub async fn run(jobs: AmqpJobs) {
     let shared = jobs.shared;
     let linked = async {
         loop {
             let connection = shared.broker.shared().await;
             if let Err(error) = shared.topology.declare(&connection).await {
-                tracing::warn!(%error, "the jobs cannot be reached yet");
+                tracing::warn!(%error, "the job queues are not available yet");
                 tokio::time::sleep(LOOK).await;
                 continue;
             }
@@ -44,7 +45,7 @@ pub async fn run(jobs: AmqpJobs) {
                 Ok(never) => match never {},
                 Err(error) => error,
             };
-            tracing::warn!(%error, "lost the jobs; connecting again");
+            tracing::warn!(%error, "lost the connection to the job queues; reconnecting");
             shared.state.lock().link = None;
             tokio::time::sleep(PAUSE).await;
         }
@@ -85,7 +86,7 @@ async fn linked(
                 note_wake(shared, &woken?);
             }
             () = link.broken() => {
-                return Err(std::io::Error::other("the broker closed a channel of the jobs").into());
+                return Err(std::io::Error::other("the broker closed a job channel").into());
             }
             () = tokio::time::sleep_until(next_look) => {
                 if !has_runs && next_look >= next_probe {
@@ -94,7 +95,7 @@ async fn linked(
                 }
                 match look(shared, looking.as_ref(), has_runs).await {
                     Err(error) if is_refused(&error) => {
-                        tracing::info!("the broker does not say how many jobs wait: asking for them");
+                        tracing::info!("the broker does not report queue depths; polling for jobs instead");
                         looking = None;
                     }
                     looked => looked?,
@@ -105,15 +106,16 @@ async fn linked(
     }
 }
 
-/// Whether the queues of runs are there: beside older gateways they are not, and a judgehost may not make them. A failure ends the
-/// channel, so each question has its own.
+/// Returns whether the queues for runs exist. Older gateways do not declare them, and a judgehost
+/// may not. A failed check closes its channel, so each check opens a new one.
 async fn has_queues_of_runs(
     shared: &Shared,
     connection: &Connection,
 ) -> Result<bool, lapin::Error> {
     let last = shared.topology.queue_names().pop().unwrap_or_default();
     match depth(&connection.create_channel().await?, &last).await {
-        // Who may not look may take; a job that comes goes back with the channel.
+        // A user that may not inspect a queue may still consume from it. A job that is received is
+        // requeued when the channel closes.
         Err(error) if is_refused(&error) => Ok(connection
             .create_channel()
             .await?
@@ -124,8 +126,9 @@ async fn has_queues_of_runs(
     }
 }
 
-/// A gateway says that it put a job somewhere. A host that would have to fetch the package lets those go first that have it: if none
-/// of them is free, the job still lies there a moment later.
+/// Handles a gateway's notice that it queued a job. A host that would have to fetch the package
+/// waits briefly, so that hosts that have it pull first. If none of them is free, the job is still
+/// queued afterwards.
 fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
     let mut queues = shared.kinds.iter().copied().flat_map(JobQueue::all);
     if let Some(queue) = queues.find(|queue| queue.key() == woken.routing_key.as_str()) {
@@ -136,7 +139,7 @@ fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
             wake.unable.contains(&shared.name) || program.is_some_and(lacks)
         });
         if is_unable {
-            // Hosts that can judge it go first. What they leave is found at the next look.
+            // Hosts that can judge the job pull first. The next poll finds any job that they leave.
             return;
         }
         shared.state.lock().note_wake(queue);
@@ -155,8 +158,8 @@ fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
     }
 }
 
-/// Asks the broker for the depths: exact, and cheaper than an empty `basic.get`. Without a channel, on a broker that does not tell, a job
-/// may be anywhere.
+/// Polls the queue depths, which is exact and cheaper than an empty `basic.get`. `channel` is
+/// `None` if the broker does not report depths, and then every queue is assumed to have a job.
 async fn look(
     shared: &Arc<Shared>,
     channel: Option<&Channel>,
@@ -182,7 +185,7 @@ async fn look(
     if state.health.unfit().is_some() {
         let since = *state.unfit_since.get_or_insert(now);
         if now.saturating_sub(since) >= UNFIT_FOR {
-            tracing::warn!("trying whether this host can judge again");
+            tracing::warn!("checking whether this host can judge again");
             state.health.reset();
             state.unfit_since = None;
         }
@@ -201,13 +204,14 @@ async fn look(
     Ok(())
 }
 
-/// After a failure this host takes nothing until it has shown that it can judge: a job that it gave back lies at the head of its queue.
+/// Runs the self-test. After a failure this host accepts no work until the test passes, because a
+/// job that it requeued is at the head of its queue.
 fn test_oneself(shared: &Arc<Shared>) {
     let shared = Arc::clone(shared);
     tokio::spawn(async move {
         let outcome = (shared.self_test)().await;
         if let Err(reason) = &outcome {
-            tracing::error!(reason, "this host cannot judge: it takes no work");
+            tracing::error!(reason, "this host cannot judge and accepts no work");
         }
         let mut state = shared.state.lock();
         state.health.self_tested(outcome);

@@ -1,4 +1,4 @@
-//! The jobs of the cluster as a judgehost's scheduler sees them.
+//! The cluster's job queues as a job source for a judgehost's scheduler.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,47 +25,48 @@ use crate::publisher::Publisher;
 use crate::topology::Topology;
 use crate::transfer::Transfer;
 
-/// What a judgehost needs to take part in a cluster.
+/// The dependencies and settings of a judgehost in a cluster.
 pub struct HostParts {
     /// The broker.
     pub broker: Broker,
-    /// The names on it.
+    /// The names of the exchanges and queues.
     pub topology: Topology,
-    /// Where verdicts and progress go.
+    /// Publishes verdicts and progress.
     pub publisher: Publisher,
-    /// The time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
     /// The name of this judgehost.
     pub name: String,
-    /// How many programs it runs at once.
+    /// The number of programs that it runs concurrently.
     pub slots: usize,
-    /// The kinds of work that it may serve, by whatever pool.
+    /// The kinds of work that it may serve, in any of its pools.
     pub kinds: Vec<PoolKind>,
-    /// Where its outbox lies.
+    /// The path of the outbox file.
     pub outbox: PathBuf,
-    /// Where packages and large files come from; `None` where everything must be here.
+    /// Fetches packages and large files. If it is `None`, everything must be available locally.
     pub transfer: Option<Transfer>,
-    /// The packages and files that are here.
+    /// The locally available packages and files.
     pub shelf: Arc<dyn Shelf>,
-    /// What can be judged here.
+    /// Reports what this host lacks to judge a submission.
     pub lacks: Lacks,
-    /// Tries whether this host can judge.
+    /// Tests whether this host can judge.
     pub self_test: SelfTest,
-    /// Planted failures.
+    /// Injected faults, for tests.
     pub faults: Faults,
 }
 
-/// The jobs; cheap to clone.
+/// A job source backed by RabbitMQ. Cheap to clone.
 #[derive(Clone)]
 pub struct AmqpJobs {
     pub(super) shared: Arc<Shared>,
 }
 
 impl AmqpJobs {
-    /// Opens the outbox. Call it on a runtime that lives as long as the process; start [`super::run`] beside it.
+    /// Opens the outbox. Call this on a runtime that lives as long as the process, and also start
+    /// [`super::run`].
     ///
     /// # Errors
-    /// When the outbox cannot be opened.
+    /// Fails if the outbox cannot be opened.
     pub fn open(parts: HostParts) -> std::io::Result<Self> {
         let outbox = Outbox::open(
             &parts.outbox,
@@ -100,7 +101,7 @@ impl AmqpJobs {
         })
     }
 
-    /// The judgements under way here.
+    /// Returns the judgements in progress on this host.
     #[must_use]
     pub fn running(&self) -> Vec<JudgementId> {
         let state = self.shared.state.lock();
@@ -108,36 +109,38 @@ impl AmqpJobs {
         running.map(|(id, _)| *id).collect()
     }
 
-    /// The judgements that need no slot yet, or none any more.
+    /// Returns the judgements that hold no slot, because they are being prepared or passed on.
     #[must_use]
     pub fn preparing(&self) -> Vec<JudgementId> {
         self.shared.state.lock().preparing.clone()
     }
 
-    /// Why this host takes nothing, if it does not.
+    /// Returns the reason why this host accepts no work, if any.
     #[must_use]
     pub fn unfit(&self) -> Option<String> {
         let state = self.shared.state.lock();
         state.health.unfit().map(ToString::to_string)
     }
 
-    /// Takes note of a self-test of this host.
+    /// Records the result of a self-test.
     pub fn self_tested(&self, outcome: Result<(), String>) {
         self.shared.state.lock().health.self_tested(outcome);
         self.shared.wake.notify_one();
     }
 
-    /// Pulls nothing more, and gives back what nobody has begun: other hosts need not wait until this one has ended.
+    /// Stops pulling and requeues the jobs that have not started, so that other hosts need not wait
+    /// for this one to exit.
     pub fn stop_pulling(&self) {
         self.shared.stopping.send_replace(true);
         self.shared.give_back_in_hand();
     }
 
-    /// Waits until the broker has every verdict and every acknowledgement; after [`AmqpJobs::stop_pulling`], when nothing runs any more.
+    /// Waits until the broker has received every verdict and acknowledgement. Call this after
+    /// [`AmqpJobs::stop_pulling`], once no judgement is running.
     pub async fn drained(&self) {
         let link = self.shared.state.lock().link.take();
         self.shared.outbox.emptied().await;
-        // What is judged and not acknowledged would be judged again elsewhere.
+        // A judged job that is not acknowledged would be judged again on another host.
         self.shared.answered(link).await;
     }
 }

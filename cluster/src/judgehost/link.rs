@@ -1,10 +1,11 @@
-//! What jobs are pulled over: a few channels, so that several pulls can be under way, each for a slot that is free.
+//! A small pool of channels for pulling jobs, so that several free slots can pull concurrently.
 
 use lapin::{Channel, Connection};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
-/// Pulls under way at once. One after the other a host begins no more than some 400 jobs per second, whatever its slots.
+/// Maximum concurrent pulls. With sequential pulls a host starts only about 400 jobs per second,
+/// however many slots it has.
 pub(super) const PULLS: usize = 4;
 
 /// The channels of one connection.
@@ -36,12 +37,13 @@ impl Link {
         })
     }
 
-    /// Returns when the broker has closed a channel, though the connection stands: so it does where an acknowledgement takes too long.
+    /// Returns when the broker has closed a channel while the connection is still open. The broker
+    /// does this when an acknowledgement takes too long.
     pub(super) async fn broken(&self) {
         self.broken.notified().await;
     }
 
-    /// Waits for a channel that nobody pulls over; `None` never, as long as the link is not closed.
+    /// Waits for an idle channel. Returns `None` only after the link was closed.
     pub(super) async fn turn(&self) -> Option<Turn<'_>> {
         let permit = self.turns.acquire().await.ok()?;
         let channel = self.idle.lock().pop()?;
@@ -52,12 +54,13 @@ impl Link {
         })
     }
 
-    /// Closes every channel: the broker confirms the end of a channel after everything that was sent on it.
+    /// Closes every channel. The broker confirms a close only after processing everything that was
+    /// sent on the channel.
     pub(super) async fn close(&self) {
         self.turns.close();
         for channel in &self.all {
             if let Err(error) = channel.close(200, "drained".into()).await {
-                tracing::debug!(%error, "a channel of the jobs was gone already");
+                tracing::debug!(%error, "a job channel was already closed");
             }
         }
     }

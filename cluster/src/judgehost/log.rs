@@ -1,4 +1,5 @@
-//! The event log of a judgehost: verdicts go through the outbox, progress over the live exchange, and nothing is read.
+//! The write-only event log of a judgehost. Verdicts go through the outbox, and progress goes to
+//! the live exchange.
 
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ use super::shared::Shared;
 use crate::messages::{Judged, StreamMessage};
 use crate::publisher::Message;
 
-/// The log; cheap to clone.
+/// The event log of a judgehost. Cheap to clone.
 #[derive(Clone)]
 pub struct HostLog {
     shared: Arc<Shared>,
@@ -25,7 +26,7 @@ pub struct HostLog {
 }
 
 impl HostLog {
-    /// The log of the host that judges these jobs.
+    /// Creates the log for the host that judges `jobs`.
     #[must_use]
     pub fn new(jobs: &AmqpJobs) -> Self {
         Self {
@@ -36,7 +37,8 @@ impl HostLog {
 }
 
 impl EventLog for HostLog {
-    /// Resolves when the broker has the verdicts among the events; the sequence number is 0, for only gateways count.
+    /// Resolves when the broker has confirmed all verdicts among the events. Returns sequence
+    /// number 0, because only gateways number events.
     fn append(&self, events: Vec<Event>) -> BoxFuture<'static, Result<u64, LogError>> {
         let mut sent = Vec::new();
         for event in events {
@@ -53,7 +55,7 @@ impl EventLog for HostLog {
         }
         async move {
             for told in sent {
-                let gone = || LogError::Failed("the outbox let go of a verdict".to_owned());
+                let gone = || LogError::Failed("the outbox dropped a verdict".to_owned());
                 told.await.unwrap_or_else(|_| Err(gone()))?;
             }
             Ok(0)
@@ -84,7 +86,8 @@ impl Shared {
         };
         held.leaving = true;
         let of = held.envelope.as_ref().clone();
-        // A judge error counts against this host, unless the host only lacks something.
+        // A judge error counts against this host's health, unless the host merely lacks something
+        // that the job needs.
         match (report.verdict, &report.staff_message) {
             (Verdict::Je, Some(reason)) => {
                 if self

@@ -1,4 +1,4 @@
-//! Verdicts on their way out: kept on disk, and published until the broker confirms them.
+//! The outbox stores verdicts on disk and publishes them until the broker confirms them.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -17,12 +17,12 @@ use crate::publisher::{Message, PublishError, Publisher};
 use crate::rules::{self, Millis};
 use crate::topology::Topology;
 
-/// How long one publish may try.
+/// Timeout for one publish.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// How often what is due is looked for when nobody says so.
+/// Interval between checks for due verdicts when there is no notification.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// Resolves when the broker has a message.
+/// Resolves when the broker has confirmed a message.
 pub(super) type Receipt = oneshot::Receiver<Result<(), LogError>>;
 
 type Told = oneshot::Sender<Result<(), LogError>>;
@@ -45,7 +45,7 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    /// Opens it; what it holds is published again.
+    /// Opens the outbox and schedules its unconfirmed verdicts for publishing.
     pub(super) fn open(
         path: &Path,
         slots: usize,
@@ -77,19 +77,19 @@ impl Outbox {
         self.clock.monotonic_ms()
     }
 
-    /// Sends a verdict; resolves when the broker has it.
+    /// Sends a verdict. The receipt resolves when the broker has confirmed it.
     pub(super) fn send(&self, message: &StreamMessage, id: Name) -> Receipt {
         let (told, wait) = oneshot::channel();
         let mut state = self.state.lock();
-        // Of several verdicts made here the first one stays: a repeated attempt to append is the same verdict.
+        // Keep the first verdict. A retried append carries the same one.
         let kept = if state.core.has(&id) && state.file.read(id).is_some() {
             Ok(())
         } else {
             state.file.made(id, &message.body())
         };
         if let Err(error) = kept {
-            let error = LogError::Failed(format!("failed to keep a verdict: {error}"));
-            // Nobody may be waiting any more.
+            let error = LogError::Failed(format!("failed to store a verdict: {error}"));
+            // The receiver may have been dropped.
             let _ = told.send(Err(error));
             return wait;
         }
@@ -101,7 +101,7 @@ impl Outbox {
         wait
     }
 
-    /// Publishes an earlier verdict once more; resolves when the broker has it. `None` when its content is gone.
+    /// Republishes an earlier verdict. Returns `None` if the verdict is no longer in the file.
     pub(super) fn send_again(&self, id: Name) -> Option<Receipt> {
         let mut state = self.state.lock();
         state.file.read(id)?;
@@ -114,13 +114,13 @@ impl Outbox {
         Some(wait)
     }
 
-    /// Whether this host has a verdict for it.
+    /// Returns whether this host has a verdict for `id`.
     pub(super) fn has(&self, id: Name) -> bool {
         let state = self.state.lock();
         state.core.has(&id) && state.file.read(id).is_some()
     }
 
-    /// Whether the broker takes so little that no more work should be begun.
+    /// Returns whether so many verdicts are unconfirmed that no more work should start.
     pub(super) fn must_stop_pulling(&self) -> bool {
         self.state.lock().core.must_stop_pulling()
     }
@@ -132,7 +132,7 @@ impl Outbox {
         }
     }
 
-    /// Publishes what is due, for ever.
+    /// Publishes the verdicts that are due. Runs forever.
     pub(super) async fn run(&self) {
         loop {
             let due = {
@@ -143,10 +143,10 @@ impl Outbox {
             };
             for (id, body) in due {
                 let own = self.clone();
-                // Each on its own: one that is refused must not hold up the others.
+                // Use one task per verdict, so that a refused one does not delay the others.
                 tokio::spawn(async move { own.publish(id, body).await });
             }
-            // Whatever comes first.
+            // Wait for a notification or the timeout.
             let _ = tokio::time::timeout(LOOK, self.due.notified()).await;
         }
     }
@@ -155,7 +155,7 @@ impl Outbox {
         let message =
             body.and_then(|body| StreamMessage::read(crate::messages::JUDGED, &body).ok());
         let Some(message) = message else {
-            tracing::error!(judgement = %id.judgement, "a verdict in the outbox cannot be read; its job will come back");
+            tracing::error!(judgement = %id.judgement, "a verdict in the outbox cannot be read; its job will be redelivered");
             self.ended(
                 id,
                 Err(LogError::Failed("the verdict cannot be read".to_owned())),
@@ -179,7 +179,7 @@ impl Outbox {
                 self.state.lock().core.unknown(&id, now);
             }
             Err(error) => {
-                tracing::warn!(judgement = %id.judgement, %error, "the broker does not take a verdict; trying on");
+                tracing::warn!(judgement = %id.judgement, %error, "the broker rejected a verdict; retrying");
                 let now = self.now();
                 self.state.lock().core.unknown(&id, now);
             }
@@ -189,13 +189,13 @@ impl Outbox {
     fn ended(&self, id: Name, result: Result<(), LogError>) {
         let mut state = self.state.lock();
         if let Err(error) = state.file.confirmed(id) {
-            tracing::warn!(judgement = %id.judgement, %error, "failed to note that a verdict is out; it will be published again");
+            tracing::warn!(judgement = %id.judgement, %error, "failed to mark a verdict as confirmed; it will be published again");
         }
         state.core.confirmed(id);
         let waiting = state.waiting.remove(&id).unwrap_or_default();
         drop(state);
         for told in waiting {
-            // Nobody may be waiting any more; the verdict is out all the same.
+            // The receiver may have been dropped. The verdict is published either way.
             let _ = told.send(result.clone());
         }
     }

@@ -1,10 +1,12 @@
-//! The outbox on disk: verdicts that were made here, appended to one file.
+//! The outbox file, an append-only log of this host's verdicts.
 //!
-//! A verdict is written before it is published and costs one `write`: it survives a kill of this process, which is when it is needed.
-//! A power cut may take it; then its job was not acknowledged, comes back, and is judged again.
+//! A verdict is stored with a single `write` before it is published, so it survives a kill of this
+//! process. A power cut may lose it. In that case its job was not acknowledged, and is redelivered
+//! and judged again.
 //!
-//! **Invariants**: a record is whole or not there (length and checksum before it); opening reads up to the first that is not, and
-//! writes what is left into a new file that takes the old one's place.
+//! **Invariants**: each record starts with its length and checksum, so it is either complete or
+//! ignored. Opening reads up to the first incomplete record, and replaces the file with a new one
+//! that holds the unconfirmed verdicts.
 
 use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
@@ -15,30 +17,31 @@ use std::path::{Path, PathBuf};
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use uuid::Uuid;
 
-/// The file begins anew at this size, without what nobody asks for any more.
+/// The file is compacted when it exceeds this size.
 const MAX_BYTES: u64 = 64 << 20;
-/// The longest record: a verdict with thousands of runs is some megabytes.
+/// Maximum record size. A verdict with thousands of runs takes a few megabytes.
 const MAX_RECORD: u32 = 64 << 20;
 const HEADER: usize = 8;
-/// Kind, submission, generation, content.
+/// Bytes of the record kind, submission id, generation and content hash.
 const NAME: usize = 1 + 16 + 4 + 32;
 
 const MADE: u8 = 1;
 const CONFIRMED: u8 = 2;
 
-/// What was judged: of two clients that hand in different content under one id, each has a job of his own until the fold took one.
+/// Identifies a judged job. It includes the content hash because two clients can submit different
+/// content with the same id, and both have a job until the fold picks one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Name {
     pub(super) judgement: JudgementId,
     pub(super) content: ContentHash,
 }
 
-/// The file.
+/// The open outbox file with its index.
 pub(super) struct OutboxFile {
     path: PathBuf,
     file: File,
     end: u64,
-    /// Where each verdict lies.
+    /// The position of each verdict in the file.
     index: HashMap<Name, Place>,
 }
 
@@ -50,7 +53,7 @@ struct Place {
 }
 
 impl OutboxFile {
-    /// Opens or makes it; gives the verdicts that were not confirmed, oldest first.
+    /// Opens or creates the file. Also returns the unconfirmed verdicts, oldest first.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Vec<Name>)> {
         if let Some(parent) = path.parent() {
             fs::create_dir_all(parent)?;
@@ -90,7 +93,7 @@ impl OutboxFile {
         fs::rename(self.path.with_extension("next"), &self.path)
     }
 
-    /// Keeps a verdict.
+    /// Stores a verdict.
     pub(super) fn made(&mut self, name: Name, body: &[u8]) -> io::Result<()> {
         let at = self.append(MADE, name, body)?;
         let place = Place {
@@ -102,7 +105,7 @@ impl OutboxFile {
         Ok(())
     }
 
-    /// The broker has it.
+    /// Marks a verdict as confirmed by the broker.
     pub(super) fn confirmed(&mut self, name: Name) -> io::Result<()> {
         if let Some(place) = self.index.get_mut(&name) {
             place.confirmed = true;
@@ -114,7 +117,7 @@ impl OutboxFile {
         Ok(())
     }
 
-    /// A verdict that was made here and is still in the file.
+    /// Reads a verdict if it is still in the file.
     pub(super) fn read(&self, name: Name) -> Option<Vec<u8>> {
         let place = self.index.get(&name)?;
         let mut body = vec![0; place.bytes];
@@ -127,7 +130,7 @@ impl OutboxFile {
         let length = u32::try_from(NAME + body.len())
             .ok()
             .filter(|length| *length <= MAX_RECORD)
-            .ok_or_else(|| io::Error::other("a verdict is too large to keep"))?;
+            .ok_or_else(|| io::Error::other("a verdict is too large to store"))?;
         record.extend_from_slice(&length.to_le_bytes());
         record.extend_from_slice(&[0; 4]);
         record.push(kind);
@@ -144,7 +147,8 @@ impl OutboxFile {
         Ok(at)
     }
 
-    /// Writes what is not confirmed into a new file. What was confirmed long ago is not asked for.
+    /// Compacts the file by writing the unconfirmed verdicts to a new one. Old confirmed verdicts
+    /// are no longer requested.
     fn begin_anew(&mut self) -> io::Result<()> {
         let mut open: Vec<_> = self
             .index
@@ -177,7 +181,7 @@ fn unconfirmed(bytes: &[u8]) -> Vec<(Name, Vec<u8>)> {
     open
 }
 
-/// Takes the next whole record off `rest`.
+/// Parses the next complete record and advances `rest` past it.
 fn record<'a>(rest: &mut &'a [u8]) -> Option<(u8, Name, &'a [u8])> {
     let (header, after) = rest.split_at_checked(HEADER)?;
     let length = u32::from_le_bytes(header[..4].try_into().ok()?);

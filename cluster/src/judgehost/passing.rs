@@ -1,5 +1,6 @@
-//! A job that cannot be begun here is passed on as a dead letter: a gateway finds a judgehost that can judge it, or queues it again later.
-//! Passing on holds no slot and uses up none of the job's deliveries.
+//! Passes on a job that cannot be started here, as a dead letter. A gateway then finds a judgehost
+//! that can judge it, or requeues it later. Passing on occupies no slot and does not count against
+//! the job's delivery limit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,14 +18,16 @@ use crate::publisher::Message;
 use crate::rules::passing::{Lack, Passed};
 use crate::topology;
 
-/// How long one publish may try.
+/// Timeout for one publish.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// After a publish that failed; twice as long after each further one, up to the second number.
+/// Initial and maximum delay after a failed publish. The delay doubles after each failure.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
-/// How long a job is held while publishing fails: the broker takes back what is held for half an hour.
+/// Maximum time to hold a job while publishing fails. The broker requeues a delivery after half an
+/// hour.
 const HELD_AT_MOST: Duration = Duration::from_secs(1200);
 
-/// A judgement that this host works on without a slot. It is announced until this is dropped, so that nobody takes it for lost.
+/// A guard for a judgement that this host works on without a slot. The judgement is announced until
+/// the guard is dropped, so that it is not considered lost.
 pub(super) struct AtIt {
     shared: Arc<Shared>,
     judgement: JudgementId,
@@ -50,7 +53,7 @@ impl Drop for AtIt {
 }
 
 impl Shared {
-    /// What is missing here to judge a submission.
+    /// Returns what this host lacks to judge a submission, if anything.
     pub(super) fn lacking(
         &self,
         envelope: &Envelope,
@@ -60,7 +63,7 @@ impl Shared {
         (self.lacks)(&head.full_user(), &head.language, package)
     }
 
-    /// Passes a delivery on, and acknowledges it when the broker has it among the dead letters.
+    /// Passes a delivery on, and acknowledges it once the broker has confirmed the dead letter.
     pub(super) fn pass_on(
         &self,
         at_it: AtIt,
@@ -71,15 +74,16 @@ impl Shared {
     ) {
         let judgement = at_it.judgement;
         match lack {
-            Lack::Ability => tracing::info!(%judgement, why, "a job is for another judgehost"),
-            _ => tracing::warn!(%judgement, why, "a job cannot be begun here: passing it on"),
+            Lack::Ability => tracing::info!(%judgement, why, "a job needs another judgehost; passing it on"),
+            _ => tracing::warn!(%judgement, why, "a job cannot be started here; passing it on"),
         }
         passed.lacked(&self.name, lack, why);
         let message = self.passed(judgement, envelope, &passed);
         self.hand_on(at_it, message, acker);
     }
 
-    /// Publishes a job that is passed on, and acknowledges its delivery when the broker has it.
+    /// Publishes a job that is passed on, and acknowledges its delivery once the broker has
+    /// confirmed it.
     pub(super) fn hand_on(&self, at_it: AtIt, message: Message, acker: Acker) {
         let judgement = at_it.judgement;
         self.answer(async move {
@@ -87,7 +91,7 @@ impl Shared {
             let began = tokio::time::Instant::now();
             let mut pause = AGAIN.0;
             while let Err(error) = shared.publisher.publish(message.clone(), PATIENCE).await {
-                tracing::warn!(%judgement, %error, "failed to pass a job on; again");
+                tracing::warn!(%judgement, %error, "failed to pass a job on; retrying");
                 if began.elapsed() > HELD_AT_MOST {
                     return shared.requeue(acker);
                 }
@@ -98,10 +102,11 @@ impl Shared {
         });
     }
 
-    /// Passes on a job that was begun before it showed that it cannot be judged here, for a language that was still being tried out. Resolves
-    /// when the broker has it among the dead letters; its delivery is settled as after a verdict.
+    /// Passes on a job that had already started when its language, which was still being tested,
+    /// turned out not to work here. The receipt resolves when the broker has confirmed the dead
+    /// letter. The delivery is then settled as it is after a verdict.
     pub(super) fn pass_on_late(&self, judgement: JudgementId, held: &Held, why: &str) -> Receipt {
-        tracing::info!(%judgement, why, "a job is for another judgehost after all");
+        tracing::info!(%judgement, why, "a started job needs another judgehost; passing it on");
         let mut passed = held.passed.clone();
         passed.lacked(&self.name, Lack::Ability, why);
         let message = self.passed(judgement, &held.envelope, &passed);
@@ -109,13 +114,13 @@ impl Shared {
         let publisher = self.publisher.clone();
         self.answer(async move {
             let published = publisher.publish(message, PATIENCE).await;
-            // Nobody may be waiting any more; then the broker delivers the job again.
+            // If the receiver was dropped, the broker redelivers the job.
             let _ = tell.send(published.map_err(|error| LogError::Failed(error.to_string())));
         });
         told
     }
 
-    /// The message of a job that is passed on.
+    /// Builds the message of a job that is passed on.
     pub(super) fn passed(
         &self,
         judgement: JudgementId,

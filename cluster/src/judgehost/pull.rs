@@ -1,6 +1,7 @@
-//! One pull: a `basic.get` when a slot is free and something seems to wait.
+//! Pulls a job with `basic.get` when a slot is free and a queue appears to have one.
 //!
-//! **Invariant**: a pull under way counts as a busy slot, from the decision to pull until its job is held or was not there.
+//! **Invariant**: a pull counts as a busy slot from the decision to pull until the job is held or
+//! the queue turns out to be empty.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use super::shared::{Place, Shared, State};
 use crate::rules::delivery::{Origin, Pull};
 use crate::topology::JobQueue;
 
-/// Gets a job in hand for these pools, if one waits.
+/// Pulls a job for these pools, if one is queued, and makes it ready for the scheduler.
 pub(super) async fn fetch(shared: &Arc<Shared>, pools: &[PoolKind]) {
     if shared.outbox.must_stop_pulling() {
         return;
@@ -55,7 +56,7 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pools: &[PoolKind]) {
     }
 }
 
-/// The channels to pull over, unless a job is in hand already or this host takes none.
+/// Returns the channels to pull with, unless a job is already ready or this host accepts none.
 fn ready_link(shared: &Shared, pools: &[PoolKind]) -> Option<Arc<Link>> {
     let state = shared.state.lock();
     let in_hand = state.in_hand.iter().any(|(pool, _)| pools.contains(pool));
@@ -65,17 +66,17 @@ fn ready_link(shared: &Shared, pools: &[PoolKind]) -> Option<Arc<Link>> {
     state.link.clone()
 }
 
-/// A pull that was decided on.
+/// A pull in progress.
 struct UnderWay {
     shared: Arc<Shared>,
     pull: Pull,
     place: Place,
-    /// How often gateways had announced jobs there when it was decided.
+    /// The queue's wake-up count when the pull started.
     wakes: u32,
 }
 
 impl UnderWay {
-    /// Decides on the next pull for these pools.
+    /// Chooses the next pull for these pools.
     fn decide(shared: &Arc<Shared>, pools: &[PoolKind]) -> Option<Self> {
         let now = shared.now();
         let mut state = shared.state.lock();
@@ -92,7 +93,7 @@ impl UnderWay {
         })
     }
 
-    /// Takes note of how many jobs the broker says are left.
+    /// Records the remaining queue depth that the broker reported.
     fn note_left(&self, left: u32) {
         let mut state = self.shared.state.lock();
         state.note_left(self.place, self.wakes, left);
@@ -100,7 +101,7 @@ impl UnderWay {
 }
 
 impl State {
-    /// A gateway announces a job.
+    /// Records a gateway's wake-up message for a queue.
     pub(super) fn note_wake(&mut self, queue: JobQueue) {
         *self.ready.entry(queue).or_default() += 1;
         let wakes = self.wakes.entry(queue).or_default();
@@ -115,9 +116,9 @@ impl State {
         .unwrap_or(0)
     }
 
-    /// Notes that a pull is under way. Returns how often gateways have announced jobs there.
+    /// Records that a pull has started. Returns the queue's wake-up count.
     fn begin_pull(&mut self, place: Place, pull: Pull) -> u32 {
-        // Two pulls must not go for the same job.
+        // Two pulls must not compete for the same job.
         let ready = self.ready_in(place);
         *self.ready_mut(place) = ready.saturating_sub(1);
         self.pulls.push(pull);
@@ -127,7 +128,8 @@ impl State {
         self.wakes_of(place)
     }
 
-    /// So many jobs are left; those that were announced since the pull began may not be counted yet.
+    /// Updates the queue depth. `left` may not include the jobs that were announced since the pull
+    /// started.
     fn note_left(&mut self, place: Place, wakes: u32, left: u32) {
         let since = self.wakes_of(place).wrapping_sub(wakes);
         *self.ready_mut(place) = left.saturating_add(since);
@@ -169,7 +171,8 @@ mod tests {
         }
     }
 
-    /// Seen once: the answer to a pull said "nothing left", and the job that came while it was on its way lay there for a second.
+    /// A pull's response can report an empty queue although a job arrived in the meantime. That job
+    /// must not wait a second for the next poll.
     #[test]
     fn a_job_that_comes_while_a_pull_is_under_way_is_not_forgotten() {
         let mut state = State::default();

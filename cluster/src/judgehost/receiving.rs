@@ -1,4 +1,5 @@
-//! From a delivery to a job in hand: what it says, whether it was judged here before, whether all that it needs is here.
+//! Turns a delivery into a job that is ready to run: parses it, checks whether this host has
+//! already judged it, and fetches the files that it needs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,10 +21,10 @@ use crate::rules::delivery::{Conduct, JOB_DELIVERIES, Origin, conduct};
 use crate::rules::passing::{Lack, Passed};
 use crate::transfer::TransferError;
 
-/// How long getting ready may take: the broker takes back what is held for half an hour.
+/// Timeout for preparing a job. The broker requeues a delivery after half an hour.
 const FETCHING: Duration = Duration::from_secs(1200);
 
-/// Takes a delivery in: afterwards its job is in hand, or it was answered.
+/// Processes a delivery. Its job becomes ready to run, or the delivery is settled.
 pub(super) async fn receive(
     shared: &Arc<Shared>,
     pool: PoolKind,
@@ -76,7 +77,8 @@ pub(super) async fn receive(
         acker: delivery.acker,
         at_it: AtIt::begin(shared, judgement),
     };
-    // Fetching may take minutes, and the slot has other work. What is quarantined is to be alone here.
+    // Fetch in the background, because it can take minutes and the slot could run other jobs. A
+    // quarantined job must run alone, so it keeps its slot.
     if origin == Origin::Job && arrived.must_be_fetched_for(shared) {
         let shared = Arc::clone(shared);
         tokio::spawn(async move {
@@ -88,7 +90,7 @@ pub(super) async fn receive(
     }
 }
 
-/// A job that is to be judged.
+/// A received job that needs judging.
 struct Arrived {
     pool: PoolKind,
     origin: Origin,
@@ -96,12 +98,13 @@ struct Arrived {
     envelope: Arc<Envelope>,
     passed: Passed,
     acker: Acker,
-    /// It is announced: otherwise it would be taken for lost.
+    /// Announces the job, which would otherwise be considered lost.
     at_it: AtIt,
 }
 
 impl Arrived {
-    /// Whether something has to be fetched, and not too much is being fetched yet: others may have it at hand.
+    /// Returns whether files must be fetched and the limit on background fetches allows it. The
+    /// limit leaves jobs to hosts that may already have the files.
     fn must_be_fetched_for(&self, shared: &Shared) -> bool {
         let problem = &self.envelope.head().problem;
         let package = self.envelope.package;
@@ -110,7 +113,7 @@ impl Arrived {
         !has_all && shared.state.lock().preparing.len() <= shared.slots
     }
 
-    /// Puts the job in hand, or passes it on.
+    /// Makes the job ready to run, or passes it on.
     async fn get_ready(self, shared: &Shared) {
         let judgement = self.name.judgement;
         let prepared = tokio::select! {
@@ -135,7 +138,7 @@ impl Arrived {
                     leaving: false,
                 };
                 if let Some(traceparent) = &held.envelope.traceparent {
-                    tracing::info!(%judgement, traceparent, "took up a job that belongs to a trace");
+                    tracing::info!(%judgement, traceparent, "received a job that belongs to a trace");
                 }
                 let older = shared.state.lock().hold(self.pool, job, held);
                 older.into_iter().for_each(|one| shared.acknowledge(one));
@@ -154,7 +157,8 @@ impl Arrived {
     }
 }
 
-/// The attempt as the scheduler counts it: it gives up after three that failed. A job from quarantine has its last one.
+/// Returns the attempt number for the scheduler, which gives up after three failures. A job from
+/// quarantine is on its last attempt.
 fn attempt_of(origin: Origin, attempt: u32) -> u32 {
     match origin {
         Origin::Job => attempt.min(actors::scheduler::MAX_ATTEMPTS),
@@ -162,9 +166,10 @@ fn attempt_of(origin: Origin, attempt: u32) -> u32 {
     }
 }
 
-/// Publishes the verdict of a job that was judged here before and came again, because its acknowledgement was lost.
+/// Republishes the verdict of a job that this host has judged, and that was redelivered because its
+/// acknowledgement was lost.
 fn republish(shared: &Arc<Shared>, name: Name, acker: Acker) {
-    tracing::info!(judgement = %name.judgement, "was judged here before: publishing its verdict again");
+    tracing::info!(judgement = %name.judgement, "the job was already judged here; republishing its verdict");
     metrics::counter!("gavel_verdicts_republished_total").increment(1);
     let Some(sent) = shared.outbox.send_again(name) else {
         return shared.requeue(acker);
@@ -198,17 +203,18 @@ fn expire(shared: &Arc<Shared>, name: Name, envelope: Arc<Envelope>, acker: Acke
 }
 
 fn expired(judgement: JudgementId, now: Timestamp) -> VerdictReport {
-    let reason = "its producer gave it a time to expire, which passed".to_owned();
+    let reason = "the expiry time that its producer set has passed".to_owned();
     VerdictReport {
         message: "expired before it was judged".to_owned(),
         ..VerdictReport::unjudged(judgement, reason, now)
     }
 }
 
-/// What a job cannot be begun without, and why it is not here.
+/// The kind of thing that a job lacks to start, and the reason.
 type Lacking = (Lack, String);
 
-/// Gets everything that judging needs and the message does not carry, unless the job cannot be begun here.
+/// Fetches everything that judging needs beyond the message, or returns why the job cannot start
+/// here.
 async fn prepared(
     shared: &Shared,
     name: Name,
@@ -220,7 +226,7 @@ async fn prepared(
         held.is_some_and(|held| held.envelope.content() != name.content)
     };
     if other {
-        let why = "another content under its id is being judged here: one after the other";
+        let why = "a different submission with the same id is being judged here";
         return Err((Lack::Content, why.to_owned()));
     }
     let fetching = async {
@@ -232,14 +238,14 @@ async fn prepared(
         Ok((submission(shared, envelope).await?, package))
     };
     let fetched = tokio::time::timeout(FETCHING, fetching).await;
-    // What is being fetched still comes, and is here when the job is.
-    let late = |_| (Lack::Content, "fetching its package takes long".to_owned());
+    // The download continues, so the package is available when the job is redelivered.
+    let late = |_| (Lack::Content, "timed out fetching its package".to_owned());
     fetched.map_err(late)?
 }
 
-const NOWHERE: &str = "it is not here, and cluster.secret_file names no secret to fetch it with";
+const NOWHERE: &str = "it is not available locally, and fetching it requires cluster.secret_file";
 
-/// The package to judge with: the version that the job names, from wherever it is.
+/// Returns the package version that the job names, from local storage or from a gateway.
 async fn package(
     shared: &Shared,
     envelope: &Envelope,
@@ -274,13 +280,13 @@ async fn package(
     let installed = blocking(move || {
         own.install(&id, package)?;
         let installed = own.package(&id, wanted)?;
-        let gone = || "it was needed for others at once".to_owned();
+        let gone = || "the package was evicted immediately after it was installed".to_owned();
         installed.map(Some).ok_or_else(gone)
     });
     installed.await.map_err(broken)
 }
 
-/// The submission with all its files.
+/// Returns the submission with all its files.
 async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, Lacking> {
     let mut contents = std::collections::HashMap::new();
     for hash in envelope.elsewhere() {
@@ -296,7 +302,7 @@ async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, 
     }
     envelope.unpack(|hash| {
         let content = contents.get(&hash).cloned();
-        content.ok_or_else(|| (Lack::Content, format!("content {hash} cannot be had here")))
+        content.ok_or_else(|| (Lack::Content, format!("content {hash} is not available here")))
     })
 }
 
@@ -313,5 +319,5 @@ async fn blocking<T: Send + 'static>(
 ) -> Result<T, String> {
     let task = tokio::task::spawn_blocking(work);
     task.await
-        .unwrap_or_else(|error| Err(format!("the reading of a package was given up: {error}")))
+        .unwrap_or_else(|error| Err(format!("the task that reads the package was aborted: {error}")))
 }

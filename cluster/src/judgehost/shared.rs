@@ -1,7 +1,9 @@
-//! What the parts of a judgehost share: what waits in the broker, what is in hand, what is being judged.
+//! The shared state of a judgehost: queue depths, jobs that are ready to run, and jobs being
+//! judged.
 //!
-//! **Invariants**: a judgement is in hand at most once, however often it is delivered: a second delivery only takes the place of the
-//! first one's acknowledgement; every delivery is acknowledged, given back or lost with its channel, never forgotten.
+//! **Invariants**: a judgement is held at most once, however often it is delivered. A second
+//! delivery only replaces the first one's acknowledgement handle. Every delivery is acknowledged,
+//! requeued, or lost with its channel.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -33,12 +35,12 @@ use crate::rules::passing::Passed;
 use crate::topology::{JobQueue, Topology};
 use crate::transfer::Transfer;
 
-/// What this host lacks to judge a user's program in a language for a problem, as far as can be told before it is begun; without a
-/// package, as far as can be told without it.
+/// Returns what this host lacks to judge a user's program in a language for a problem, as far as is
+/// known before judging starts. Without a package, it checks only what does not depend on one.
 pub type Lacks =
     Arc<dyn Fn(&UserId, &LanguageId, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
 
-/// Tries whether this host can judge.
+/// Tests whether this host can judge.
 pub type SelfTest = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 /// A job that was taken from the broker and is not acknowledged yet.
@@ -46,17 +48,17 @@ pub(super) struct Held {
     pub(super) acker: Acker,
     pub(super) envelope: Arc<Envelope>,
     pub(super) origin: Origin,
-    /// What happened to it before.
+    /// The job's history of being passed on.
     pub(super) passed: Passed,
-    /// The attempt it was handed out as.
+    /// The attempt number that the scheduler was given.
     pub(super) attempt: u32,
-    /// What it is judged with, if it brought that along.
+    /// The package that was loaded for the job, if any.
     pub(super) package: Option<Arc<ProblemPackage>>,
-    /// Its verdict is on its way: its slot is free.
+    /// Whether its verdict is being published, which frees its slot.
     pub(super) leaving: bool,
 }
 
-/// Where jobs wait.
+/// A queue to pull from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Place {
     Jobs(JobQueue),
@@ -66,24 +68,24 @@ pub(super) enum Place {
 #[derive(Default)]
 pub(super) struct State {
     pub(super) link: Option<Arc<Link>>,
-    /// What waits in the broker, as far as known.
+    /// The last known depth of each job queue.
     pub(super) ready: HashMap<JobQueue, u32>,
     pub(super) quarantined: HashMap<PoolKind, u32>,
-    /// How often gateways have announced jobs there.
+    /// The number of wake-up messages received for each queue.
     pub(super) wakes: HashMap<JobQueue, u32>,
-    /// Pulls under way.
+    /// Pulls in progress.
     pub(super) pulls: Vec<Pull>,
     pub(super) order: PullOrder,
-    /// By priority.
+    /// For each priority, whether the queue for runs has the next turn.
     pub(super) runs_are_next: [bool; 3],
     pub(super) in_hand: VecDeque<(PoolKind, Job)>,
     pub(super) held: HashMap<JudgementId, Held>,
     /// Judgements that hold no slot: their package is being fetched, or they are being passed on.
     pub(super) preparing: Vec<JudgementId>,
     pub(super) health: HostHealth,
-    /// A self-test is under way.
+    /// Whether a self-test is running.
     pub(super) testing: bool,
-    /// Since when the host has taken nothing because it is not fit.
+    /// The time at which the host became unfit.
     pub(super) unfit_since: Option<Millis>,
 }
 
@@ -102,17 +104,17 @@ pub(super) struct Shared {
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,
     pub(super) wake: Arc<Notify>,
-    /// Whether the host ends: it takes nothing more.
+    /// Whether the host is shutting down and accepts no more jobs.
     pub(super) stopping: watch::Sender<bool>,
     pub(super) state: Mutex<State>,
-    /// Where acknowledgements are sent from.
+    /// The runtime that sends acknowledgements.
     pub(super) runtime: Handle,
-    /// Has a subscriber for each answer that is on its way.
+    /// Has one subscriber for each acknowledgement or rejection that is being sent.
     pub(super) answers: watch::Sender<()>,
 }
 
 impl State {
-    /// How many slots are busy, for the decision what to pull next.
+    /// Counts the busy slots, for choosing the next pull.
     pub(super) fn slots(&self, total: usize) -> Slots {
         let busy = || self.held.values().filter(|held| !held.leaving);
         Slots {
@@ -123,7 +125,7 @@ impl State {
         }
     }
 
-    /// How many jobs wait there.
+    /// Returns the last known depth of a queue.
     pub(super) fn ready_in(&self, place: Place) -> u32 {
         let ready = match place {
             Place::Jobs(queue) => self.ready.get(&queue),
@@ -132,7 +134,8 @@ impl State {
         ready.copied().unwrap_or(0)
     }
 
-    /// Where such a pull would find a job for these pools. Runs and submissions take turns.
+    /// Returns a queue in which this pull would find a job for these pools. Runs and submissions
+    /// take turns.
     pub(super) fn place_for(&self, pools: &[PoolKind], pull: Pull) -> Option<Place> {
         let places = [false, true].into_iter().flat_map(|is_second| {
             pools.iter().map(move |&pool| match pull {
@@ -147,7 +150,6 @@ impl State {
         places.into_iter().find(|place| self.ready_in(*place) > 0)
     }
 
-    /// How many jobs wait there, to be changed.
     pub(super) fn ready_mut(&mut self, place: Place) -> &mut u32 {
         match place {
             Place::Jobs(queue) => self.ready.entry(queue).or_default(),
@@ -155,7 +157,7 @@ impl State {
         }
     }
 
-    /// What waits for these pools.
+    /// Returns which kinds of jobs are queued for these pools.
     pub(super) fn waiting(&self, pools: &[PoolKind]) -> Waiting {
         let any = |priority| self.place_for(pools, Pull::Job(priority)).is_some();
         Waiting {
@@ -166,7 +168,7 @@ impl State {
         }
     }
 
-    /// How many jobs wait for these pools.
+    /// Counts the queued jobs for these pools.
     pub(super) fn ready_of(&self, pools: &[PoolKind]) -> usize {
         let jobs = self
             .ready
@@ -182,7 +184,8 @@ impl State {
         ready.map(|ready| ready as usize).sum()
     }
 
-    /// Takes a delivery in. A judgement that is here already only gets a newer acknowledgement: the older one comes back, to be sent.
+    /// Holds a delivery. If the judgement is already held, only replaces its acknowledgement handle
+    /// and returns the old one, which the caller must acknowledge.
     pub(super) fn hold(&mut self, pool: PoolKind, job: Job, new: Held) -> Option<Acker> {
         if let Some(held) = self.held.get_mut(&job.judgement) {
             return Some(std::mem::replace(&mut held.acker, new.acker));
@@ -198,7 +201,8 @@ impl Shared {
         self.clock.monotonic_ms()
     }
 
-    /// Acknowledges, on the channel that delivered it; one that is gone has given its deliveries back already.
+    /// Acknowledges a delivery on its channel. If the channel is closed, the broker has already
+    /// requeued the delivery.
     pub(super) fn acknowledge(&self, acker: Acker) {
         self.answer(async move {
             if let Err(error) = acker.ack(BasicAckOptions::default()).await {
@@ -207,13 +211,13 @@ impl Shared {
         });
     }
 
-    /// Gives a delivery back to its queue.
+    /// Returns a delivery to its queue.
     pub(super) fn requeue(&self, acker: Acker) {
         self.answer(async move {
-            // From RabbitMQ 4.3 on only this uses up a delivery, and not a nack.
+            // From RabbitMQ 4.3 on, a reject counts against the delivery limit but a nack does not.
             let back = BasicRejectOptions { requeue: true };
             if let Err(error) = acker.reject(back).await {
-                tracing::debug!(%error, "giving back came too late");
+                tracing::debug!(%error, "failed to requeue a delivery");
             }
         });
     }
@@ -222,14 +226,14 @@ impl Shared {
         *self.stopping.borrow()
     }
 
-    /// Waits until the host ends.
+    /// Waits until the host starts shutting down.
     pub(super) async fn stopped(&self) {
         let mut stopping = self.stopping.subscribe();
         // The sender lives as long as this, so waiting cannot fail.
         let _ = stopping.wait_for(|stopping| *stopping).await;
     }
 
-    /// Gives back the jobs that are not begun.
+    /// Requeues the jobs that have not started.
     pub(super) fn give_back_in_hand(&self) {
         let mut state = self.state.lock();
         let jobs: Vec<_> = state.in_hand.drain(..).collect();
@@ -241,7 +245,7 @@ impl Shared {
         held.into_iter().for_each(|held| self.requeue(held.acker));
     }
 
-    /// Refuses a delivery that makes no sense, so that the broker puts it among the dead letters.
+    /// Rejects an invalid delivery, so that the broker dead-letters it.
     pub(super) fn refuse(&self, acker: Acker) {
         self.answer(async move {
             // If this fails, the connection is gone and the broker delivers it again.
@@ -249,7 +253,7 @@ impl Shared {
         });
     }
 
-    /// Sends an answer to a delivery beside everything else.
+    /// Settles a delivery in the background.
     pub(super) fn answer(&self, answer: impl Future<Output = ()> + Send + 'static) {
         let on_its_way = self.answers.subscribe();
         self.runtime.spawn(async move {
@@ -258,7 +262,7 @@ impl Shared {
         });
     }
 
-    /// Waits until every answer is out and the broker has read them.
+    /// Waits until the broker has received every acknowledgement and rejection.
     pub(super) async fn answered(&self, link: Option<Arc<Link>>) {
         self.answers.closed().await;
         if let Some(link) = link {

@@ -1,4 +1,4 @@
-//! The problem packages and files that a judgehost has at hand.
+//! Access to the problem packages and files that are stored on a judgehost.
 
 use std::sync::Arc;
 
@@ -9,31 +9,34 @@ use crate::transfer::PinnedPackage;
 
 /// The problem packages and files on this machine.
 pub trait Shelf: Send + Sync + 'static {
-    /// Whether this version of a problem's package is at hand: then getting it takes no time.
+    /// Returns whether this version of a problem's package is available without delay.
     fn has(&self, problem: &ProblemId, package: ContentHash) -> bool;
 
-    /// The package to judge a problem with: the version that its job names, or the one that is judged with here when it names none. Its
-    /// files stay while it is held. Blocks: an old version is read whole.
+    /// Returns the given version of a problem's package, or this host's current version if
+    /// `package` is `None`. Its files stay on disk while it is held. Blocks, because an old version
+    /// is read in full.
     ///
     /// # Errors
-    /// Why it cannot be judged with.
+    /// Returns the reason why the package cannot be used.
     fn package(
         &self,
         problem: &ProblemId,
         package: Option<ContentHash>,
     ) -> Result<Option<Arc<ProblemPackage>>, String>;
 
-    /// Takes a package in that came from a gateway, for jobs that name it. Blocks: it is read whole.
+    /// Installs a package from a gateway, for the jobs that name it. Blocks, because the package is
+    /// read in full.
     ///
     /// # Errors
-    /// Why it cannot be judged with.
+    /// Returns the reason why the package cannot be used.
     fn install(&self, problem: &ProblemId, package: PinnedPackage) -> Result<(), String>;
 
-    /// Content that is here already.
+    /// Returns an artifact if it is stored locally.
     fn artifact(&self, hash: ContentHash) -> Option<Vec<u8>>;
 }
 
-/// The shelf of a host that judges without looking at problems, as benches and tests do: whatever a job names is there.
+/// A shelf for benchmarks and tests that judge without problems. It claims to have everything that
+/// a job names.
 pub struct NothingNeeded;
 
 impl Shelf for NothingNeeded {

@@ -1,4 +1,4 @@
-//! A submission as it travels in messages, with what judging and answering need beside it.
+//! The message format of a submission, with the metadata needed for judging and replying.
 
 use judging::ids::{ContentHash, SubmissionId, Timestamp};
 use judging::submissions::{SourceFile, Submission};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::INLINE_BYTES;
 
-/// A file of a submission, or the hash of one that travels in a message of its own.
+/// A file of a submission, or the hash of a file that is sent in a separate message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 enum File {
@@ -30,18 +30,18 @@ impl File {
     }
 }
 
-/// In what form a producer wants its replies.
+/// The format in which a producer wants its replies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ReplyForm {
     /// The messages of `deploy/asyncapi.yaml`.
     #[default]
     Gavel,
-    /// What a worker of Celery would answer.
+    /// The result format of a Celery worker.
     Celery,
 }
 
-/// Where replies go: kept with the submission until there is a verdict.
+/// The destination of replies. It is kept with the submission until there is a verdict.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplyTo {
@@ -49,18 +49,19 @@ pub struct ReplyTo {
     pub queue: String,
     /// Echoed in each reply.
     pub correlation_id: Option<String>,
-    /// How to write them.
+    /// The format of the replies.
     pub form: ReplyForm,
 }
 
-/// A submission as it travels in messages.
+/// A submission as it is sent in messages.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Envelope {
-    /// Without its files.
+    /// The submission without its files.
     submission: Submission,
     files: Vec<File>,
-    /// The version of the problem package to judge with; `None`: the one that the judgehost has.
+    /// The version of the problem package to judge with, or `None` for the judgehost's current
+    /// version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub package: Option<ContentHash>,
     /// Where to send a reply with the verdict.
@@ -72,7 +73,7 @@ pub struct Envelope {
     /// The gateway that accepted it.
     #[serde(default)]
     pub via: String,
-    /// From when on nobody has use for the verdict.
+    /// The time after which the verdict is no longer needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// Whether its tenant was over its share, so that its job is queued later.
@@ -83,7 +84,7 @@ pub struct Envelope {
     pub restored: bool,
 }
 
-/// What a job has beside its submission, kept while the submission is deferred.
+/// The metadata of a job, stored while its submission is deferred.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct JobNote {
@@ -104,13 +105,13 @@ pub struct JobNote {
 }
 
 impl JobNote {
-    /// The note as bytes.
+    /// Serialises the note.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
         serde_json::to_vec(self).unwrap_or_default()
     }
 
-    /// Reads a note; `None` when the bytes are none.
+    /// Parses a note. Returns `None` if the bytes are invalid.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes).ok()
@@ -118,7 +119,8 @@ impl JobNote {
 }
 
 impl Envelope {
-    /// Packs a submission. Large files do not go into the envelope: their content is returned beside it.
+    /// Packs a submission. Large files do not go into the envelope: their content is returned
+    /// beside it.
     #[must_use]
     pub fn pack(mut submission: Submission) -> (Self, Vec<Vec<u8>>) {
         let mut large = Vec::new();
@@ -147,7 +149,7 @@ impl Envelope {
         (envelope, large)
     }
 
-    /// What its job has beside the submission.
+    /// Returns the job's metadata.
     #[must_use]
     pub fn job_note(&self) -> JobNote {
         JobNote {
@@ -159,7 +161,7 @@ impl Envelope {
         }
     }
 
-    /// Takes over what [`Envelope::job_note`] gave.
+    /// Restores the metadata that [`Envelope::job_note`] returned.
     pub fn take_note(&mut self, note: JobNote) {
         self.package = note.package;
         self.reply = note.reply;
@@ -168,7 +170,7 @@ impl Envelope {
         self.expires_at = note.expires_at;
     }
 
-    /// Which submission it is.
+    /// Returns the submission's id.
     #[must_use]
     pub fn id(&self) -> SubmissionId {
         self.submission.id
@@ -188,7 +190,7 @@ impl Envelope {
         })
     }
 
-    /// What a repeated request must repeat beside the files.
+    /// Returns the fields, apart from the files, that must match in a repeated request.
     fn names(&self) -> [Option<&str>; 7] {
         let head = &self.submission;
         [
@@ -202,7 +204,8 @@ impl Envelope {
         ]
     }
 
-    /// Whether another envelope has the same [`Envelope::content`]; files that both hold are compared without hashing them.
+    /// Returns whether another envelope has the same [`Envelope::content`]. Files that are inline
+    /// in both are compared without hashing.
     #[must_use]
     pub fn repeats(&self, other: &Self) -> bool {
         self.names() == other.names()
@@ -210,8 +213,8 @@ impl Envelope {
             && self.files.iter().zip(&other.files).all(File::are_same)
     }
 
-    /// The hash of everything that a repeated request must repeat: tenant, user, contest, team, problem, language, entry point and
-    /// files.
+    /// Hashes everything that must match in a repeated request: tenant, user, contest, team,
+    /// problem, language, entry point and files.
     #[must_use]
     pub fn content(&self) -> ContentHash {
         let mut hasher = blake3::Hasher::new();
@@ -231,10 +234,10 @@ impl Envelope {
         ContentHash(*hasher.finalize().as_bytes())
     }
 
-    /// The submission as it was packed; `find` gives content by its hash.
+    /// Rebuilds the submission. `find` looks up the content of a large file by its hash.
     ///
     /// # Errors
-    /// Those of `find`.
+    /// Returns the errors of `find`.
     pub fn unpack<E>(
         &self,
         mut find: impl FnMut(ContentHash) -> Result<Vec<u8>, E>,

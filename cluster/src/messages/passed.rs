@@ -1,4 +1,5 @@
-//! Jobs that a judgehost could not begin and passed on. What happened to them so far travels in a header.
+//! Messages for jobs that a judgehost could not start and passed on. A header carries the job's
+//! history.
 
 use judging::ids::{JudgementId, Timestamp};
 use lapin::BasicProperties;
@@ -8,16 +9,16 @@ use super::{Envelope, GENERATION, StreamMessage, text, with_header, word};
 use crate::publisher::Message;
 use crate::rules::passing::Passed;
 
-/// What happened to the job so far, as JSON.
+/// The header with the job's history, as JSON.
 const PASSED: &str = "x-gavel-passed";
 
-/// What happened to a job before, if it was passed on.
+/// Returns the history of a job that was passed on.
 #[must_use]
 pub fn history(properties: &BasicProperties) -> Option<Passed> {
     serde_json::from_str(&word(properties, PASSED)?).ok()
 }
 
-/// The message of a job that is passed on; its sender adds the exchange and the key.
+/// Builds the message of a job that is passed on. The caller sets the exchange and the routing key.
 #[must_use]
 pub fn passed_job(
     envelope: Envelope,

@@ -1,4 +1,4 @@
-//! The publisher's connection of the moment, its channels, and the task that replaces it.
+//! The publisher's current connection, its channels, and the task that reconnects.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,12 +16,14 @@ use super::{CONFIRM, Message};
 use crate::broker::{Broker, BrokerState, Purpose, backoff};
 use crate::topology::Topology;
 
-/// A connection over which one key was not confirmed for this long while somebody waited is given up before its heartbeats fail.
+/// If messages with one routing key stay unconfirmed for this long, the connection is abandoned
+/// without waiting for its heartbeats to fail.
 const SILENCE: Duration = Duration::from_secs(5);
-/// Declaring everything takes 50 ms; on a cluster that just lost a node, seconds.
+/// Timeout for declaring the topology. That normally takes 50 ms, but takes seconds on a cluster
+/// that has just lost a node.
 const DECLARE: Duration = Duration::from_secs(30);
 
-/// What became of one try.
+/// The outcome of one publish attempt.
 pub(super) enum Outcome {
     Stored,
     Returned,
@@ -29,7 +31,7 @@ pub(super) enum Outcome {
     Lost(String),
 }
 
-/// A connection with confirm channels to lend.
+/// A connection with a pool of confirm channels.
 #[derive(Debug)]
 pub(super) struct Link {
     connection: Connection,
@@ -62,7 +64,7 @@ impl Link {
         self.connection.status().connected() && !self.given_up.load(Ordering::Relaxed)
     }
 
-    /// The broker's reason for taking nothing.
+    /// Returns the broker's reason for blocking this connection, if it is blocked.
     pub(super) fn blocked(&self) -> Option<String> {
         if !self.connection.status().blocked() {
             return None;
@@ -73,10 +75,11 @@ impl Link {
         })
     }
 
-    /// Publishes once. A future that is dropped half-way takes its channel with it: what arrives there later concerns nobody.
+    /// Makes one publish attempt. If the future is dropped, its channel is discarded, so that a
+    /// late response cannot affect another message.
     pub(super) async fn publish(&self, message: &Message) -> Outcome {
         let attempt = self.attempt(message).await;
-        // An error is an answer too.
+        // An error also counts as a response.
         self.silences.lock().answered(&message.key);
         match attempt {
             Ok(outcome) => outcome,
@@ -111,7 +114,7 @@ impl Link {
         unanswered.channel = None;
         drop(unanswered);
         self.idle.lock().push(channel);
-        // An unroutable message comes back first and is acknowledged then.
+        // The broker returns an unroutable message first and then acknowledges it.
         Ok(match confirmation {
             Confirmation::Ack(None) => Outcome::Stored,
             Confirmation::Ack(Some(_)) | Confirmation::Nack(Some(_)) => Outcome::Returned,
@@ -120,7 +123,7 @@ impl Link {
         })
     }
 
-    /// A confirm channel of one's own.
+    /// Returns a confirm channel for exclusive use.
     pub(super) async fn lend(&self) -> Result<Channel, lapin::Error> {
         let idle = self.idle.lock().pop();
         if let Some(channel) = idle.filter(|channel| channel.status().connected()) {
@@ -138,8 +141,9 @@ impl Link {
         self.connection.create_channel().await
     }
 
-    /// A whole try, begun at `begun`, was in vain. If nobody was answered for long who published with this key, the connection is given up:
-    /// another node may reach its queues. An idle connection is not silent; only those who wait can tell.
+    /// Records that the attempt started at `begun` timed out. If publishes with this key have had
+    /// no response for too long, abandons the connection, because another node may reach the key's
+    /// queues. Only timeouts count, so an idle connection is never abandoned.
     pub(super) fn note_silence(&self, key: &str, begun: Instant) {
         if self.blocked().is_none() && self.silences.lock().are_too_long(key, begun) {
             self.given_up.store(true, Ordering::Relaxed);
@@ -147,7 +151,7 @@ impl Link {
         }
     }
 
-    /// Returns with the reason when this connection is of no more use.
+    /// Waits until this connection is unusable, and returns the reason.
     async fn end(&self) -> String {
         let mut state = self.state.clone();
         tokio::select! {
@@ -160,8 +164,9 @@ impl Link {
     }
 }
 
-/// Keeps the channel of an abandoned publish open until the broker has answered. That answer may be to close the channel, and the client
-/// library ends the whole connection when both sides do so at once.
+/// Keeps the channel of an abandoned publish open until the broker responds. The broker may respond
+/// by closing the channel, and lapin closes the whole connection if both sides close a channel
+/// simultaneously.
 struct Unanswered<'a> {
     channel: Option<&'a Channel>,
     runtime: &'a Handle,
@@ -177,7 +182,8 @@ impl Drop for Unanswered<'_> {
     }
 }
 
-/// Since when the broker says nothing about messages with some keys, and how long that is borne.
+/// For each routing key, the time since which the broker has not responded, and how long that is
+/// tolerated.
 #[derive(Debug, Default)]
 struct Silences(HashMap<String, (Instant, Duration)>);
 
@@ -186,8 +192,9 @@ impl Silences {
         self.0.remove(key);
     }
 
-    /// Whether the broker has been silent for too long, now that a try begun at `begun` was in vain. Next time it may take twice as long:
-    /// a queue that no node can reach must not cost the others their connection again and again.
+    /// Records that the attempt started at `begun` timed out, and returns whether the broker has
+    /// been silent for too long. If so, doubles the limit, so that a queue that no node can reach
+    /// does not keep breaking the connection for the other queues.
     fn are_too_long(&mut self, key: &str, begun: Instant) -> bool {
         let (since, patience) = match self.0.get_mut(key) {
             Some(silence) => silence,
@@ -201,7 +208,8 @@ impl Silences {
     }
 }
 
-/// Connects, declares, lends the connection out, and starts again when it ends; until the last publisher is gone.
+/// Connects, declares the topology and shares the connection. Reconnects when it ends, until the
+/// last publisher is dropped.
 pub(super) async fn keep_up(
     broker: Broker,
     topology: Topology,
@@ -248,7 +256,7 @@ async fn declare(topology: &Topology, connection: &Connection) -> Result<(), Str
     match tokio::time::timeout(DECLARE, topology.declare(connection)).await {
         Ok(Ok(())) => Ok(()),
         Ok(Err(error)) => Err(in_full(&error)),
-        Err(_) => Err(format!("no answer for {} s", DECLARE.as_secs())),
+        Err(_) => Err(format!("no response for {} s", DECLARE.as_secs())),
     }
 }
 
@@ -264,18 +272,18 @@ mod tests {
                 .unwrap()
         };
         let mut silences = Silences::default();
-        // Idle for long, then one try in vain: silent as long as that try.
+        // After a long idle period, the silence starts with the first attempt that timed out.
         assert!(!silences.are_too_long("high", ago(2)));
-        // The silence goes on from try to try, whatever is said about others.
+        // The silence spans attempts, regardless of responses for other keys.
         silences.0.insert("high".to_owned(), (ago(6), SILENCE));
         silences.answered("low");
         assert!(silences.are_too_long("high", ago(2)));
-        // Another connection did not help: it has twice the time.
+        // Reconnecting did not help, so the limit has doubled.
         silences.0.get_mut("high").unwrap().0 = ago(6);
         assert!(!silences.are_too_long("high", ago(2)));
         silences.0.get_mut("high").unwrap().0 = ago(11);
         assert!(silences.are_too_long("high", ago(2)));
-        // One with the same key was answered meanwhile.
+        // A message with the same key got a response in the meantime.
         silences.answered("high");
         assert!(!silences.are_too_long("high", ago(2)));
     }

@@ -1,10 +1,12 @@
-//! Messages that somebody elsewhere waits for, and nobody here: sent in the background, one after the other, until the broker has them.
+//! Publishes messages such as replies in the background, one after another, and retries until the
+//! broker confirms them.
 //!
-//! They are not mandatory. A queue that is gone has nobody who waits, and what goes to a direct reply-to address is always returned as
-//! unroutable when it is mandatory, delivered or not.
+//! These messages are not mandatory. If their queue was deleted, they have no recipient. Also, the
+//! broker always returns a mandatory message to a direct reply-to address as unroutable, even if it
+//! was delivered.
 //!
-//! **Invariants**: what is on its way is bounded by its bytes; nothing is tried for longer than [`PATIENCE`]; a queue that takes nothing
-//! holds nobody else up.
+//! **Invariants**: pending messages are bounded by their size in bytes. No message is retried for
+//! longer than [`PATIENCE`]. A queue that refuses messages does not delay the others.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -19,18 +21,18 @@ use tokio::time::Instant;
 use super::link::Link;
 use super::{CONFIRM, Message};
 
-/// Bytes on their way at once: thousands of verdicts.
+/// Maximum pending bytes, enough for thousands of verdicts.
 const BYTES: u32 = 32 << 20;
-/// What a message takes beside its body.
+/// Bytes counted for a message in addition to its body.
 const OVERHEAD: usize = 1024;
-/// How long one is tried.
+/// How long a message is retried.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Between two tries.
+/// Delay between attempts.
 const AGAIN: Duration = Duration::from_secs(1);
-/// How long one may take to the socket.
+/// Timeout for writing a message to the socket.
 const SENDING: Duration = Duration::from_secs(1);
 
-/// What is on its way.
+/// The queue of pending messages.
 #[derive(Debug)]
 pub(super) struct Telling {
     waiting: mpsc::UnboundedSender<Letter>,
@@ -40,12 +42,12 @@ pub(super) struct Telling {
 struct Letter {
     message: Message,
     until: Instant,
-    /// Its share of the room, given back when it is dropped.
+    /// The message's share of the byte limit, released on drop.
     _room: OwnedSemaphorePermit,
 }
 
 impl Telling {
-    /// Starts to send on the current runtime.
+    /// Starts the sending task on the current runtime.
     pub(super) fn start(links: watch::Receiver<Option<Arc<Link>>>) -> Self {
         let (waiting, letters) = mpsc::unbounded_channel();
         tokio::spawn(send_all(letters, links));
@@ -55,7 +57,7 @@ impl Telling {
         }
     }
 
-    /// Whether there was room for it.
+    /// Queues a message. Returns `false` if that would exceed the byte limit.
     pub(super) fn tell(&self, message: Message) -> bool {
         let bytes = u32::try_from(message.body.len() + OVERHEAD).unwrap_or(u32::MAX);
         let Ok(room) = Arc::clone(&self.room).try_acquire_many_owned(bytes) else {
@@ -69,14 +71,14 @@ impl Telling {
         self.waiting.send(letter).is_ok()
     }
 
-    /// Whether nothing is on its way.
+    /// Returns whether no message is pending.
     pub(super) fn has_told(&self) -> bool {
         self.room.available_permits() == BYTES as usize
     }
 
-    /// Waits until nothing is on its way.
+    /// Waits until no message is pending.
     pub(super) async fn told(&self) {
-        // Nobody closes it.
+        // The semaphore is never closed.
         let _ = self.room.acquire_many(BYTES).await;
     }
 }
@@ -102,7 +104,7 @@ async fn send_all(
             metrics::counter!("gavel_broker_untold_total").increment(1);
             tracing::warn!(
                 queue = letter.message.key,
-                "the broker took no reply for a minute; whoever waits for it has to ask"
+                "dropped a reply that the broker did not accept for a minute; its recipient must request the result"
             );
             continue;
         }
@@ -112,7 +114,7 @@ async fn send_all(
     }
 }
 
-/// What is left to do after a try: the letter again after a while, or nothing.
+/// Waits for the confirm. If there is none, returns the message for a retry after a delay.
 async fn left(letter: Letter, sent: Option<PublisherConfirm>) -> Option<Letter> {
     if let Some(confirm) = sent
         && let Ok(Ok(Confirmation::Ack(_))) = tokio::time::timeout(CONFIRM, confirm).await
@@ -123,7 +125,7 @@ async fn left(letter: Letter, sent: Option<PublisherConfirm>) -> Option<Letter> 
     Some(letter)
 }
 
-/// A channel, and the connection that it belongs to: one that was given up may still stand.
+/// A channel and its connection. The channel of an abandoned connection may still be open.
 type Line = Option<(Weak<Link>, Channel)>;
 
 async fn send(
@@ -152,7 +154,7 @@ async fn send(
         );
         Some((publish.await.ok()?, channel))
     };
-    // A channel that was left half-way is not used again.
+    // A channel whose publish was interrupted is not reused.
     let (confirm, channel) = tokio::time::timeout(SENDING, publishing).await.ok()??;
     *line = Some((Arc::downgrade(&link), channel));
     Some(confirm)

@@ -1,4 +1,4 @@
-//! Messages nobody waits for, one after the other on a channel without confirms.
+//! Publishes transient messages one after another, on a channel without confirms.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, watch};
 use super::Message;
 use super::link::Link;
 
-/// How long one message may take to the socket. A transient message is stale by then.
+/// Timeout for writing a message to the socket. A transient message is stale by then.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 pub(super) async fn send_all(

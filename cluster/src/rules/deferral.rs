@@ -1,9 +1,12 @@
-//! Whose turn it is: submissions of tenants that are over their share wait here, accepted and without a job, and get their jobs in an
-//! order that is fair between tenants.
+//! Fair scheduling between tenants. The submissions of a tenant that exceeds its share are accepted
+//! but wait here without a job, and are released in a fair order.
 //!
-//! Every gateway feeds its own from the stream, so all know the same. The gateway that accepted a submission queues its job, or the leader when
-//! that one is gone. **Invariants**: nothing is handed out twice by one gateway; of those that wait, the tenant with the fewest jobs and no
-//! verdict yet comes first, and within a tenant the oldest; what waits is forgotten when it has its job or its verdict, and never else.
+//! Every gateway builds the same state from the stream. The gateway that accepted a submission
+//! queues its job, or the leader does if that gateway is gone.
+//!
+//! **Invariants**: a gateway never releases a submission twice. The tenant with the fewest
+//! unfinished jobs goes first, and within a tenant the oldest submission. A waiting submission is
+//! removed only when it has a job or a verdict.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
@@ -14,14 +17,15 @@ use judging::ids::{SubmissionId, TenantId};
 struct Entry<Q, N> {
     tenant: TenantId,
     queue: Q,
-    /// Its place among those of its tenant.
+    /// Its position in the order of arrival.
     arrival: u64,
     note: N,
-    /// Its job is being handed out.
+    /// Whether its job is being published.
     is_chosen: bool,
 }
 
-/// Submissions that wait. `Q` names the job queue that each will go to, `N` is what its job needs beside the submission.
+/// The deferred submissions. `Q` identifies a job queue, and `N` is the metadata that a job needs
+/// in addition to its submission.
 #[derive(Clone, Debug)]
 pub struct Deferral<Q, N> {
     entries: HashMap<SubmissionId, Entry<Q, N>>,
@@ -29,7 +33,7 @@ pub struct Deferral<Q, N> {
     queues: HashMap<Q, HashMap<TenantId, BTreeMap<u64, SubmissionId>>>,
     /// Submissions that have a job and no verdict, with their tenants.
     out: HashMap<SubmissionId, TenantId>,
-    /// How many of those each tenant has.
+    /// The number of those submissions per tenant.
     of_tenant: HashMap<TenantId, usize>,
     arrivals: u64,
 }
@@ -47,14 +51,14 @@ impl<Q, N> Default for Deferral<Q, N> {
 }
 
 impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
-    /// A submission was accepted, and its job is in its queue.
+    /// Records a submission whose job was queued immediately.
     pub fn direct(&mut self, id: SubmissionId, tenant: &TenantId) {
         if !self.entries.contains_key(&id) {
             self.goes_out(id, tenant.clone());
         }
     }
 
-    /// A submission was accepted, and waits.
+    /// Records a deferred submission.
     pub fn deferred(&mut self, id: SubmissionId, tenant: &TenantId, queue: Q, note: N) {
         if self.entries.contains_key(&id) || self.out.contains_key(&id) {
             return;
@@ -71,20 +75,21 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
         self.entries.insert(id, entry);
     }
 
-    /// Its job is in its queue, whoever put it there.
+    /// Records that some gateway has queued a submission's job.
     pub fn released(&mut self, id: SubmissionId) {
         if let Some(entry) = self.leave(id) {
             self.goes_out(id, entry.tenant);
         }
     }
 
-    /// It has its verdict.
+    /// Records that a submission has a verdict.
     pub fn judged(&mut self, id: SubmissionId) {
         self.leave(id);
         self.comes_back(id);
     }
 
-    /// Up to `most` for a job queue whose turn it is, among those whose note `may` go out; they count as having a job from now on.
+    /// Chooses the next submissions for a job queue, at most `most`, among those whose note
+    /// satisfies `may`. They count as having a job from now on.
     pub fn choose(
         &mut self,
         queue: Q,
@@ -108,7 +113,7 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
         chosen
     }
 
-    /// The job of one that was chosen could not be handed out: it waits again, at its old place.
+    /// Returns a chosen submission to its old position, because its job could not be published.
     pub fn put_back(&mut self, id: SubmissionId) {
         let Some(entry) = self.entries.get_mut(&id).filter(|entry| entry.is_chosen) else {
             return;
@@ -119,19 +124,19 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
         self.comes_back(id);
     }
 
-    /// Whether it waits, or its job is being handed out.
+    /// Returns whether a submission is waiting or its job is being published.
     #[must_use]
     pub fn holds(&self, id: SubmissionId) -> bool {
         self.entries.contains_key(&id)
     }
 
-    /// What the job of one that waits needs beside the submission.
+    /// Returns the job metadata of a waiting submission.
     #[must_use]
     pub fn note(&self, id: SubmissionId) -> Option<&N> {
         self.entries.get(&id).map(|entry| &entry.note)
     }
 
-    /// How many wait for each job queue.
+    /// Counts the waiting submissions for each job queue.
     #[must_use]
     pub fn waiting(&self) -> Vec<(Q, usize)> {
         let queues = self.queues.iter();
@@ -253,7 +258,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever is said in whatever order: the counts are those of what is out, and what waits is in exactly one queue.
+        /// After any sequence of calls, the tenants' counts match the unfinished jobs, and each
+        /// waiting submission is in exactly one queue.
         #[test]
         fn the_books_agree(steps in prop::collection::vec((0u8..6, 0u128..8, 0u8..2), 0..80)) {
             let mut deferral = Deferral::default();

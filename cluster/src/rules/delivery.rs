@@ -1,7 +1,7 @@
-//! What a judgehost does with a delivery, and from where it pulls the next one.
+//! Decides how a judgehost handles a delivery and which queue it pulls from next.
 //!
-//! **Invariants**: only a free slot pulls; with two slots or more one is never given to low priority; a quarantined job runs alone on
-//! its host, for it may take the host with it.
+//! **Invariants**: only a free slot pulls. With two or more slots, the last free one is never given
+//! to a low-priority job. A quarantined job runs alone, because it may crash its host.
 
 use actors::job_source::{Choice, Weights};
 use judging::submissions::Priority;
@@ -14,10 +14,11 @@ pub const JOB_DELIVERIES: u32 = 4;
 /// Deliveries a job gets in quarantine: limit 2 means 2 + 1.
 pub const QUARANTINE_DELIVERIES: u32 = 3;
 
-/// How long a waiting quarantined job lets others be pulled before a host makes room for it.
+/// How long a host keeps pulling other jobs while a quarantined job waits, before it drains its
+/// slots for that job.
 pub const QUARANTINE_PATIENCE: Millis = 10_000;
 
-/// From which kind of queue a delivery came.
+/// The kind of queue that a delivery came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// A job queue of some pool and priority.
@@ -26,27 +27,29 @@ pub enum Origin {
     Quarantine,
 }
 
-/// What to do with a delivery.
+/// How to handle a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Conduct {
-    /// Judge it; this is the given attempt.
+    /// Judge the job.
     Judge {
-        /// 1 for the first.
+        /// The attempt number, starting at 1.
         attempt: u32,
     },
-    /// Judge it with nothing else running on this host.
+    /// Judge the job with nothing else running on this host.
     Quarantined {
-        /// 1 for the first.
+        /// The attempt number, starting at 1.
         attempt: u32,
     },
-    /// This host judged it before: publish that verdict again, then acknowledge.
+    /// This host has already judged the job. Republish that verdict, then acknowledge.
     RepublishStored,
-    /// It came into quarantine with the count of its job queue, as brokers from 4.0 on let it, and would end after too few deliveries:
-    /// pass it on, so that it is published there anew.
+    /// The job kept the delivery count of its job queue when it entered quarantine, as happens from
+    /// RabbitMQ 4.0 on, and would get too few deliveries. Pass it on, so that it is republished to
+    /// the quarantine queue.
     EnterAnew,
 }
 
-/// Which attempt a delivery is. `x-delivery-count` is missing on the first delivery by some brokers.
+/// Returns the attempt number of a delivery. Some brokers omit `x-delivery-count` on the first
+/// delivery.
 #[must_use]
 pub fn attempt(origin: Origin, delivery_count: Option<u64>) -> u32 {
     let count = u32::try_from(delivery_count.unwrap_or(0)).unwrap_or(u32::MAX);
@@ -57,7 +60,7 @@ pub fn attempt(origin: Origin, delivery_count: Option<u64>) -> u32 {
     count.saturating_add(before).saturating_add(1)
 }
 
-/// What to do with a delivery; `stored` says whether this host has a verdict for it.
+/// Decides how to handle a delivery. `stored` is whether this host has a verdict for it.
 #[must_use]
 pub fn conduct(origin: Origin, delivery_count: Option<u64>, stored: bool) -> Conduct {
     let attempt = attempt(origin, delivery_count);
@@ -73,8 +76,9 @@ pub fn conduct(origin: Origin, delivery_count: Option<u64>, stored: bool) -> Con
     }
 }
 
-/// The deliveries of a dead letter that the broker put away too early, because it held the count of the job queue against the limit of
-/// the quarantine; `None` when it had all that it may have.
+/// Returns the delivery count of a job that the broker dead-lettered too early, by counting
+/// deliveries from the job queue against the quarantine's limit. Returns `None` if the job got all
+/// its deliveries.
 #[must_use]
 pub fn put_away_early(delivery_count: Option<u64>) -> Option<u32> {
     let count = u32::try_from(delivery_count?).ok()?;
@@ -82,18 +86,18 @@ pub fn put_away_early(delivery_count: Option<u64>) -> Option<u32> {
     (JOB_DELIVERIES..all).contains(&count).then_some(count)
 }
 
-/// What a host looks like when it could pull.
+/// The state of a host's slots.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Slots {
-    /// How many there are.
+    /// The number of slots.
     pub total: usize,
-    /// How many are busy.
+    /// The number of busy slots.
     pub busy: usize,
-    /// Whether what runs is a quarantined job.
+    /// Whether a quarantined job is running.
     pub quarantined: bool,
 }
 
-/// What seems to wait; a pull may find it gone.
+/// The kinds of jobs that appear to be queued. A pull may still find the queue empty.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Waiting {
     /// Jobs of high priority.
@@ -106,7 +110,7 @@ pub struct Waiting {
     pub quarantine: bool,
 }
 
-/// From where to pull.
+/// The queue to pull from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pull {
     /// A job queue.
@@ -115,16 +119,16 @@ pub enum Pull {
     Quarantine,
 }
 
-/// The order of pulling, 6:3:1.
+/// Orders pulls by priority, with default weights of 6:3:1.
 #[derive(Clone, Debug)]
 pub struct PullOrder {
     choice: Choice,
-    /// Since when a quarantined job is seen waiting.
+    /// The time since which a quarantined job has been seen waiting.
     quarantine_since: Option<Millis>,
 }
 
 impl PullOrder {
-    /// Nothing was pulled yet.
+    /// Creates the order with the given priority weights.
     #[must_use]
     pub fn new(weights: Weights) -> Self {
         Self {
@@ -133,7 +137,8 @@ impl PullOrder {
         }
     }
 
-    /// From where to pull next; `None` when there is no slot for what waits. Call it again after each pull, with what the pull found.
+    /// Returns the queue to pull from next, or `None` if no slot is available for the queued jobs.
+    /// Call it again after each pull, with updated arguments.
     pub fn next(&mut self, slots: Slots, waiting: Waiting, now: Millis) -> Option<Pull> {
         if !waiting.quarantine {
             self.quarantine_since = None;

@@ -1,17 +1,21 @@
-//! Whether a judgehost is fit to judge: it takes itself out when its self-test fails or when three judgements in a row of different
-//! submissions fail for a reason of its own, and says why.
+//! Tracks whether a judgehost is fit to judge. A host stops accepting work, and reports why, when
+//! its self-test fails or when it causes three consecutive judgements of different submissions to
+//! fail.
 //!
-//! **Invariants**: a verdict about a program is a success, whatever it says; one submission that fails again and again is that
-//! submission's fault and never counts twice; after a failure a host takes no work before its self-test passed. The last one matters:
-//! a job that is returned lies at the head of its queue, the host that returned it is the first with a free slot, and seven turns
-//! around a sick host make an innocent submission a dead one.
+//! **Invariants**:
+//!
+//! - Any verdict about a program counts as a success.
+//! - A submission that fails repeatedly is itself at fault, and counts only once.
+//! - After a failure, a host accepts no work until its self-test passes. A requeued job is at the
+//!   head of its queue, and the host that requeued it is the first with a free slot. Without this
+//!   rule, a broken host would use up all seven deliveries of a valid submission.
 
 use judging::ids::SubmissionId;
 
-/// So many different submissions failing in a row take a host out.
+/// A host becomes unfit after this many consecutive failures of different submissions.
 pub const FAILURES_IN_A_ROW: usize = 3;
 
-/// Why a judgehost took itself out.
+/// Why a judgehost stopped accepting work.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
     /// Its self-test failed.
@@ -20,9 +24,9 @@ pub enum Unfit {
     /// It could not judge several submissions in a row.
     #[error("{count} judgements of different submissions failed in a row, the last one: {last}")]
     Judgements {
-        /// How many.
+        /// The number of failures.
         count: usize,
-        /// What the last failure said.
+        /// The last error message.
         last: String,
     },
 }
@@ -31,14 +35,14 @@ pub enum Unfit {
 #[derive(Clone, Debug, Default)]
 pub struct HostHealth {
     failing: Vec<SubmissionId>,
-    /// Something failed since the last self-test that passed.
+    /// Whether something has failed since the last successful self-test.
     suspect: bool,
     unfit: Option<Unfit>,
 }
 
 impl HostHealth {
-    /// Takes note of a self-test. One that passes lifts the suspicion and brings back a host that its self-test had taken out; it is
-    /// no judgement, so it does not interrupt a row of failed ones.
+    /// Records a self-test. A pass clears `suspect` and restores a host that had failed its
+    /// self-test. It does not reset the count of consecutive failed judgements.
     pub fn self_tested(&mut self, outcome: Result<(), String>) {
         match outcome {
             Err(why) => self.unfit = Some(Unfit::SelfTest(why)),
@@ -51,12 +55,12 @@ impl HostHealth {
         }
     }
 
-    /// Takes note of a verdict.
+    /// Records a verdict.
     pub fn judged(&mut self) {
         self.failing.clear();
     }
 
-    /// Takes note of a judgement that failed for a reason of this host.
+    /// Records a judgement that failed because of this host.
     pub fn failed(&mut self, submission: SubmissionId, why: &str) {
         self.suspect = true;
         if self.failing.contains(&submission) {
@@ -71,30 +75,31 @@ impl HostHealth {
         }
     }
 
-    /// Takes note that something could not be fetched. That may be a gateway's fault, and says nothing of other work: it counts for no
-    /// row, but the self-test comes first, so that others are faster if it is this host's.
+    /// Records a failed download. It does not count as a failed judgement, because a gateway may be
+    /// at fault and other jobs may be unaffected. It does trigger a self-test, so that other hosts
+    /// pull the job first in case this host is at fault.
     pub fn missed(&mut self) {
         self.suspect = true;
     }
 
-    /// Brings the host back, as an operator asks or after a restart.
+    /// Marks the host as healthy again, on an operator's request or after a restart.
     pub fn reset(&mut self) {
         *self = Self::default();
     }
 
-    /// Whether to run the self-test now: until it passes this host takes no work.
+    /// Returns whether the self-test must run now. The host accepts no work until it passes.
     #[must_use]
     pub fn must_test_itself(&self) -> bool {
         self.suspect || matches!(self.unfit, Some(Unfit::SelfTest(_)))
     }
 
-    /// Whether this host may take work.
+    /// Returns whether this host may accept work.
     #[must_use]
     pub fn may_pull(&self) -> bool {
         self.unfit.is_none() && !self.suspect
     }
 
-    /// Why this host takes no work; `None` while it is fit.
+    /// Returns why this host accepts no work, or `None` while it is fit.
     #[must_use]
     pub fn unfit(&self) -> Option<&Unfit> {
         self.unfit.as_ref()
@@ -149,7 +154,8 @@ mod tests {
         assert!(!health.must_test_itself() && health.may_pull());
     }
 
-    /// Seen in the simulation: a sick host returned the only job, took it again at once, and so seven times.
+    /// Otherwise a broken host would requeue the only job and immediately pull it again, seven
+    /// times.
     #[test]
     fn after_a_failure_it_takes_no_work_before_its_self_test_passed() {
         let mut health = health(&[1]);
@@ -164,7 +170,8 @@ mod tests {
         assert!(health.may_pull());
     }
 
-    /// While gateways gave no packages, every judgehost stood still a minute for each three jobs that needed one.
+    /// Otherwise, while gateways serve no packages, every judgehost would pause for a minute after
+    /// every three jobs that need one.
     #[test]
     fn what_cannot_be_fetched_lets_others_go_first_and_takes_nobody_out() {
         let mut health = HostHealth::default();

@@ -1,28 +1,30 @@
-//! The journal: events as the quorum queue keeps them, which a power cut does not take, against what the replica folded from the
-//! stream, which one may.
+//! Compares the journal with the events that the replica has folded from the stream. The journal is
+//! a quorum queue and survives a power cut, whereas the stream may lose events.
 //!
-//! **Invariants**: an entry is acknowledged only when its event is folded and durable here; an event that did not show up in the
-//! stream for five seconds is published to the repair exchange, and again each five seconds until it does.
+//! **Invariants**: an entry is acknowledged only when its event is folded and durable here. An
+//! event that has not appeared in the stream after five seconds is published to the repair
+//! exchange, and again every five seconds until it appears.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::Millis;
 
-/// How long the stream may take to show what the journal has.
+/// How long an event from the journal may take to appear in the stream.
 pub const SHOWS_WITHIN: Millis = 5000;
 
 /// The entries that were delivered and are not acknowledged. Delivery tags are valid on one channel
 /// only, so each channel needs a new `Journal`.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
-    /// By tag: when it was delivered or last published again.
+    /// The time of delivery or of the last republish, by delivery tag.
     entries: BTreeMap<u64, Millis>,
     by_event: HashMap<String, Vec<u64>>,
 }
 
 impl Journal {
-    /// Takes a delivery. `event` names the fact, the same for every publish of it; `folded` says whether the replica has it, durable.
-    /// Returns whether to acknowledge it at once.
+    /// Records a delivery, and returns whether to acknowledge it immediately. `event` is the
+    /// event's id, which is the same for every publish. `folded` is whether the replica has stored
+    /// it durably.
     #[must_use]
     pub fn delivered(&mut self, tag: u64, event: &str, folded: bool, now: Millis) -> bool {
         if folded {
@@ -33,7 +35,8 @@ impl Journal {
         false
     }
 
-    /// An event is folded and durable, whether it changed something or was a duplicate: the tags to acknowledge.
+    /// Records that an event is folded and durable, even if it was a duplicate. Returns the tags to
+    /// acknowledge.
     #[must_use]
     pub fn folded(&mut self, event: &str) -> Vec<u64> {
         let tags = self.by_event.remove(event).unwrap_or_default();
@@ -43,7 +46,7 @@ impl Journal {
         tags
     }
 
-    /// The deliveries whose bodies are to be published to the repair exchange now; each event once.
+    /// Returns the deliveries to publish to the repair exchange now, one per event.
     #[must_use]
     pub fn due(&mut self, now: Millis) -> Vec<u64> {
         let mut due: Vec<u64> = Vec::new();
@@ -61,13 +64,13 @@ impl Journal {
         due
     }
 
-    /// How many entries wait for their event.
+    /// Returns the number of entries that wait for their event.
     #[must_use]
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether none waits.
+    /// Returns whether no entry is waiting.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()

@@ -1,34 +1,37 @@
-//! Whether this gateway leads: it does for three seconds after a tick from the queue with a single active consumer.
+//! Tracks leadership. A gateway is the leader for three seconds after it receives a tick from the
+//! queue with a single active consumer.
 //!
-//! Nothing is elected and nothing is held. **Invariant**: whatever a leader does is idempotent, so two leaders at once (a frozen one
-//! that wakes, a tick still on the wire) are harmless; leadership only saves doing it twice.
+//! There is no vote and no lock. **Invariant**: everything that a leader does is idempotent, so two
+//! simultaneous leaders are harmless. They can occur when a frozen gateway resumes or a tick is
+//! still in transit. Leadership only avoids duplicate work.
 
 use super::Millis;
 
 /// How often each gateway publishes a tick.
 pub const TICK_EVERY: Millis = 750;
 
-/// How long a received tick makes a leader. Longer than the two seconds a tick lives in the queue.
+/// How long a gateway is the leader after a tick. This exceeds the two seconds that a tick lives in
+/// the queue.
 pub const LEADS_FOR: Millis = 3000;
 
-/// Whether this gateway leads.
+/// Tracks whether this gateway is the leader.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Leadership {
     last_tick: Option<Millis>,
 }
 
 impl Leadership {
-    /// Takes note of a tick, from whichever gateway it came.
+    /// Records a tick from any gateway.
     pub fn ticked(&mut self, now: Millis) {
         self.last_tick = Some(self.last_tick.map_or(now, |last| last.max(now)));
     }
 
-    /// Gives leadership up at once: the connection is gone or the gateway drains.
+    /// Gives up leadership immediately, because the connection is lost or the gateway is draining.
     pub fn resign(&mut self) {
         self.last_tick = None;
     }
 
-    /// Whether this gateway leads at `now`.
+    /// Returns whether this gateway is the leader at `now`.
     #[must_use]
     pub fn is_leader(&self, now: Millis) -> bool {
         self.last_tick

@@ -1,37 +1,42 @@
-//! Verdicts of a judgehost that the broker has not confirmed: which to publish again, and whether to stop pulling.
+//! Tracks a judgehost's unconfirmed verdicts, and decides which to republish and when to stop
+//! pulling.
 //!
-//! The verdicts themselves are in the judgehost's own store; here are only their ids. **Invariants**: a verdict leaves the outbox
-//! when a confirm says so and never before; the job behind it is acknowledged after that; a verdict made here is remembered for a
-//! while after its confirm, so that the same job delivered again is answered with the same verdict instead of judged twice.
+//! This module holds only ids. The verdicts are in the judgehost's own store.
+//!
+//! **Invariants**: a verdict leaves the outbox only when the broker confirms it, and its job is
+//! acknowledged after that. A confirmed verdict is remembered for a while, so that a redelivered
+//! job gets the same verdict instead of being judged twice.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::Hash;
 
 use super::Millis;
 
-/// Verdicts remembered after their confirm: more than the slots of any host and than what a broker redelivers at once.
+/// Number of confirmed verdicts to remember. This exceeds the slots of any host and the jobs that a
+/// broker redelivers in one burst.
 pub const REMEMBERED: usize = 4096;
 
-/// How long a publish may stay without an answer before it counts as unknown.
+/// How long to wait for a confirm before the outcome counts as unknown.
 pub const CONFIRM_WITHIN: Millis = 10_000;
 
-/// Pause after a refused publish: a full queue does not drain faster for being asked.
+/// Delay after a refused publish, to give a full queue time to drain.
 pub const PAUSE: Millis = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// To be published from this moment on.
+    /// Due for publishing from this time on.
     Due(Millis),
-    /// Published then, without an answer yet.
+    /// Published at this time and not confirmed yet.
     Sent(Millis),
 }
 
-/// The verdicts on their way. `K` names what was judged: the judgement *and* the content, for two clients may hand in different
-/// content under one id at two gateways at once, and the verdict about one is no answer to the job of the other.
+/// The unconfirmed verdicts. `K` identifies both the judgement and the content. Two clients can
+/// simultaneously submit different content with one id at two gateways, and the verdict of one must
+/// not be used for the other's job.
 #[derive(Clone, Debug)]
 pub struct Outbox<K> {
     slots: usize,
-    /// In the order they were made.
+    /// In order of creation.
     waiting: BTreeMap<u64, (K, State)>,
     order: HashMap<K, u64>,
     next: u64,
@@ -39,7 +44,7 @@ pub struct Outbox<K> {
 }
 
 impl<K: Clone + Eq + Hash> Outbox<K> {
-    /// An empty outbox of a host with so many slots.
+    /// Creates an empty outbox for a host with `slots` slots.
     #[must_use]
     pub fn new(slots: usize) -> Self {
         Self {
@@ -51,8 +56,9 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
         }
     }
 
-    /// A verdict is durable in the host's own store and wants to be published; also for each one found there after a start, and for
-    /// a remembered one that is asked for again.
+    /// Schedules a verdict, which must be durable in the host's store, for publishing. Also call
+    /// this for each verdict found in the store at startup, and for a remembered verdict whose job
+    /// is redelivered.
     pub fn put(&mut self, id: K, now: Millis) {
         if self.order.contains_key(&id) {
             return;
@@ -63,13 +69,13 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
         self.next += 1;
     }
 
-    /// Whether this host has a verdict for it.
+    /// Returns whether this host has a verdict for `id`.
     #[must_use]
     pub fn has(&self, id: &K) -> bool {
         self.order.contains_key(id) || self.confirmed.contains(id)
     }
 
-    /// The verdicts to publish now, oldest first. They count as sent.
+    /// Returns the verdicts to publish now, oldest first, and marks them as sent.
     #[must_use]
     pub fn publish(&mut self, now: Millis) -> Vec<K> {
         let mut due = Vec::new();
@@ -86,9 +92,10 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
         due
     }
 
-    /// The broker confirmed it: it may leave the host's store and its job may be acknowledged.
+    /// Records a confirm. The verdict may now be removed from the host's store, and its job may be
+    /// acknowledged.
     ///
-    /// Returns the verdict that is now forgotten, if the memory is full.
+    /// Returns the oldest remembered verdict if it was evicted to make room.
     pub fn confirmed(&mut self, id: K) -> Option<K> {
         let order = self.order.remove(&id)?;
         self.waiting.remove(&order);
@@ -100,7 +107,8 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
             .flatten()
     }
 
-    /// The broker refused it, returned it or did not say: whether it is stored is unknown, so it is published again.
+    /// Schedules a verdict for republishing, because the broker refused it, returned it or did not
+    /// respond.
     pub fn unknown(&mut self, id: &K, now: Millis) {
         if let Some(order) = self.order.get(id)
             && let Some((_, state)) = self.waiting.get_mut(order)
@@ -109,19 +117,20 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
         }
     }
 
-    /// Whether to take no more jobs: the broker does not take verdicts, so it would only pile up work.
+    /// Returns whether to stop pulling jobs. While the broker accepts no verdicts, they would only
+    /// pile up.
     #[must_use]
     pub fn must_stop_pulling(&self) -> bool {
         self.waiting.len() > self.slots
     }
 
-    /// How many verdicts are not confirmed.
+    /// Returns the number of unconfirmed verdicts.
     #[must_use]
     pub fn len(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Whether all are confirmed: a drain may end.
+    /// Returns whether all verdicts are confirmed, so that draining can finish.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()

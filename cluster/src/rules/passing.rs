@@ -1,9 +1,14 @@
-//! What becomes of a job that a judgehost could not begin, because it lacks the language, the memory, or what it has to fetch first. It
-//! passes the job on as a dead letter, and the job carries along what happened to it so far.
+//! Decides what happens to a job that a judgehost could not start because it lacks the language,
+//! the memory or a file. The judgehost passes the job on as a dead letter, which carries the job's
+//! history.
 //!
-//! **Invariants**: passing on uses up none of a job's deliveries and gives none back: they add up, so what ends its judgehosts comes
-//! into quarantine and to an end all the same; what could not be fetched is asked for less and less often; and every job is handed
-//! over or ends: as soon as nobody who is there, or comes back soon, can judge it, or when what it needs could not be had for long.
+//! **Invariants**:
+//!
+//! - Passing on neither uses up nor resets a job's deliveries. They add up, so a job that crashes
+//!   judgehosts still reaches quarantine and then fails.
+//! - A failed download is retried with exponential backoff.
+//! - Every job is eventually requeued or failed. It fails when no judgehost that is live or returns
+//!   soon can judge it, or when a file that it needs has been unavailable for too long.
 
 use std::collections::BTreeSet;
 
@@ -12,56 +17,62 @@ use serde::{Deserialize, Serialize};
 use super::Millis;
 use super::delivery::{JOB_DELIVERIES, Origin, QUARANTINE_DELIVERIES};
 
-/// How often to look again at most.
+/// Maximum interval between checks.
 const LOOK: Millis = 1_000;
-/// How long nobody may be there who can judge it: a judgehost that is started again is back by then.
+/// How long to wait while no judgehost can judge the job. A restarted judgehost is back within this
+/// time.
 const NOBODY_FOR: Millis = 60_000;
-/// After a second refusal, and twice as long after each further one: those who can judge it are busy.
+/// Initial and maximum delay from the second refusal on, when the capable hosts must be busy. The
+/// delay doubles after each refusal.
 const REFUSED: (Millis, Millis) = (100, 2_000);
-/// After the first time that it lacked something, and twice as long after each further one: 24 minutes in all.
+/// Initial and maximum delay after a failed download. The delay doubles after each failure, for a
+/// total of 24 minutes.
 const MISSED: (Millis, Millis) = (2_000, 300_000);
-/// So often it may lack what some gateway has, or may have.
+/// Maximum failed downloads of a file that some gateway has or may have.
 const MISSED_MAX: u32 = 12;
-/// So often it may lack what no gateway has: one that is away for two minutes may be the one that has it.
+/// Maximum failed downloads of a file that no gateway has. The gateway that has it may be down for
+/// two minutes.
 const GONE_MAX: u32 = 7;
-/// So many judgehosts that cannot judge it are everybody. The list travels in a header.
+/// Once this many judgehosts cannot judge a job, all are assumed to be unable. The list is sent in
+/// a header.
 const UNABLE_MAX: usize = 256;
-/// Letters of a reason. It travels in a header too.
+/// Maximum characters of a reason, which is also sent in a header.
 const WHY_MAX: usize = 1_000;
 
-/// What a judgehost lacked.
+/// The kind of thing that a judgehost lacked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Lack {
-    /// The language, or memory for a run: another one may have it.
+    /// The language, or enough memory for a run. Another judgehost may have it.
     #[default]
     Ability,
-    /// The package or a file, which could not be fetched: later it may.
+    /// The package or a file could not be fetched. A later attempt may succeed.
     Content,
-    /// The same, and every gateway says that it does not have it.
+    /// The package or a file could not be fetched, and every gateway reports that it does not have
+    /// it.
     Gone,
 }
 
-/// What happened to a job that was passed on.
+/// The history of a job that was passed on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Passed {
-    /// What was lacking the last time.
+    /// The kind of thing that was lacking most recently.
     pub lack: Lack,
-    /// The same in words.
+    /// A description of it.
     pub why: String,
-    /// Judgehosts that cannot judge it, whatever they say of their languages.
+    /// Judgehosts that cannot judge the job, whichever languages they announce.
     pub unable: BTreeSet<String>,
-    /// How often somebody could not judge it.
+    /// The number of times that a judgehost could not judge the job.
     pub refused: u32,
-    /// How often somebody could not get what it needs.
+    /// The number of times that a judgehost could not fetch the job's files.
     pub missed: u32,
-    /// Deliveries that came to nothing at all.
+    /// The number of deliveries that ended without any result.
     pub deliveries: u32,
 }
 
 impl Passed {
-    /// One more judgehost could not begin it.
+    /// Records that a judgehost could not start the job.
     pub fn lacked(&mut self, host: &str, lack: Lack, why: &str) {
         self.lack = lack;
         self.why = why.chars().take(WHY_MAX).collect();
@@ -75,17 +86,18 @@ impl Passed {
         }
     }
 
-    /// The kind of queue that it goes to next. Call it once for each time that it is handed over.
+    /// Returns the kind of queue that the job goes to next. Call it once each time the job is
+    /// requeued.
     pub fn next_queue(&mut self) -> Origin {
         if self.deliveries < JOB_DELIVERIES {
             return Origin::Job;
         }
-        // The judgehost that takes it from quarantine adds these itself.
+        // The judgehost that pulls the job from quarantine adds these deliveries back.
         self.deliveries -= JOB_DELIVERIES;
         Origin::Quarantine
     }
 
-    /// Why it ends, for staff. `is_spoken`: whether any judgehost has its language.
+    /// Explains to staff why the job failed. `is_spoken` is whether any judgehost has its language.
     #[must_use]
     pub fn reason(&self, language: &str, is_spoken: bool) -> String {
         let why = &self.why;
@@ -95,7 +107,7 @@ impl Passed {
         match self.lack {
             Lack::Ability if is_spoken => format!("no judgehost can judge it: {why}"),
             Lack::Ability => format!("no judgehost has the language {language}"),
-            Lack::Content | Lack::Gone => format!("what it needs could not be had: {why}"),
+            Lack::Content | Lack::Gone => format!("a file that it needs could not be fetched: {why}"),
         }
     }
 
@@ -109,7 +121,7 @@ impl Passed {
             most.min(first << times)
         };
         match (self.lack, self.refused) {
-            // The judgehost that took it first was only faster than the others.
+            // The first judgehost was merely faster than the others, so retry immediately.
             (Lack::Ability, 0 | 1) => 0,
             (Lack::Ability, refused) => doubled(REFUSED, refused - 2),
             _ => doubled(MISSED, self.missed.saturating_sub(1)),
@@ -117,42 +129,42 @@ impl Passed {
     }
 }
 
-/// Why a job ends that was delivered as often as it may be.
-pub const DEADLY: &str = "it ended every judgehost that began it, also alone in quarantine, or was given back by all of them";
+/// The failure reason of a job that has used up its deliveries.
+pub const DEADLY: &str = "every judgehost that started the job crashed or requeued it, even when it ran alone in quarantine";
 
-/// Whether a judgehost is there for a job.
+/// The availability of judgehosts for a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Who {
-    /// None can judge it.
+    /// No judgehost can judge it.
     Nobody,
-    /// One could judge it, and takes no work now.
+    /// A judgehost could judge it, but accepts no work at the moment.
     Later,
-    /// One can judge it.
+    /// A judgehost can judge it now.
     Now,
 }
 
-/// What to do with a job that was passed on.
+/// The next step for a job that was passed on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// Keep it so long, and ask again.
+    /// Hold the job for this long, then check again.
     Rest(Millis),
-    /// Give it to a queue again.
+    /// Requeue the job.
     HandOver,
-    /// Nobody will ever judge it: it ends as a judge error.
+    /// End the job with a judge error, because no judgehost will ever judge it.
     End,
 }
 
-/// A job that rests among the dead letters.
+/// A dead letter that a gateway is holding.
 #[derive(Clone, Debug)]
 pub struct Resting {
-    /// What happened to it before.
+    /// The job's history.
     pub passed: Passed,
     since: Millis,
     nobody_since: Option<Millis>,
 }
 
 impl Resting {
-    /// It came now.
+    /// Starts holding a job at `now`.
     #[must_use]
     pub fn new(passed: Passed, now: Millis) -> Self {
         Self {
@@ -162,7 +174,7 @@ impl Resting {
         }
     }
 
-    /// What to do with it now.
+    /// Decides the next step for the job.
     pub fn next(&mut self, who: Who, now: Millis) -> Fate {
         let passed = &self.passed;
         let given_up = match passed.lack {
@@ -209,7 +221,8 @@ mod tests {
         passed
     }
 
-    /// Lets it rest until it is handed over or ends; when, and which.
+    /// Advances the time until the job is requeued or fails. Returns the elapsed time and the
+    /// outcome.
     fn rest(passed: Passed, who: impl Fn(Millis) -> Who) -> (Millis, Fate) {
         let (mut now, mut resting) = (7, Resting::new(passed, 7));
         loop {
@@ -232,7 +245,7 @@ mod tests {
     fn what_nobody_can_judge_ends_when_nobody_came_for_a_minute() {
         let one = || passed(&[Lack::Ability]);
         assert_eq!(rest(one(), |_| Who::Nobody), (NOBODY_FOR, Fate::End));
-        // The only judgehost that can judge it is being started again.
+        // The only judgehost that can judge the job is restarting.
         let back = |now| if now < 40_000 { Who::Nobody } else { Who::Now };
         assert_eq!(rest(one(), back), (40_000, Fate::HandOver));
         let unfit = |now| match now {
@@ -249,7 +262,7 @@ mod tests {
         assert_eq!(rest(all, |_| Who::Now).1, Fate::End);
     }
 
-    /// Innocent submissions ended as judge errors when a package could not be fetched for 20 s.
+    /// A package that is unavailable for 20 s must not turn valid submissions into judge errors.
     #[test]
     fn what_could_not_be_fetched_is_asked_for_again_for_long_and_then_ends() {
         let last = |lack| {
@@ -290,7 +303,7 @@ mod tests {
             (passed.next_queue(), passed.deliveries),
             (Origin::Quarantine, 0)
         );
-        // As its next judgehost counts: four before the quarantine, and three there.
+        // The next judgehost counts four deliveries before the quarantine and three in it.
         passed.deliveries += JOB_DELIVERIES + QUARANTINE_DELIVERIES;
         assert_eq!(rest(passed.clone(), |_| Who::Now), (0, Fate::End));
         assert_eq!(passed.reason("c", true), DEADLY);
@@ -314,7 +327,7 @@ mod tests {
         check(
             Lack::Gone,
             true,
-            "what it needs could not be had: it is not here",
+            "a file that it needs could not be fetched: it is not here",
         );
         let mut long = Passed::default();
         long.lacked("j1", Lack::Content, &"ä".repeat(5_000));

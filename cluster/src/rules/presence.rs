@@ -1,7 +1,8 @@
-//! The members that are there: gateways and judgehosts heard of lately, for `/api/v1/system` and for what depends on live hosts.
+//! Tracks the gateways and judgehosts that have announced themselves recently, for `/api/v1/system`
+//! and for decisions that depend on live hosts.
 //!
-//! Every process announces itself over the transient exchange; one that is silent for long enough is forgotten. The table is bounded, so that
-//! a producer of names cannot fill the memory.
+//! Every process announces itself over the live exchange, and is forgotten after a period of
+//! silence. The table is bounded, so that a flood of names cannot exhaust memory.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +10,11 @@ use serde::Serialize;
 
 use super::Millis;
 
-/// Most members a table holds: far above any real cluster. The one silent for longest makes room.
+/// Maximum number of members, far above any real cluster. The member that has been silent the
+/// longest is evicted first.
 pub const MEMBERS_MAX: usize = 4096;
 
-/// What a process is in the cluster.
+/// The role of a process in the cluster.
 #[derive(
     Clone,
     Copy,
@@ -29,9 +31,9 @@ pub const MEMBERS_MAX: usize = 4096;
 #[serde(rename_all = "lowercase")]
 #[schema(as = MemberRole)]
 pub enum Role {
-    /// Takes submissions and shows verdicts.
+    /// Accepts submissions and serves verdicts.
     Gateway,
-    /// Judges.
+    /// Judges submissions.
     Judgehost,
 }
 
@@ -41,15 +43,15 @@ pub enum Role {
 pub struct Member<'a, T> {
     /// Its name, unique within its role.
     pub name: &'a str,
-    /// What it is.
+    /// The role of the process.
     pub role: Role,
-    /// Milliseconds since it was last heard.
+    /// Milliseconds since its last announcement.
     pub silent_ms: Millis,
-    /// What it said last.
+    /// Its last announcement.
     pub state: &'a T,
 }
 
-/// The processes heard of. `T` is what they say about themselves.
+/// The table of live processes. `T` is the type of their announcements.
 #[derive(Clone, Debug)]
 pub struct Presence<T> {
     forget_after: Millis,
@@ -66,7 +68,7 @@ impl<T> Presence<T> {
         }
     }
 
-    /// Takes note of what a process says.
+    /// Records an announcement.
     pub fn heard(&mut self, role: Role, name: &str, state: T, now: Millis) {
         self.forget(now);
         let key = (role, name.to_owned());
@@ -83,7 +85,7 @@ impl<T> Presence<T> {
         self.members.insert(key, (now, state));
     }
 
-    /// Takes note that a process said goodbye.
+    /// Removes a process that has shut down.
     pub fn left(&mut self, role: Role, name: &str) {
         self.members.remove(&(role, name.to_owned()));
     }
@@ -95,7 +97,7 @@ impl<T> Presence<T> {
             .retain(|_, (heard, _)| now.saturating_sub(*heard) < forget_after);
     }
 
-    /// Those who are there at `now`, gateways first, by name.
+    /// Returns the members that are live at `now`, gateways first, sorted by name.
     pub fn members(&self, now: Millis) -> impl Iterator<Item = Member<'_, T>> {
         self.members.iter().filter_map(move |((role, name), said)| {
             let silent_ms = now.saturating_sub(said.0);
@@ -108,7 +110,7 @@ impl<T> Presence<T> {
         })
     }
 
-    /// Whether this process is there at `now`.
+    /// Returns whether the named process is live at `now`.
     #[must_use]
     pub fn is_there(&self, role: Role, name: &str, now: Millis) -> bool {
         self.members

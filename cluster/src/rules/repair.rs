@@ -1,32 +1,35 @@
-//! Filling a stream that lost events from a replica that has them.
+//! Restores events that the stream has lost from a replica that has them.
 //!
-//! **Invariants**: a repair begins by reading the stream from its first offset and ends when every fact the replica had was seen in it,
-//! at an offset the replica has passed. Published and confirmed is not enough: the stream may lose its tail once more before the
-//! replica reads that far, and the replica would then resume below facts that no stream has. For the same reason "a repair is under
-//! way" belongs into the replica's store, and a replica that starts with it begins the repair anew.
+//! **Invariants**: a repair reads the stream from its first offset. It ends only when the replica
+//! has read all of its own events back from the stream. A confirm is not enough, because the stream
+//! may lose its tail again before the replica reads that far, and the replica would then resume
+//! with events that no stream has. For the same reason, the replica's store must record that a
+//! repair is in progress, and a replica that starts in that state restarts the repair.
 
 use std::collections::HashSet;
 use std::hash::Hash;
 
 use super::Millis;
 
-/// How long a published fact may take to come back before it is published again.
+/// How long a published event may take to appear in the stream before it is published again.
 pub const COMES_BACK_WITHIN: Millis = 5000;
 
-/// One repair. `F` names a fact, the same for every publish of it.
+/// One repair. `F` identifies an event and is the same for every publish of it.
 #[derive(Clone, Debug)]
 pub struct Repair<F> {
-    /// In the order of the replica, so that a submission comes before its verdict.
+    /// The replica's events in order, so that a submission precedes its verdict.
     own: Vec<F>,
     unseen: HashSet<F>,
-    /// The last offset when the repair began; nothing is known to be missing before it was read.
+    /// The last offset when the repair started. No event is known to be missing until it has been
+    /// read.
     end: Option<u64>,
     reached_end: bool,
     published: Option<Millis>,
 }
 
 impl<F: Clone + Eq + Hash> Repair<F> {
-    /// Begins. `own` are the replica's facts in order, `last_in_stream` is what a probe at the end of the stream found.
+    /// Starts a repair. `own` holds the replica's events in order, and `last_in_stream` is the
+    /// stream's last offset.
     #[must_use]
     pub fn new(own: Vec<F>, last_in_stream: Option<u64>) -> Self {
         let unseen = own.iter().cloned().collect();
@@ -39,18 +42,18 @@ impl<F: Clone + Eq + Hash> Repair<F> {
         }
     }
 
-    /// The stream showed this fact there, and it is folded and durable.
+    /// Records that this event was read at `offset`, and is folded and durable.
     pub fn seen(&mut self, fact: &F, offset: u64) {
         self.unseen.remove(fact);
         self.passed(offset);
     }
 
-    /// The stream showed anything there, and it is folded and durable.
+    /// Records that the message at `offset`, of any kind, is folded and durable.
     pub fn passed(&mut self, offset: u64) {
         self.reached_end |= self.end.is_none_or(|end| offset >= end);
     }
 
-    /// The facts to publish to the repair exchange now, in order.
+    /// Returns the events to publish to the repair exchange now, in order.
     #[must_use]
     pub fn due(&mut self, now: Millis) -> Vec<F> {
         let waits = self
@@ -64,7 +67,7 @@ impl<F: Clone + Eq + Hash> Repair<F> {
         missing.cloned().collect()
     }
 
-    /// Whether the stream shows all that the replica had.
+    /// Returns whether the stream contains all of the replica's events.
     #[must_use]
     pub fn is_done(&self) -> bool {
         self.reached_end && self.unseen.is_empty()

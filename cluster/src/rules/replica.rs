@@ -1,49 +1,54 @@
-//! What a replica does when it attaches to the stream: where it starts to read, and whether the stream is still the one it knew.
+//! Decides where a replica starts reading when it attaches to the stream, and whether the stream is
+//! still the one that it read before.
 //!
-//! **Invariants**: a replica is resumed only when the message at its own offset is the very one it folded there. An offset alone
-//! says nothing: a stream that lost its tail, or was made anew, gives the same numbers to other messages.
+//! **Invariant**: a replica resumes only if the message at its offset is the one that it folded
+//! there. The offset alone proves nothing, because a stream that lost its tail or was recreated
+//! reuses offsets.
 
-/// How far a replica folded, stored in the same transaction as the fold.
+/// A replica's position in the stream, stored in the same transaction as the fold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Position {
     /// Offset of the last folded message.
     pub offset: u64,
-    /// Names the message at `offset`. It must name one *publish*, not one fact: the same fact published again (by a repair into a
-    /// stream made anew) can come to lie at the same offset with other messages before it.
+    /// Identifies the message at `offset`. It must identify one *publish*, not one event. A repair
+    /// can republish the same event at the same offset of a recreated stream, with different
+    /// messages before it.
     pub anchor: String,
 }
 
-/// Where to begin to read.
+/// Where to start reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attach {
-    /// At the first message there is.
+    /// At the first available message.
     FromStart,
-    /// At this offset, inclusive: its message is the anchor.
+    /// At this offset, inclusive. Its message is the anchor.
     At(u64),
 }
 
-/// What the stream turned out to be.
+/// The result of comparing the stream with the replica's position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Finding {
-    /// The one the replica knows: go on.
+    /// The stream is the one that the replica knows. Continue reading.
     Resumed,
-    /// It lost its tail or was made anew: repair, then read from the first offset.
+    /// The stream lost its tail or was recreated. Repair it and read from the first offset.
     Regressed,
-    /// Retention took what the replica has not read: fetch a peer's snapshot, once [`confirm_gap`] agrees.
+    /// Retention has deleted messages that the replica has not read. Fetch a peer's snapshot if
+    /// [`confirm_gap`] agrees.
     Gap,
 }
 
-/// Where a replica begins to read.
+/// Returns where a replica starts reading.
 #[must_use]
 pub fn attach(stored: Option<&Position>) -> Attach {
     stored.map_or(Attach::FromStart, |stored| Attach::At(stored.offset))
 }
 
-/// Judges the stream by the probe at its end and by the first delivery.
+/// Classifies the stream by its last offset and the first delivery.
 ///
-/// `last_in_stream` is the offset a consumer at "last" was given, `None` for an empty stream. `first` is offset and anchor of the
-/// first delivery, `None` while nothing was delivered; then the probe alone decides, and the caller asks again at the delivery.
-/// Asking early matters: whoever attaches past the end is never delivered anything.
+/// `last_in_stream` is the offset delivered to a consumer at "last", or `None` for an empty stream.
+/// `first` holds the offset and anchor of the first delivery. While it is `None`, the last offset
+/// alone decides, and the caller calls again after the delivery. The early call matters, because a
+/// consumer that attaches past the end never receives a delivery.
 #[must_use]
 pub fn first_delivery(
     stored: Option<&Position>,
@@ -52,7 +57,7 @@ pub fn first_delivery(
 ) -> Finding {
     let Some(stored) = stored else {
         return match first {
-            // A hole at the very beginning is the work of retention: the first message ever has offset 0.
+            // The first message ever has offset 0, so retention must have deleted the start.
             Some((offset, _)) if offset > 0 => Finding::Gap,
             _ => Finding::Resumed,
         };
@@ -70,10 +75,10 @@ pub fn first_delivery(
     }
 }
 
-/// Judges a [`Finding::Gap`] of a replica that has a position by the first message of the whole stream.
+/// Confirms a [`Finding::Gap`] by comparing the replica's position with the stream's first offset.
 ///
-/// A stream made anew can have one of its holes at the very offset of the replica; then it too begins later than asked, and a
-/// snapshot would throw away what only this replica still has.
+/// A recreated stream can have a hole at exactly the replica's offset. Its first delivery is then
+/// also later than requested, but a snapshot would discard events that only this replica still has.
 #[must_use]
 pub fn confirm_gap(stored: Option<&Position>, first_in_stream: Option<u64>) -> Finding {
     match (stored, first_in_stream) {

@@ -1,9 +1,12 @@
-//! Which producers wait for which verdicts, and which gateway sends them: the one that took the request, or the leader when that one is gone or
-//! may have forgotten.
+//! Tracks which producers wait for which verdicts, and decides which gateway replies. That is the
+//! gateway that accepted the request, or the leader if that gateway is gone or may have lost the
+//! address.
 //!
-//! Every gateway reads every address in the stream. A job that was handed out again, and a verdict that a gateway gave, name none, so
-//! addresses are remembered here until the verdict comes. **Invariants**: whoever is known to one gateway that lives is told; being told
-//! twice is allowed; what is remembered is bounded.
+//! Every gateway reads all reply addresses from the stream. A requeued job and a verdict issued by
+//! a gateway carry no address, so addresses are kept here until the verdict arrives.
+//!
+//! **Invariants**: every address that a live gateway knows gets a reply. Duplicate replies are
+//! allowed. Memory use is bounded.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -11,39 +14,42 @@ use judging::ids::{JudgementId, SubmissionId};
 
 use super::Millis;
 
-/// Submissions whose addresses are remembered. An older one is told by what its verdict says.
+/// Maximum submissions whose addresses are kept. For an older one, only the address in its verdict
+/// is used.
 const SUBMISSIONS_MAX: usize = 50_000;
-/// Addresses of one submission: one for each time that its producer was started anew.
+/// Maximum addresses per submission. A producer has a new address after each restart.
 const ADDRESSES_MAX: usize = 4;
-/// Verdicts that are looked after at once.
+/// Maximum verdicts whose replies are monitored.
 const VERDICTS_MAX: usize = 50_000;
-/// How long it is looked after whether another gateway can tell a verdict. It counts as gone after 15 s, and then somebody has to lead.
+/// How long to monitor the gateway that is responsible for a reply. A gateway counts as gone after
+/// 15 s, and then a new leader may be needed.
 const LOOK_AFTER: Millis = 60_000;
 
-/// Where a reply goes, and which gateway sends it.
+/// A reply's destination and the gateway that sends it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address<T> {
-    /// Where to.
+    /// The destination.
     pub to: T,
-    /// The gateway that took the request.
+    /// The gateway that accepted the request.
     pub via: String,
 }
 
-/// A verdict that has not been told from here.
+/// A verdict for which this gateway has not sent a reply.
 #[derive(Clone, Debug)]
 struct Untold<T> {
     judgement: JudgementId,
     address: Address<T>,
     since: Millis,
-    /// Whether the verdict names the address: then its gateway knows it even if it was started again meanwhile.
+    /// Whether the verdict contains the address. If so, the responsible gateway knows it even after
+    /// a restart.
     is_named: bool,
 }
 
-/// What one gateway knows of waiting producers. `T` is where a reply goes.
+/// One gateway's table of waiting producers. `T` is the destination of a reply.
 #[derive(Clone, Debug)]
 pub struct Replies<T> {
     own: String,
-    /// With the place in `order`.
+    /// The addresses of each submission, with its key in `order`.
     wanted: HashMap<SubmissionId, (u64, Vec<Address<T>>)>,
     order: BTreeMap<u64, SubmissionId>,
     next: u64,
@@ -51,7 +57,7 @@ pub struct Replies<T> {
 }
 
 impl<T: Clone + PartialEq> Replies<T> {
-    /// Nobody waits yet. `own` is the name of this gateway.
+    /// Creates an empty table. `own` is the name of this gateway.
     #[must_use]
     pub fn new(own: &str) -> Self {
         Self {
@@ -63,7 +69,7 @@ impl<T: Clone + PartialEq> Replies<T> {
         }
     }
 
-    /// Somebody wants to hear of this submission's verdict, which is not there yet.
+    /// Registers an address for a submission that has no verdict yet.
     pub fn wants(&mut self, submission: SubmissionId, address: Address<T>) {
         let (next, order) = (&mut self.next, &mut self.order);
         let (_, addresses) = self.wanted.entry(submission).or_insert_with(|| {
@@ -84,7 +90,7 @@ impl<T: Clone + PartialEq> Replies<T> {
         }
     }
 
-    /// Somebody has heard of the verdict.
+    /// Removes an address that has received the verdict.
     pub fn told(&mut self, submission: SubmissionId, to: &T) {
         if let Some((_, addresses)) = self.wanted.get_mut(&submission) {
             addresses.retain(|known| known.to != *to);
@@ -94,7 +100,8 @@ impl<T: Clone + PartialEq> Replies<T> {
         }
     }
 
-    /// Forgets the addresses of a submission, because nothing has to be sent any more. Returns them.
+    /// Forgets the addresses of a submission, because nothing has to be sent any more. Returns
+    /// them.
     pub fn settled(&mut self, submission: SubmissionId) -> Vec<Address<T>> {
         let Some((place, addresses)) = self.wanted.remove(&submission) else {
             return Vec::new();
@@ -103,7 +110,8 @@ impl<T: Clone + PartialEq> Replies<T> {
         addresses
     }
 
-    /// A verdict came; `named` is the address in it. Whom this gateway tells now. The others are looked after.
+    /// Handles a verdict, where `named` is the address that it contains. Returns the destinations
+    /// that this gateway replies to now, and monitors the others.
     pub fn judged(
         &mut self,
         judgement: JudgementId,
@@ -129,7 +137,7 @@ impl<T: Clone + PartialEq> Replies<T> {
         own
     }
 
-    /// A verdict could not be told now.
+    /// Schedules a retry of a reply that could not be sent.
     pub fn again(&mut self, judgement: JudgementId, to: T, now: Millis) {
         let via = self.own.clone();
         self.look_after(judgement, Address { to, via }, true, now);
@@ -153,7 +161,8 @@ impl<T: Clone + PartialEq> Replies<T> {
         });
     }
 
-    /// What this gateway has to tell after all: what it could not tell before, and as the leader what nobody else can be trusted to tell.
+    /// Returns the replies that this gateway must send now. These are its own retries and, if it is
+    /// the leader, the replies that the responsible gateway may not send.
     pub fn due(
         &mut self,
         leads: bool,
@@ -192,7 +201,7 @@ mod tests {
         Address { to, via }
     }
 
-    /// Two gateways that heard of a request that `g1` took.
+    /// Returns two gateways that know of a request that `g1` accepted.
     fn both() -> [Replies<&'static str>; 2] {
         ["g1", "g2"].map(|name| {
             let mut replies = Replies::new(name);
@@ -232,7 +241,7 @@ mod tests {
     fn a_verdict_that_names_nobody_is_told_to_who_wanted_it() {
         let [mut one, mut two] = both();
         assert_eq!(one.judged(first(1), None, 0), ["a"]);
-        // The gateway that took the request may have been started again since.
+        // The gateway that accepted the request may have restarted since.
         two.judged(first(1), None, 0);
         assert_eq!(two.due(true, |_| true, 1_000), [(first(1), "a")]);
     }

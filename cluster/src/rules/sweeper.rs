@@ -1,9 +1,11 @@
-//! What to do about accepted submissions without a verdict: hand the job out again, and after five times end it as an internal
-//! error, so that every accepted submission ends in exactly one verdict.
+//! Handles accepted submissions that have no verdict. Their job is requeued up to five times and
+//! then ends as a judge error, so that every accepted submission gets exactly one verdict.
 //!
-//! Every gateway feeds its sweeper from the fold and from the judgehosts' heartbeats; only the leader acts. **Invariants**: a job
-//! that a live host says it is running is left alone; each judgement gets at most one sweep per interval; a sweep is idempotent,
-//! for the first verdict wins.
+//! Every gateway updates its sweeper from the fold and from the judgehosts' heartbeats, but only
+//! the leader acts.
+//!
+//! **Invariants**: a job that a live host reports as running is left alone. Each judgement is swept
+//! at most once per interval. A sweep is idempotent, because the first verdict wins.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
@@ -13,21 +15,22 @@ use judging::submissions::Priority;
 
 use super::Millis;
 
-/// Waits remembered per pool and priority: enough for a 99th percentile that one wait does not make.
+/// Wait times kept per pool and priority. This is enough that a single outlier does not determine
+/// the 99th percentile.
 const WAITS: usize = 256;
 
-/// When the sweeper acts.
+/// The sweeper's timeouts and limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SweeperConfig {
-    /// Nothing younger is swept.
+    /// The minimum time before a job counts as lost.
     pub patience_floor: Millis,
-    /// The same for what is in doubt: it was pending when something ended that might have taken its job along.
+    /// The minimum time for a job in doubt, which was pending during a crash that may have lost it.
     pub doubt_floor: Millis,
-    /// How long one judgement may take at most.
+    /// The maximum duration of one judgement.
     pub judgement_limit: Millis,
-    /// So often a job is handed out again before it is given up.
+    /// How many times a job is requeued before the sweeper gives up.
     pub resends_max: u32,
-    /// A judgehost silent for so long runs nothing any more.
+    /// A judgehost that has been silent for this long is assumed to run nothing.
     pub host_silence: Millis,
 }
 
@@ -43,12 +46,13 @@ impl Default for SweeperConfig {
     }
 }
 
-/// One thing to do.
+/// An action that the sweeper requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sweep {
-    /// Publish the job again, straight into its queue.
+    /// Republish the job directly to its queue.
     Resend(JudgementId),
-    /// Publish the verdict "internal error". Asked again each interval until that verdict is folded.
+    /// Publish a judge error. This is requested again in each interval until that verdict is
+    /// folded.
     GiveUp(JudgementId),
 }
 
@@ -57,10 +61,10 @@ struct Open {
     /// See [`queue_index`].
     queue: usize,
     accepted: Millis,
-    /// When it was last handed out: the key in `by_age`.
+    /// The time at which the job was last queued. It is the key in `by_age`.
     sent: Millis,
     resends: u32,
-    /// Whether its job may be lost with more likelihood than others.
+    /// Whether the job is more likely than others to be lost.
     in_doubt: bool,
     /// Whether a host was seen running it, which ended its wait.
     started: bool,
@@ -72,7 +76,7 @@ struct Host {
     running: Vec<JudgementId>,
 }
 
-/// The judgements that are owed.
+/// Tracks the judgements that have no verdict yet.
 #[derive(Clone, Debug)]
 pub struct Sweeper {
     config: SweeperConfig,
@@ -82,7 +86,7 @@ pub struct Sweeper {
     waits: [VecDeque<Millis>; 9],
 }
 
-/// The place of a job queue in `Sweeper::waits`.
+/// Returns the index of a job queue in `Sweeper::waits`.
 fn queue_index(priority: Priority, pool: PoolKind) -> usize {
     let pool = match pool {
         PoolKind::Container => 0,
@@ -98,7 +102,7 @@ fn queue_index(priority: Priority, pool: PoolKind) -> usize {
 }
 
 impl Sweeper {
-    /// Owes nothing.
+    /// Creates a sweeper with no pending judgements.
     #[must_use]
     pub fn new(config: SweeperConfig) -> Self {
         Self {
@@ -110,18 +114,18 @@ impl Sweeper {
         }
     }
 
-    /// A judgement is owed: accepted, or asked for again.
+    /// Starts tracking a judgement that was accepted or requested again.
     pub fn accepted(&mut self, id: JudgementId, priority: Priority, pool: PoolKind, now: Millis) {
         self.owe(id, queue_index(priority, pool), false, now);
     }
 
-    /// A judgement was found pending in the store after a start. What ended the one before may have been a power cut, and then a
-    /// queue has lost what it had not confirmed.
+    /// Starts tracking a judgement that was pending in the store at startup. The previous process
+    /// may have ended in a power cut, in which queues lose unconfirmed messages.
     pub fn recovered(&mut self, id: JudgementId, priority: Priority, pool: PoolKind, now: Millis) {
         self.owe(id, queue_index(priority, pool), true, now);
     }
 
-    /// The broker lost something: so may the queues have.
+    /// Marks all jobs as in doubt, because the broker has lost data and the queues may be affected.
     pub fn doubt_all(&mut self, now: Millis) {
         self.by_age.clear();
         for (id, open) in &mut self.open {
@@ -131,12 +135,12 @@ impl Sweeper {
         }
     }
 
-    /// Its job may lie in its queue after all: it is looked at again as late as if it had been handed out now.
+    /// Restarts the timeout of a job that may still be in its queue.
     pub fn waits(&mut self, id: JudgementId, now: Millis) {
         if let Some(open) = self.open.get_mut(&id) {
             self.by_age.remove(&(open.sent, id));
             open.sent = now;
-            // It was about to be handed out.
+            // Undo the count for the resend that did not happen.
             open.resends = open.resends.saturating_sub(1);
             self.by_age.insert((now, id));
         }
@@ -160,25 +164,25 @@ impl Sweeper {
         );
     }
 
-    /// A judgement has its verdict.
+    /// Records that a judgement has a verdict.
     pub fn judged(&mut self, id: JudgementId, now: Millis) {
         let Some(open) = self.open.remove(&id) else {
             return;
         };
         self.by_age.remove(&(open.sent, id));
-        // One that was never seen running waited at most that long.
+        // For a job that was never seen running, this is an upper bound of its wait.
         self.waited(&open, now);
     }
 
-    /// A judgement is not owed for now, which says nothing about waiting.
+    /// Stops tracking a judgement without recording a wait time.
     pub fn forget(&mut self, id: JudgementId) {
         if let Some(open) = self.open.remove(&id) {
             self.by_age.remove(&(open.sent, id));
         }
     }
 
-    /// A member says what it is at. What it lets go of may be on its way to somebody else: it is looked at again as late as if it had been
-    /// handed out now.
+    /// Records the judgements that a member holds, and restarts their timeouts. A job that the
+    /// member releases may be in transit to another member.
     pub fn running(&mut self, host: &str, ids: &[JudgementId], now: Millis) {
         for id in ids {
             if let Some(open) = self.open.get_mut(id) {
@@ -205,7 +209,7 @@ impl Sweeper {
         );
     }
 
-    /// What is due. Takes note of it when `leader`; says nothing otherwise.
+    /// Returns the sweeps that are due and records them. Returns none unless `leader` is true.
     pub fn due(&mut self, now: Millis, leader: bool) -> Vec<Sweep> {
         let silence = self.config.host_silence;
         self.hosts
@@ -234,7 +238,7 @@ impl Sweeper {
             .collect()
     }
 
-    /// How many judgements are owed.
+    /// Returns the number of judgements without a verdict.
     #[must_use]
     pub fn owed(&self) -> usize {
         self.open.len()
@@ -259,7 +263,7 @@ impl Sweeper {
         Some(Sweep::Resend(id))
     }
 
-    /// `max(floor, 3 x p99 of the waits + limit of a judgement)`.
+    /// Returns the timeout of a queue: `max(minimum, 3 x p99 of the waits + judgement limit)`.
     fn patience(&self, queue: usize) -> Millis {
         let mut waits: Vec<Millis> = self.waits[queue].iter().copied().collect();
         waits.sort_unstable();
@@ -268,7 +272,8 @@ impl Sweeper {
         waits.max(self.config.patience_floor)
     }
 
-    /// A wait that a lost job made says nothing about waiting, and would make the next lost job wait longer.
+    /// Records a wait time. The wait of a lost job is ignored, because it is not representative and
+    /// would delay the next resend.
     fn waited(&mut self, open: &Open, now: Millis) {
         if open.started || open.resends > 0 {
             return;
@@ -363,7 +368,8 @@ mod tests {
         assert_eq!(sweeper.due(900_000, true), [Sweep::Resend(id(1))]);
     }
 
-    /// A job that judgehosts passed on for long was in nobody's hands for a moment now and then, and was taken for lost each time.
+    /// A job that judgehosts keep passing on is briefly held by no member. It must not count as
+    /// lost each time.
     #[test]
     fn what_changes_hands_is_not_lost_in_between() {
         let mut sweeper = owing(&[1]);
@@ -397,7 +403,7 @@ mod tests {
         sweeper.recovered(id(2), Priority::Normal, PoolKind::Container, 0);
         assert_eq!(sweeper.due(9_999, true), []);
         assert_eq!(sweeper.due(10_000, true), [Sweep::Resend(id(2))]);
-        // Its queue is not empty: nobody can tell yet.
+        // The queue is not empty, so the job may still be in it.
         sweeper.waits(id(2), 10_000);
         assert_eq!(sweeper.due(19_999, true), []);
         assert_eq!(sweeper.due(20_000, true), [Sweep::Resend(id(2))]);

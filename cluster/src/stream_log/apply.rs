@@ -1,7 +1,9 @@
 //! The loop that keeps a replica at the end of the stream.
 //!
-//! **Invariants**: nothing is acknowledged, shown or answered before it is on disk; every attachment begins with the check that
-//! this is the stream the replica knows; what cannot be read is logged as an error and passed over, until a version that can read it does so (`rereading.rs`).
+//! **Invariants**: no message is acknowledged, made visible or responded to before it is on disk.
+//! Every attachment first checks that the stream is the one that the replica knows. An unreadable
+//! message is logged as an error and skipped, until a version that supports it rereads it
+//! (`rereading.rs`).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,12 +21,14 @@ use crate::broker::Purpose;
 use crate::rules::replica::Finding;
 use crate::transfer::Transfer;
 
-/// How long attaching may take. A consumer of a stream that its broker has only just recovered can stay without a message for ever.
+/// Timeout for attaching. A consumer of a stream that the broker has only just recovered may never
+/// receive a message.
 const ATTACHING: Duration = Duration::from_secs(10);
-/// Between two attachments.
+/// Delay before reattaching.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Keeps the replica of `log` at the end of the stream, for ever. `peers` give a snapshot where the stream begins too late.
+/// Keeps the replica of `log` at the end of the stream. Fetches a snapshot from `peers` if the
+/// stream starts after the replica's position. Runs forever.
 pub async fn run(log: StreamLog, peers: Option<Transfer>) {
     let shared = log.shared;
     let mut since: Option<Instant> = None;
@@ -33,7 +37,7 @@ pub async fn run(log: StreamLog, peers: Option<Transfer>) {
         let connection = shared.broker.connect(Purpose::Stream).await;
         let began = Instant::now();
         if !knows_turns && let Err(error) = shared.turns.load(&shared.store, &shared.route) {
-            tracing::error!(%error, "failed to read what waits for its turn; again");
+            tracing::error!(%error, "failed to load the deferred submissions; retrying");
             tokio::time::sleep(PAUSE).await;
             continue;
         }
@@ -44,21 +48,22 @@ pub async fn run(log: StreamLog, peers: Option<Transfer>) {
             }
         };
         if matches!(error, Detached::ReadAgain) {
-            // With it end the consumers that waited meanwhile.
+            // Closing the connection also ends the consumers that were waiting meanwhile.
             let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
             continue;
         }
-        // A peer's snapshot has other deferred submissions.
+        // A peer's snapshot has different deferred submissions, so they must be reloaded.
         knows_turns = !matches!(error, Detached::Bridged);
         let lasted = began.elapsed();
         tracing::warn!(error = %in_full(&error), "lost the stream; attaching again");
         metrics::counter!("gavel_stream_detached_total").increment(1);
         // Closing a broken connection may fail or hang.
         let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
-        // The leading gateway makes a stream anew that nobody can attach to.
+        // The leader recreates the stream if attaching keeps failing.
         let useless = lasted < PAUSE * 10;
         if useless || matches!(error, Detached::Silent) {
-            // The node may be to blame: after a partition it may have no replica of the stream for minutes.
+            // The node may be at fault. After a partition it can lack a replica of the stream for
+            // minutes.
             shared.broker.avoid_node_of(Purpose::Stream);
         }
         let from = *since.get_or_insert(began);
@@ -86,7 +91,8 @@ async fn attached(
         first,
     } = attaching.await.map_err(|_| Detached::Silent)??;
     tracing::info!(?finding, last, "attached to the stream");
-    // Reading to the end may take minutes, and the leader makes a stream anew that seems to be unusable for long.
+    // Reading to the end can take minutes, and the leader would recreate a stream that appears
+    // unusable for that long.
     shared.note_unusable(None);
     let mut repair = None;
     match finding {
@@ -121,7 +127,7 @@ async fn attached(
             if shared.missed.swap(false, Ordering::Relaxed) {
                 return Err(Detached::Silent);
             }
-            // If this process was not running meanwhile, the stream may not have been quiet.
+            // If this process was suspended meanwhile, the stream may not have been idle.
             if asked.elapsed() < QUIET * 2 {
                 shared.is_current();
             }
@@ -131,7 +137,7 @@ async fn attached(
         let group = fold(shared, &mut reader, group, repair.as_mut()).await?;
         shared.missed.store(false, Ordering::Relaxed);
         if let Some(newest) = group.last() {
-            // The times that writers put into messages do not matter for this.
+            // This check uses offsets, so it does not depend on the writers' timestamps.
             if Some(newest.position.offset) >= last && reader.has_all() {
                 shared.is_current();
             }

@@ -1,4 +1,5 @@
-//! Attaching to the stream: where it ends, whether it is the one this replica knows, and what to do when it begins too late.
+//! Attaches a replica to the stream. Finds the stream's end, checks that it is the stream that the
+//! replica knows, and fetches a snapshot if it starts after the replica's position.
 
 use std::time::Duration;
 
@@ -15,33 +16,35 @@ use super::reader::{PREFETCH, position};
 use crate::rules::replica::{self, Attach, Finding};
 use crate::transfer::Transfer;
 
-/// How long a probe waits for the last message. Deliveries of a stream that has messages come within milliseconds.
+/// How long a probe waits for the last message. Deliveries of a stream that has messages come
+/// within milliseconds.
 const PROBE: Duration = Duration::from_millis(1500);
-/// How long it waits for further ones: the messages of a chunk come at once.
+/// How long a probe waits for further messages. The messages of a chunk arrive together.
 const PROBE_MORE: Duration = Duration::from_millis(50);
 
-/// How long to ask peers for a snapshot. They announce themselves every few seconds, and may be starting as well.
+/// How long to keep requesting a snapshot. Peers announce themselves every few seconds, and may be
+/// starting too.
 const ASKING: Duration = Duration::from_secs(30);
-/// Between two rounds of asking.
+/// Delay between snapshot requests.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
-/// What attaching gives: a consumer, and what is known of the stream.
+/// The result of attaching: a consumer and the state of the stream.
 pub(super) struct Attached {
     pub(super) consumer: Consumer,
     pub(super) finding: Finding,
     /// The last offset at the time of attaching; `None` for an empty stream.
     pub(super) last: Option<u64>,
-    /// The first message, when it had to be looked at.
+    /// The first message, if it had to be read for the check.
     pub(super) first: Option<Delivery>,
 }
 
-/// How far the replica has read.
+/// Returns the replica's position.
 pub(super) fn reached(shared: &Shared) -> Result<Option<Position>, Detached> {
     let stored = shared.store.position();
     stored.map_err(|error| Detached::Store(error.to_string()))
 }
 
-/// Attaches where the replica stands, or at the beginning when this is another stream.
+/// Attaches at the replica's position, or at the start if the stream has regressed.
 pub(super) async fn attach(shared: &Shared, connection: &Connection) -> Result<Attached, Detached> {
     let stored = reached(shared)?.map(|at| replica::Position {
         offset: at.offset,
@@ -51,7 +54,7 @@ pub(super) async fn attach(shared: &Shared, connection: &Connection) -> Result<A
     let mut finding = replica::first_delivery(stored.as_ref(), last, None);
     let is_ahead = shared.store.is_ahead();
     if is_ahead.map_err(|error| Detached::Store(error.to_string()))? {
-        // A repair that did not come to its end begins anew.
+        // Restart a repair that was interrupted.
         finding = Finding::Regressed;
     }
     let mut first = None;
@@ -71,7 +74,7 @@ pub(super) async fn attach(shared: &Shared, connection: &Connection) -> Result<A
     }
     if finding == Finding::Regressed {
         forget(shared).await?;
-        // The consumer at the old place ends with its channel.
+        // The consumer at the old position ends with its channel.
         first = None;
         consumer = None;
     }
@@ -151,11 +154,12 @@ async fn first_offset(shared: &Shared, connection: &Connection) -> Result<Option
     }
 }
 
-/// Takes over a peer's snapshot, because the stream begins after what this replica has read. Whether a peer gave one.
+/// Imports a peer's snapshot, because the stream starts after this replica's position. Returns
+/// whether a peer provided one.
 pub(super) async fn bridge(shared: &Shared, peers: Option<&Transfer>) -> Result<bool, Detached> {
     let beyond = reached(shared)?.map(|reached| reached.offset);
     let reason = match peers {
-        None => "cluster.secret_file names no secret to ask peers with".to_owned(),
+        None => "fetching a snapshot from a peer requires cluster.secret_file".to_owned(),
         Some(peers) => match ask(shared, peers, beyond).await {
             Ok(()) => return Ok(true),
             Err(reason) => reason,
@@ -163,18 +167,18 @@ pub(super) async fn bridge(shared: &Shared, peers: Option<&Transfer>) -> Result<
     };
     tracing::error!(
         reason,
-        "the stream begins after what this replica has read, and no peer gives what lies between: older submissions are unknown here"
+        "the stream starts after this replica's position and no peer provided a snapshot: older submissions are unknown here"
     );
     metrics::counter!("gavel_stream_gaps_total").increment(1);
     Ok(false)
 }
 
-/// Takes over the snapshot of the first peer that reaches far enough.
+/// Imports the snapshot of the first peer that is far enough ahead.
 async fn ask(shared: &Shared, peers: &Transfer, beyond: Option<u64>) -> Result<(), String> {
     let file = shared.store.directory().join("snapshot.fetched");
     let began = tokio::time::Instant::now();
     loop {
-        // What is left of an earlier try.
+        // Remove leftovers of an earlier attempt.
         let _ = std::fs::remove_file(&file);
         let taken = match peers.snapshot(&file).await {
             Ok(()) => {
@@ -186,7 +190,7 @@ async fn ask(shared: &Shared, peers: &Transfer, beyond: Option<u64>) -> Result<(
         let _ = std::fs::remove_file(&file);
         match taken {
             Err(reason) if began.elapsed() < ASKING => {
-                tracing::warn!(reason, "no peer gives what the stream lacks; asking again");
+                tracing::warn!(reason, "no peer provided a usable snapshot; retrying");
             }
             taken => return taken,
         }

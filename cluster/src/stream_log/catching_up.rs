@@ -1,5 +1,6 @@
-//! A replica that is far behind, or empty, reads the stream in chunks, up to where the stream ended when it attached. Where that cannot be
-//! done it reads over AMQP, as it does for the rest.
+//! Lets a replica that is empty or far behind read the stream in chunks, up to the offset that was
+//! last when it attached. If that fails, the replica reads over AMQP, as it does for later
+//! messages.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -20,14 +21,15 @@ use super::reader::{Reader, Received};
 use crate::broker::{Chunks, Stored};
 use crate::rules::Millis;
 
-/// Up to this many messages AMQP is fast enough: it takes less than a second.
+/// Below this many messages AMQP is fast enough, taking less than a second.
 const FAR: u64 = 10_000;
-/// Messages that the store commits at once: nobody waits for any of them.
+/// Messages per commit. The batch is large because no request waits for these messages.
 const GROUP: usize = 1024;
 /// How long only AMQP is used after a failure.
 const NOT_AGAIN: Millis = 600_000;
 
-/// Brings the replica to `last`, the end of the stream, if that is far away. Whether it read anything, so that it has to attach anew.
+/// Reads up to `last`, the end of the stream, if the replica is far behind. Returns whether it read
+/// anything, in which case the replica must reattach.
 pub(super) async fn catch_up(shared: &Arc<Shared>, last: Option<u64>) -> Result<bool, Detached> {
     let known = reached(shared)?;
     let behind = last
@@ -37,7 +39,7 @@ pub(super) async fn catch_up(shared: &Arc<Shared>, last: Option<u64>) -> Result<
         return Ok(false);
     }
     let began = Instant::now();
-    // Set before trying, so that no kind of failure leads to another try at once.
+    // Set this first, so that no failure leads to an immediate retry.
     let later = shared.now() + NOT_AGAIN;
     shared.chunks_not_before.store(later, Ordering::Relaxed);
     match read(shared, known.clone(), last).await {
@@ -55,7 +57,7 @@ pub(super) async fn catch_up(shared: &Arc<Shared>, last: Option<u64>) -> Result<
             tracing::info!(
                 behind,
                 reason,
-                "the stream cannot be read in chunks: over AMQP it takes longer"
+                "the stream cannot be read in chunks; falling back to AMQP, which is slower"
             );
             Ok(reached(shared)? != known)
         }
@@ -84,7 +86,8 @@ async fn read(
             shared.folded(&prepared.group, &folded);
             return Ok(());
         }
-        // The next group is prepared while the store has this one, and handed over only once this one is on disk.
+        // Prepare the next group while the store writes this one. It is submitted only once this
+        // one is on disk.
         let (folded, next) = {
             let mut replicating = pin!(replicate(shared, &mut prepared));
             let early = reader.until_full(replicating.as_mut()).await;
@@ -103,7 +106,8 @@ async fn read(
     }
 }
 
-/// Every message from the known one on. The known one must still have its offset: the stream may have been made anew since the replica attached.
+/// Yields every message from the known position on. Checks that the known message is still at its
+/// offset, because the stream may have been recreated since the replica attached.
 fn messages(
     chunks: Chunks,
     known: Option<Position>,
@@ -119,7 +123,8 @@ fn messages(
                     Some(stored) => {
                         let received = Received::in_a_chunk(&stored).ok_or(Detached::Unlike)?;
                         let at = &received.position;
-                        // Where retention removed the known message, the first one has another offset.
+                        // If retention removed the known message, the first message has another
+                        // offset.
                         let is_other = |known: Position| known.offset == at.offset && known != *at;
                         if known.take().is_some_and(is_other) {
                             return Err(Detached::Cancelled);

@@ -1,43 +1,43 @@
-//! Why a replica let go of the stream.
+//! The reasons for which a replica detaches from the stream.
 
 use crate::broker::{BrokerError, ChunksError};
 
-/// Why the replica let go of the stream.
+/// Why the replica detached from the stream.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Detached {
     /// The broker or the connection failed.
     #[error("the stream cannot be read")]
     Broker(#[from] lapin::Error),
-    /// The topology is another one, or permissions are missing.
-    #[error("the stream is not as it should be")]
+    /// The topology differs, or permissions are missing.
+    #[error("failed to declare the stream")]
     Declared(#[from] BrokerError),
     /// The consumer was cancelled: the stream was deleted.
     #[error("the stream was deleted")]
     Cancelled,
-    /// Messages that were confirmed do not come.
+    /// Confirmed messages are not being delivered.
     #[error("the stream has gone silent")]
     Silent,
-    /// A peer's snapshot took the place of this replica: attach where it ends.
+    /// A peer's snapshot has replaced this replica, which must reattach at the snapshot's position.
     #[error("a peer's snapshot was taken over")]
     Bridged,
-    /// The stream was read in chunks to where it ended: the rest comes over AMQP.
-    #[error("caught up with it")]
+    /// The replica has caught up in chunks, and reads the rest over AMQP.
+    #[error("the replica has caught up")]
     CaughtUp,
-    #[error("what an older version passed over was read")]
+    #[error("the messages that an older version skipped were reread")]
     ReadAgain,
     /// The stream cannot be read in chunks.
-    #[error("no chunks can be had")]
+    #[error("failed to read chunks")]
     NoChunks(#[from] ChunksError),
-    /// The broker keeps messages in chunks in another way than known here.
-    #[error("the messages in its chunks are unlike those known")]
+    /// The broker stores the messages of a chunk in an unknown format.
+    #[error("the messages in the chunks have an unknown format")]
     Unlike,
-    /// A message has no offset: this is no stream.
+    /// A message has no offset, so the queue is not a stream.
     #[error("a message has no offset")]
     NoOffset,
-    /// The store does not take what is read.
+    /// The store failed to write or read.
     #[error("the store failed: {0}")]
     Store(String),
-    /// What the stream lacks could not be published again.
+    /// The events that the stream lacks could not be republished.
     #[error("failed to repair the stream: {0}")]
     Repair(String),
 }

@@ -1,6 +1,8 @@
-//! Submissions whose publish the broker has not confirmed: the stream may have one while no queue has its job, so that nobody judges it.
+//! Tracks submissions whose publish the broker has not confirmed. The stream may contain such a
+//! submission while no queue has its job, so that it would never be judged.
 //!
-//! **Invariant**: a submission is in doubt from before its job is sent until the broker confirms it, even if the request ends before.
+//! **Invariant**: a submission is in doubt from before its job is sent until the broker confirms
+//! it, even if the request ends earlier.
 
 use std::collections::HashMap;
 
@@ -9,17 +11,18 @@ use parking_lot::Mutex;
 
 use crate::rules::Millis;
 
-/// Submissions in doubt at most: more than a gateway publishes within the seconds after which doubts are settled. The sweeper finds the rest.
+/// Maximum submissions in doubt. This is more than a gateway publishes in the few seconds until
+/// doubts are settled. The sweeper finds any others.
 const MOST: usize = 20_000;
 
-/// Since when which submission is in doubt.
+/// The submissions in doubt, each with the time of its first publish.
 #[derive(Default)]
 pub(crate) struct Doubts {
     open: Mutex<HashMap<SubmissionId, Millis>>,
 }
 
 impl Doubts {
-    /// A submission is about to be sent.
+    /// Records that a submission is about to be sent.
     pub(super) fn begin(&self, id: SubmissionId, now: Millis) {
         let mut open = self.open.lock();
         if open.len() < MOST {
@@ -27,12 +30,12 @@ impl Doubts {
         }
     }
 
-    /// The broker confirmed it, or it was never sent.
+    /// Removes a submission that the broker confirmed or that was never sent.
     pub(crate) fn settled(&self, id: SubmissionId) {
         self.open.lock().remove(&id);
     }
 
-    /// Those in doubt for at least `age`, and for how long.
+    /// Returns the submissions that have been in doubt for at least `age`, with their ages.
     pub(crate) fn older_than(&self, age: Millis, now: Millis) -> Vec<(SubmissionId, Millis)> {
         let open = self.open.lock();
         let aged = open

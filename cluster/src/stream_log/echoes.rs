@@ -1,4 +1,4 @@
-//! Requests that wait for their own message to come back through the stream.
+//! Lets requests wait until their own message has been read back from the stream.
 
 use std::collections::HashMap;
 
@@ -11,7 +11,7 @@ pub(crate) struct Echoes {
     waiting: Mutex<HashMap<String, Vec<oneshot::Sender<u64>>>>,
 }
 
-/// A waiting request; it is forgotten when this is dropped.
+/// A waiting request. Dropping it cancels the wait.
 pub(crate) struct Echo<'a> {
     echoes: &'a Echoes,
     id: String,
@@ -19,7 +19,7 @@ pub(crate) struct Echo<'a> {
 }
 
 impl Echoes {
-    /// Begins to wait for a message. Call it before the message is published.
+    /// Starts waiting for a message. Call this before publishing the message.
     pub(crate) fn expect(&self, id: String) -> Echo<'_> {
         let (sender, arrival) = oneshot::channel();
         let mut waiting = self.waiting.lock();
@@ -31,17 +31,17 @@ impl Echoes {
         }
     }
 
-    /// A message came back, and everything up to `seq` is on disk.
+    /// Reports that a message was read back and everything up to `seq` is on disk.
     pub(crate) fn arrived(&self, id: &str, seq: u64) {
         if let Some(waiting) = self.waiting.lock().remove(id) {
             for one in waiting {
-                // It may have stopped waiting; then the client asks again.
+                // The request may have stopped waiting. The client then retries.
                 let _ = one.send(seq);
             }
         }
     }
 
-    /// Whether nobody waits.
+    /// Returns whether no request is waiting.
     #[cfg(test)]
     fn is_empty(&self) -> bool {
         self.waiting.lock().is_empty()
@@ -49,11 +49,11 @@ impl Echoes {
 }
 
 impl Echo<'_> {
-    /// Waits; resolves with the sequence number behind the event.
+    /// Waits for the message, and returns the sequence number reached after its event.
     pub(crate) async fn came(mut self) -> u64 {
         match (&mut self.arrival).await {
             Ok(seq) => seq,
-            // Only an arrival takes the sender out.
+            // Only an arrival removes the sender.
             Err(_) => std::future::pending().await,
         }
     }

@@ -1,4 +1,5 @@
-//! Puts messages of the stream on disk, a group at a time, and tells those who wait for them.
+//! Folds stream messages, that is, applies them to the store, one group at a time. Notifies the
+//! requests that wait for them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +13,10 @@ use super::reader::{Reader, Received};
 use super::{Shared, repair};
 use crate::messages::StreamMessage;
 
-/// Between two tries.
+/// Delay between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Folds a group and gives it back. By then it is on disk, and those who wait for its messages were told.
+/// Folds a group and returns it once it is on disk and the waiting requests have been notified.
 pub(super) async fn fold(
     shared: &Arc<Shared>,
     reader: &mut Reader,
@@ -28,7 +29,7 @@ pub(super) async fn fold(
     Ok(prepared.group)
 }
 
-/// Puts a group on disk, and tells those who wait for its messages.
+/// Writes a group to disk and notifies the requests that wait for its messages.
 pub(super) async fn replicate(
     shared: &Arc<Shared>,
     prepared: &mut Prepared,
@@ -49,9 +50,9 @@ pub(super) async fn replicate(
         let folded = shared.store.replicate_telling(entries, tell);
         match folded.await {
             Ok(folded) => return Ok(folded),
-            // The thread of the store has failed and is started again, or it has much to do.
+            // The store's thread is restarting after a failure, or is overloaded.
             Err(error) if tries < 20 => {
-                tracing::warn!(%error, tries, "folding the stream again");
+                tracing::warn!(%error, tries, "failed to store messages from the stream; retrying");
             }
             Err(LogError::Busy) => return Err(Detached::Store("it is busy".to_owned())),
             Err(LogError::Failed(reason)) => return Err(Detached::Store(reason)),
@@ -62,7 +63,7 @@ pub(super) async fn replicate(
 }
 
 impl Shared {
-    /// Tells the parts of the log that a group is on disk.
+    /// Notifies the other parts of the log that a group is on disk.
     pub(super) fn folded(&self, group: &[Received], folded: &[Folded]) {
         for (received, folded) in group.iter().zip(folded) {
             let message = &received.message;

@@ -1,4 +1,4 @@
-//! What the messages of the stream mean, and what the store folds of them.
+//! Interprets stream messages and converts them into entries for the store.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,16 +13,19 @@ use super::reader::Received;
 use super::{Shared, repair};
 use crate::messages::{Envelope, StreamMessage};
 
-/// Names in AMQP have at most 255 bytes, so no gateway writes a longer note; a judgehost could.
+/// AMQP names have at most 255 bytes, so no gateway writes a longer note. A judgehost could,
+/// however.
 const MAX_NOTE_BYTES: usize = 4096;
 
-/// What a message means for this replica, which its content alone does not tell. It is found out once, before the group is folded, and kept
-/// in case the store fails and the group is folded again.
+/// The effect of a message on this replica, which depends on earlier messages as well as its
+/// content. It is determined once before the group is folded, and kept in case the store fails and
+/// the group is folded again.
 #[derive(Clone, Copy, Debug, Default)]
 struct Meaning {
-    /// A verdict that does not count: other content was accepted first under its submission's id.
+    /// The verdict is ignored, because different content was accepted first with its submission's
+    /// id.
     void: bool,
-    /// A verdict whose submission is unknown here, and is taken from the verdict's message.
+    /// The verdict's submission is unknown here, and is taken from the verdict's message.
     brings: bool,
     /// See [`Replicated::restored`].
     restored: bool,
@@ -30,7 +33,7 @@ struct Meaning {
     decides: bool,
 }
 
-/// A group with what its messages mean.
+/// A group of messages with their interpretations.
 pub(super) struct Prepared {
     pub(super) group: Vec<Received>,
     meanings: Vec<Meaning>,
@@ -38,7 +41,8 @@ pub(super) struct Prepared {
 }
 
 impl Prepared {
-    /// What the store folds; made again when the store failed with the first.
+    /// Returns the entries for the store. Later calls rebuild them, for a retry after the store
+    /// failed.
     pub(super) fn entries(&mut self, shared: &Shared) -> Result<Vec<Replicated>, Detached> {
         if !self.entries.is_empty() {
             return Ok(std::mem::take(&mut self.entries));
@@ -50,7 +54,8 @@ impl Prepared {
     }
 }
 
-/// The content of submissions that are accepted in the group at hand or the one before, which the store may not know yet.
+/// Content hashes of the submissions in the current and the previous group, which the store may not
+/// have yet.
 #[derive(Default)]
 pub(super) struct Contents {
     accepted: HashMap<SubmissionId, ContentHash>,
@@ -58,7 +63,8 @@ pub(super) struct Contents {
 }
 
 impl Contents {
-    /// Prepares the next group. The one before may be in the store's hands meanwhile, those before that are on disk.
+    /// Prepares the next group. The store may still be writing the previous group, but all earlier
+    /// ones must be on disk.
     pub(super) async fn prepare(
         &mut self,
         shared: &Arc<Shared>,
@@ -85,7 +91,7 @@ impl Contents {
             if let Some(StreamMessage::Accepted(envelope)) = &received.message
                 && entry.events.is_empty()
             {
-                // One of its files cannot be found: a verdict may bring the submission along later.
+                // One of its files is missing. A verdict may supply the submission later.
                 self.accepted.remove(&envelope.id());
             }
         }
@@ -97,7 +103,8 @@ impl Contents {
         accepted.or_insert_with(|| envelope.content());
     }
 
-    /// Whether this is what was accepted first under its id; `None` when nothing was.
+    /// Returns whether this content was the first accepted with its id, or `None` if the id is
+    /// unknown.
     fn has(&self, shared: &Shared, envelope: &Envelope) -> Result<Option<bool>, Detached> {
         let id = envelope.id();
         let stored = shared.store.submission(id);
@@ -109,7 +116,8 @@ impl Contents {
         Ok(first.map(|first| *first == envelope.content()))
     }
 
-    /// What the next message of the group means. Content that travels alone is kept on the way, for those that name it.
+    /// Interprets the next message of the group. An artifact is stored immediately, for later
+    /// messages that refer to it.
     async fn meaning(
         &mut self,
         shared: &Arc<Shared>,
@@ -124,7 +132,8 @@ impl Contents {
             ) => {}
             Some(StreamMessage::Accepted(envelope)) => {
                 self.first(envelope);
-                // While this replica repairs the stream it takes all that counts there, whoever has the idempotency key here.
+                // During a repair, this replica accepts every submission that is valid in the
+                // stream, even if another one has its idempotency key locally.
                 let counts = repair.is_some_and(|repair| !repair.lacks(envelope.id()));
                 meaning.restored = envelope.restored || counts;
             }
@@ -160,7 +169,7 @@ impl Shared {
         repeats.map_err(|error| Detached::Store(error.to_string()))
     }
 
-    /// What the store folds of a message.
+    /// Converts a message into an entry for the store.
     fn entry(&self, received: &Received, meaning: Meaning) -> Result<Replicated, Detached> {
         let (events, deferral) = match &received.message {
             Some(StreamMessage::Accepted(envelope)) => {
@@ -200,7 +209,8 @@ impl Shared {
         })
     }
 
-    /// A record, or where this gateway has to send a verdict.
+    /// Returns the additional data to store: a record, or the address to which this gateway must
+    /// send a verdict.
     fn aside(&self, message: &StreamMessage) -> Option<Aside> {
         match message {
             StreamMessage::Record(set) => Some(Aside::Record(set.clone())),
@@ -214,7 +224,7 @@ impl Shared {
         }
     }
 
-    /// The event of an envelope; nothing when a file of it is nowhere.
+    /// Converts an envelope into an event. Returns `None` if one of its files is missing.
     fn accepted(&self, envelope: &Envelope) -> Result<Option<Event>, Detached> {
         let find = |hash| match self.store.artifact(hash) {
             Ok(Some(content)) => Ok(content),

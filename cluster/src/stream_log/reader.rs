@@ -1,4 +1,5 @@
-//! Reads messages of the stream in groups; the next group is received and parsed while the one before is written.
+//! Reads messages of the stream in groups; the next group is received and parsed while the one
+//! before is written.
 
 use std::pin::{Pin, pin};
 use std::time::{Duration, Instant};
@@ -17,29 +18,30 @@ use super::detached::Detached;
 use crate::broker::Stored;
 use crate::messages::{AT, OFFSET, PUBLISH, StreamMessage, number, word};
 
-/// Messages that the broker may have on their way here at once.
+/// Maximum unacknowledged messages.
 pub(super) const PREFETCH: u16 = 1000;
-/// Messages of one group: what the store commits at once.
+/// Maximum messages per group. The store commits a group together.
 pub(super) const GROUP: usize = 256;
-/// Bytes of one group, which the store's queue takes.
+/// Maximum bytes per group, so that it fits into the store's queue.
 const GROUP_BYTES: usize = 4 << 20;
-/// Messages that are acknowledged together: a part of those that may be on their way.
+/// Messages per acknowledgement, a fraction of the prefetch limit.
 const ACKNOWLEDGED: usize = PREFETCH as usize / 4;
-/// After this time they are acknowledged however few they are: the broker closes the channel of a consumer that does not acknowledge.
+/// Maximum delay of an acknowledgement. The broker closes the channel of a consumer that does not
+/// acknowledge.
 const UNTOLD: Duration = Duration::from_secs(5);
-/// How long without a message until the replica counts as being at the end.
+/// After this long without a message, the replica counts as being at the end of the stream.
 pub(super) const QUIET: Duration = Duration::from_millis(500);
 
 /// A message of the stream, read over AMQP or in a chunk.
 pub(super) struct Received {
     pub(super) position: Position,
-    /// Its id.
+    /// The message id.
     pub(super) id: Option<String>,
     at: Option<Timestamp>,
     /// `None` when it cannot be read, or when its sender may not send it.
     pub(super) message: Option<StreamMessage>,
     bytes: usize,
-    /// Acknowledges it, where it came over AMQP.
+    /// The acknowledgement handle, if the message came over AMQP.
     delivery: Option<lapin::Acker>,
 }
 
@@ -58,10 +60,11 @@ impl Received {
         })
     }
 
-    /// `None` when the broker keeps messages in another way than known here.
+    /// Returns `None` if the broker stored the message in an unknown format.
     pub(super) fn in_a_chunk(stored: &Stored) -> Option<Self> {
         let (id, kind, publish) = (stored.id(), stored.kind(), stored.word(PUBLISH));
-        // Gateways and judgehosts set all three: where only some are found, messages are stored in another way. Those of others need have none.
+        // Gateways and judgehosts set all three, so finding only some indicates an unknown format.
+        // Other publishers may set none.
         if publish.is_some() && (id.is_none() || kind.is_none()) {
             return None;
         }
@@ -77,7 +80,7 @@ impl Received {
         })
     }
 
-    /// This message at this offset.
+    /// Creates a message at the given offset.
     #[cfg(test)]
     pub(super) fn at(offset: u64, message: StreamMessage) -> Self {
         let anchor = offset.to_string();
@@ -91,13 +94,13 @@ impl Received {
         }
     }
 
-    /// When it was written, or when it came if it does not say.
+    /// Returns the message's timestamp, or the current time if it has none.
     pub(super) fn written_at(&self, shared: &Shared) -> Timestamp {
         self.at.unwrap_or_else(|| shared.clock.now())
     }
 }
 
-/// Where a message lies in the stream, and by what it is recognised there.
+/// Returns a message's offset in the stream and its anchor.
 pub(super) fn position(delivery: &Delivery) -> Result<Position, Detached> {
     let offset = number(&delivery.properties, OFFSET).ok_or(Detached::NoOffset)?;
     let offset = u64::try_from(offset).map_err(|_| Detached::NoOffset)?;
@@ -108,23 +111,24 @@ pub(super) fn position(delivery: &Delivery) -> Result<Position, Detached> {
     Ok(Position { offset, anchor })
 }
 
-/// The messages of a replica, and the group that it has begun.
+/// Reads a replica's messages and collects them into groups.
 pub(super) struct Reader {
     messages: BoxStream<'static, Result<Received, Detached>>,
-    /// Messages of a group at most.
+    /// Maximum messages per group.
     group: usize,
     ahead: Vec<Received>,
     bytes: usize,
-    /// Why nothing comes after that.
+    /// The reason why no further messages will arrive.
     ended: Option<Detached>,
-    /// Messages that are done with, and the newest of them, since the broker was told.
+    /// The number of messages processed since the last acknowledgement. `newest` is the last of
+    /// them.
     done: usize,
     newest: Option<lapin::Acker>,
     told: Instant,
 }
 
 impl Reader {
-    /// Reads `messages` in groups of at most so many.
+    /// Reads `messages` in groups of at most `group`.
     pub(super) fn new(
         messages: impl Stream<Item = Result<Received, Detached>> + Send + 'static,
         group: usize,
@@ -141,14 +145,14 @@ impl Reader {
         }
     }
 
-    /// Goes on with `consumer`, whose first message may have been looked at already.
+    /// Reads from `consumer`. `first` is a message that was already taken from it.
     pub(super) fn over_amqp(consumer: Consumer, first: Option<Delivery>) -> Self {
         let first = futures_util::stream::iter(first.map(Ok));
         let all = first.chain(consumer);
         Self::new(all.map(|next| Received::over_amqp(next?)), GROUP)
     }
 
-    /// The messages that are there, at least one unless none comes for a while.
+    /// Returns the available messages. The group is empty only if none arrives within `QUIET`.
     pub(super) async fn group(&mut self) -> Result<Vec<Received>, Detached> {
         if self.ahead.is_empty() && self.ended.is_none() {
             match tokio::time::timeout(QUIET, self.messages.next()).await {
@@ -168,7 +172,7 @@ impl Reader {
         Ok(std::mem::take(&mut self.ahead))
     }
 
-    /// Notes that a group is done with. Acknowledgements are sent once in a while only, for they cost the broker time.
+    /// Marks a group as processed. Acknowledgements are batched, because they cost the broker time.
     pub(super) async fn done_with(&mut self, mut group: Vec<Received>) -> Result<(), Detached> {
         self.done += group.len();
         self.newest = group.pop().and_then(|newest| newest.delivery);
@@ -178,7 +182,7 @@ impl Reader {
         self.acknowledge().await
     }
 
-    /// Acknowledges everything that is done with.
+    /// Acknowledges all processed messages.
     pub(super) async fn acknowledge(&mut self) -> Result<(), Detached> {
         self.done = 0;
         self.told = Instant::now();
@@ -189,7 +193,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Waits for `work`, and begins the next group meanwhile.
+    /// Awaits `work` while collecting the next group.
     pub(super) async fn during<T>(&mut self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         match self.until_full(work.as_mut()).await {
@@ -198,7 +202,8 @@ impl Reader {
         }
     }
 
-    /// Begins the next group while `work` is under way. Its result, unless the group is full before.
+    /// Collects the next group while `work` runs. Returns its result, or `None` if the group is
+    /// full first.
     pub(super) async fn until_full<T>(
         &mut self,
         mut work: Pin<&mut impl Future<Output = T>>,
@@ -213,7 +218,7 @@ impl Reader {
         None
     }
 
-    /// Whether nothing more has come.
+    /// Returns whether no further message has arrived.
     pub(super) fn has_all(&self) -> bool {
         self.ahead.is_empty()
     }
@@ -241,13 +246,13 @@ fn read(kind: &str, key: &str, body: &[u8]) -> Option<StreamMessage> {
             metrics::counter!("gavel_stream_forged_total").increment(1);
             tracing::error!(
                 kind,
-                "somebody published more than a judgehost may: it is passed over"
+                "skipping a message of a type that judgehosts may not publish"
             );
             None
         }
         Err(error) => {
             metrics::counter!("gavel_stream_unreadable_total").increment(1);
-            tracing::error!(error = %in_full(&error), kind, "a message of the stream cannot be read and is passed over");
+            tracing::error!(error = %in_full(&error), kind, "skipping a stream message that cannot be read");
             None
         }
     }

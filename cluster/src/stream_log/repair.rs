@@ -1,8 +1,12 @@
-//! Repairs a stream that lost its end or was made anew: what this replica has and the stream lacks is published again.
+//! Repairs a stream that lost its tail or was recreated, by republishing the events that this
+//! replica has and the stream lacks. All replicas may do this concurrently.
 //!
-//! **Invariants**: a repair ends only when the stream has shown everything, also over restarts (the store remembers that it is under way);
-//! repeated facts have the ids they had, so every replica passes over what it knows; a fact is published again only
-//! when the whole of the stream was read and did not show it. All replicas may do so at once.
+//! **Invariants**:
+//!
+//! - A repair ends only when every event has been read back from the stream. The store records that
+//!   a repair is in progress, so this holds across restarts.
+//! - Republished events keep their ids, so every replica skips those that it already has.
+//! - An event is republished only after the whole stream has been read without finding it.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -20,24 +24,25 @@ use super::shown::{Fact, Shown};
 use crate::messages::{Envelope, Judged, StreamMessage};
 use crate::publisher::Message;
 
-/// Facts read from the store at once.
+/// Events read from the store per batch.
 const CHUNK: usize = 256;
-/// How long one fact may take to be confirmed.
+/// Timeout for publishing one event.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Facts on their way at once.
+/// Maximum events in flight.
 const AT_ONCE: usize = 32;
-/// How long what was confirmed may take to come back until everything is begun anew.
+/// The repair restarts if a confirmed event is not read back within this time.
 const COMES_BACK: Duration = Duration::from_secs(30);
 
-/// A repair under way: what the stream showed so far.
+/// A repair in progress, with the events seen in the stream so far.
 pub(super) struct Repair {
-    /// The last offset when it began; `None` for an empty stream.
+    /// The last offset when the repair started, or `None` for an empty stream.
     until: Option<u64>,
     reached: Option<u64>,
     shown: Shown,
-    /// What was published and did not come back yet, and since when.
+    /// The time of the last republish, and its events that have not been read back yet.
     awaited: Option<(Instant, HashSet<Fact>)>,
-    /// Whether a verdict came since then whose submission did not count yet, so that other replicas passed it over.
+    /// Whether a verdict has since arrived whose submission was not valid yet, so that other
+    /// replicas skipped it.
     passed_over: bool,
 }
 
@@ -52,7 +57,8 @@ impl Repair {
         }
     }
 
-    /// Takes note of a message of the stream. Whether it is the first verdict that the stream shows of its judgement.
+    /// Records a stream message. Returns whether it is the first verdict of its judgement in the
+    /// stream.
     pub(super) fn saw(&mut self, message: &StreamMessage, offset: u64) -> bool {
         self.reached = Some(offset);
         let Some(new) = self.shown.take(message) else {
@@ -67,15 +73,17 @@ impl Repair {
         new.iter().any(|fact| matches!(fact, Fact::Judged(_)))
     }
 
-    /// Whether a replica that knows nothing but this stream would not know a submission so far.
+    /// Returns whether a replica that has read only this stream would lack the submission at this
+    /// point.
     pub(super) fn lacks(&self, submission: SubmissionId) -> bool {
         !self.shown.has(Fact::Accepted(submission))
     }
 
-    /// Publishes what the stream lacks, once all that it had was read. Returns whether all of it came back, which ends the repair.
+    /// Republishes the missing events once the stream has been read to its former end. Returns
+    /// whether all of them have been read back, which ends the repair.
     ///
     /// # Errors
-    /// [`Detached`] when the store, the broker or the stream fails.
+    /// Returns [`Detached`] if the store, the broker or the stream fails.
     pub(super) async fn go_on(&mut self, shared: &Arc<Shared>) -> Result<bool, Detached> {
         if self.reached < self.until {
             return Ok(false);
@@ -96,10 +104,10 @@ impl Repair {
         }
     }
 
-    /// Publishes what the stream did not show.
+    /// Republishes the events that were not seen in the stream, and returns them.
     async fn publish(&self, shared: &Arc<Shared>) -> Result<HashSet<Fact>, Detached> {
         let log = shared.store.log();
-        // Records first: they say who may see the rest.
+        // Records go first, because they control access to the other events.
         let records = shared.store.records(None);
         let mut records = records.map_err(|error| Detached::Store(error.to_string()))?;
         let fact = |set: &RecordSet| Fact::Record(set.hash());
@@ -126,11 +134,11 @@ impl Repair {
         }
         metrics::counter!("gavel_stream_repaired_total").increment(missing.len() as u64);
         let repaired = missing.len();
-        tracing::warn!(repaired, "published again what the stream lacked");
+        tracing::warn!(repaired, "republished the events that were missing from the stream");
         Ok(missing)
     }
 
-    /// The messages of a fact that the stream lacks, its large files first.
+    /// If the stream lacks an event, returns its messages, with its large files first.
     pub(super) fn lacking(
         &self,
         shared: &Shared,
@@ -175,7 +183,7 @@ impl Repair {
     }
 }
 
-/// Publishes writes of records again, to the stream alone.
+/// Republishes records to the stream only.
 pub(crate) async fn publish_records(shared: &Shared, sets: Vec<RecordSet>) -> Result<(), Detached> {
     let now = shared.clock.now();
     let send = |set| publish_all(shared, vec![StreamMessage::Record(set)], now);
@@ -186,7 +194,7 @@ pub(crate) async fn publish_records(shared: &Shared, sets: Vec<RecordSet>) -> Re
         .await
 }
 
-/// Publishes the messages of one fact, one after the other.
+/// Publishes the messages of one event in order.
 async fn publish_all(
     shared: &Shared,
     messages: Vec<StreamMessage>,
@@ -198,7 +206,7 @@ async fn publish_all(
     Ok(())
 }
 
-/// Publishes to the stream alone.
+/// Publishes a message to the stream only.
 pub(crate) async fn publish(
     shared: &Shared,
     message: &StreamMessage,

@@ -1,5 +1,6 @@
-//! Makes up for what an older version passed over: before the replica reads on, it reads the stream again up to its position and folds the
-//! records there. Submissions and verdicts are left alone, or those that the janitor has deleted would come back.
+//! Recovers the records that an older version skipped. Before the replica continues, it rereads the
+//! stream up to its position and folds the records. Submissions and verdicts are not folded again,
+//! because that would restore those that the janitor has deleted.
 
 use std::time::{Duration, Instant};
 
@@ -12,10 +13,10 @@ use super::reader::{Reader, Received};
 use crate::messages::StreamMessage;
 use crate::rules::replica::Attach;
 
-/// How long the stream may give nothing although it has more.
+/// How long to wait for a message while the stream is known to have more.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// Whether there was something to make up for.
+/// Rereads the stream if necessary, and returns whether it did.
 pub(super) async fn make_up(shared: &Shared, connection: &Connection) -> Result<bool, Detached> {
     let is_needed = shared.store.has_passed_over().map_err(of_store)?;
     let Some(position) = reached(shared)?.filter(|_| is_needed) else {

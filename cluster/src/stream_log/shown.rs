@@ -1,7 +1,8 @@
-//! Which submissions and verdicts count for a replica that knows nothing but the stream.
+//! Computes which submissions and verdicts an empty replica would accept from the stream.
 //!
-//! **Invariant**: it decides about ids, idempotency keys and verdicts as the store's fold does for an empty replica. A replica that repairs
-//! the stream takes what counts here and gives back what does not, so all of them end with the same.
+//! **Invariant**: ids, idempotency keys and verdicts are resolved as the store's fold resolves them
+//! for an empty replica. A repairing replica adopts the events that are valid here and republishes
+//! its others, so all replicas end in the same state.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,7 +10,7 @@ use judging::ids::{ContentHash, JudgementId, SubmissionId};
 
 use crate::messages::{Envelope, StreamMessage};
 
-/// A fact, the same for every publish of it.
+/// Identifies an event. It is the same for every publish of that event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Fact {
     Accepted(SubmissionId),
@@ -17,29 +18,30 @@ pub(super) enum Fact {
     Record(ContentHash),
 }
 
-/// What the stream showed so far.
+/// The events seen in the stream so far.
 #[derive(Default)]
 pub(super) struct Shown {
-    /// What was accepted first under each id.
+    /// The content hash of the first submission accepted with each id.
     accepted: HashMap<SubmissionId, ContentHash>,
     judged: HashSet<JudgementId>,
     records: HashSet<ContentHash>,
-    /// Large files; a submission whose own are missing does not count.
+    /// Hashes of large files. A submission is ignored if one of its files is missing.
     artifacts: HashSet<ContentHash>,
     /// The submission that came first with an idempotency key, by tenant and key.
     keys: HashMap<(String, String), SubmissionId>,
-    /// Submissions that came with the key of another one.
+    /// Submissions that reused the idempotency key of another one.
     repetitions: HashSet<SubmissionId>,
 }
 
 impl Shown {
-    /// Takes the next message. Returns the facts that it is the first to show, or `None` when it does not count.
+    /// Processes the next message. Returns the events that first appear in it, or `None` if the
+    /// message is ignored.
     pub(super) fn take(&mut self, message: &StreamMessage) -> Option<Vec<Fact>> {
         match message {
             StreamMessage::Accepted(envelope) => self.accept(envelope, envelope.restored),
             StreamMessage::Judged(judged) => {
                 let (of, judgement) = (&judged.of, judged.report.judgement);
-                // A verdict brings its submission along where that is not known yet.
+                // A verdict supplies its submission if that is not known yet.
                 let brings = of.restored || !self.repetitions.contains(&of.id());
                 let mut new = self.accept(of, brings)?;
                 if self.has_other(of) {
@@ -62,7 +64,7 @@ impl Shown {
         }
     }
 
-    /// Whether a fact was shown and counts.
+    /// Returns whether an event was seen and accepted.
     pub(super) fn has(&self, fact: Fact) -> bool {
         match fact {
             Fact::Accepted(id) => self.accepted.contains_key(&id),
@@ -71,14 +73,15 @@ impl Shown {
         }
     }
 
-    /// Whether the stream shows other content under this submission's id: verdicts about this one count nowhere.
+    /// Returns whether the stream has different content with this submission's id. All replicas
+    /// then ignore this submission's verdicts.
     pub(super) fn has_other(&self, envelope: &Envelope) -> bool {
         let first = self.accepted.get(&envelope.id());
         first.is_some_and(|first| *first != envelope.content())
     }
 
-    /// Accepts a submission unless there is one under its id; with `anyway` also if another one has its idempotency key. `None` when it does not
-    /// count.
+    /// Accepts a submission unless its id is taken. With `anyway`, accepts it even if another one
+    /// has its idempotency key. Returns `None` if it is ignored.
     fn accept(&mut self, envelope: &Envelope, anyway: bool) -> Option<Vec<Fact>> {
         let (id, head) = (envelope.id(), envelope.head());
         if self.accepted.contains_key(&id) {

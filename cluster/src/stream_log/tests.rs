@@ -1,4 +1,4 @@
-//! What a replica counts as known, without a broker.
+//! Tests which events a replica accepts, without a broker.
 
 use actors::clock::SystemClock;
 use actors::store::{Position, Replicated, StoreConfig};
@@ -36,7 +36,7 @@ fn submission(number: u128, key: &str) -> Submission {
     }
 }
 
-/// A log whose broker is away.
+/// Creates a log whose broker is unreachable.
 fn log(dir: &std::path::Path) -> StreamLog {
     let supervision = Supervision::new(Faults::off(), |_| {});
     let clock = SystemClock::shared();
@@ -59,7 +59,8 @@ fn log(dir: &std::path::Path) -> StreamLog {
     })
 }
 
-/// The journal gave such a fact back to the stream every five seconds, for ever, until it was full of them.
+/// Otherwise the journal would republish such an event every five seconds, until it was full of
+/// them.
 #[tokio::test]
 async fn what_only_repeated_an_idempotency_key_is_known() {
     let dir = tempfile::tempdir().unwrap();
@@ -89,8 +90,8 @@ async fn what_only_repeated_an_idempotency_key_is_known() {
     assert!(!has(submission(3, "another")));
 }
 
-/// What came while the stream was given back what it lacked counted as lacking: an idempotency key that came twice in it then stood for two
-/// submissions here, and for one elsewhere.
+/// Messages that arrive during a repair must be tracked too. Otherwise a repeated idempotency key
+/// would create two submissions here and one on other replicas.
 #[tokio::test]
 async fn a_repair_knows_what_the_stream_shows_until_its_end() {
     let dir = tempfile::tempdir().unwrap();
@@ -110,7 +111,7 @@ fn accepted(number: u128, key: &str, restored: bool) -> StreamMessage {
     StreamMessage::Accepted(Box::new(envelope))
 }
 
-/// Each judging ends at another moment, the later the fewer runs it made.
+/// Builds a verdict. A later `ended_at` gives fewer runs, so that verdicts differ.
 fn judged(number: u128, key: &str, ended_at: i64) -> StreamMessage {
     let (of, _) = Envelope::pack(submission(number, key));
     let judgement = JudgementId {
@@ -164,7 +165,8 @@ async fn read(
     }
 }
 
-/// What a repair would publish, in the other order: facts are given back at once, so a verdict may come first.
+/// Returns the messages that a repair would publish, in reverse order. Events are republished
+/// concurrently, so a verdict may come first.
 fn given_back(log: &StreamLog, repair: &repair::Repair) -> Vec<StreamMessage> {
     let facts = log.shared.store.log().read(0, usize::MAX).unwrap();
     let lacking = |fact: &Arc<Sequenced>| repair.lacking(&log.shared, &fact.event).unwrap();
@@ -172,13 +174,14 @@ fn given_back(log: &StreamLog, repair: &repair::Repair) -> Vec<StreamMessage> {
     lacking.flat_map(|(_, messages)| messages).collect()
 }
 
-/// A power cut took a submission with a key from the stream; one replica had it, and was away while others came with that key or the journal
-/// gave some back. Each replica counted what it had read first, for ever.
+/// A power cut removes a submission with an idempotency key from the stream. The one replica that
+/// has it is down while others arrive with that key or the journal republishes some. The replicas
+/// must agree afterwards, whichever submission each read first.
 #[tokio::test]
 async fn replicas_of_a_repaired_stream_count_the_same() {
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [holder, other] = [&dirs[0], &dirs[1]].map(|dir| log(dir.path()));
-    // Each key has three submissions of its own, and all that three messages can say of them in its part of the stream.
+    // Each key has three submissions. The keys cover every sequence of three messages about them.
     let (mut lost, mut stream, keys) = (Vec::new(), Vec::new(), 2 * 6u128.pow(3));
     for key in 0..keys {
         let name = key.to_string();
@@ -217,7 +220,8 @@ async fn replicas_of_a_repaired_stream_count_the_same() {
     }
 }
 
-/// The next group is prepared while the store has the one before, which it need not show yet.
+/// The next group is prepared while the store is still writing the previous one, which may not be
+/// visible yet.
 #[tokio::test]
 async fn a_verdict_finds_its_submission_in_the_group_before() {
     let dir = tempfile::tempdir().unwrap();
@@ -240,7 +244,7 @@ async fn a_verdict_finds_its_submission_in_the_group_before() {
     let groups = [
         vec![StreamMessage::Accepted(Box::new(envelope("first")))],
         vec![judged("other"), judged("first")],
-        // By now the store would know it.
+        // By now the store would have the submission.
         vec![judged("first")],
     ];
     let mut events = Vec::new();
@@ -251,7 +255,7 @@ async fn a_verdict_finds_its_submission_in_the_group_before() {
         let mut prepared = prepared.await.unwrap();
         let entries = prepared.entries(&log.shared).unwrap();
         let numbers: Vec<_> = entries.iter().map(|entry| entry.events.len()).collect();
-        // A store that failed is told the same again.
+        // A retry after a store failure gets the same entries.
         let again = prepared.entries(&log.shared).unwrap();
         let again = again.iter().map(|entry| entry.events.len());
         assert!(again.eq(numbers.iter().copied()));
@@ -260,7 +264,7 @@ async fn a_verdict_finds_its_submission_in_the_group_before() {
     assert_eq!(events, [vec![1], vec![0, 1], vec![2]]);
 }
 
-/// A broker without the plugin, or one whose port a firewall hides.
+/// The broker lacks the stream plugin, or a firewall blocks its port.
 #[tokio::test]
 async fn who_can_read_no_chunks_reads_over_amqp_and_does_not_ask_again_at_once() {
     let dir = tempfile::tempdir().unwrap();

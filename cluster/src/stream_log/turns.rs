@@ -1,4 +1,5 @@
-//! Deferred submissions, which wait for the turn of their tenant: read from the store at the start, then kept up to date by the stream.
+//! Tracks deferred submissions, which wait for their tenant's turn. They are loaded from the store
+//! at startup and then updated from the stream.
 
 use std::collections::HashMap;
 
@@ -12,16 +13,16 @@ use crate::messages::{Envelope, JobNote, StreamMessage};
 use crate::rules::deferral::Deferral;
 use crate::topology::JobQueue;
 
-/// The submissions that wait.
+/// The deferred submissions.
 #[derive(Default)]
 pub(crate) struct Turns {
     core: Mutex<Deferral<JobQueue, JobNote>>,
-    /// Submissions whose jobs were queued since the sweeper asked last.
+    /// Submissions whose jobs were queued since the sweeper's last call.
     gone_out: Mutex<Vec<SubmissionId>>,
 }
 
 impl Turns {
-    /// Begins anew with the deferred submissions of the store.
+    /// Replaces the state with the deferred submissions in the store.
     pub(super) fn load(&self, store: &Store, route: &Route) -> Result<(), StoreError> {
         let mut notes: HashMap<_, _> = store.deferred()?.into_iter().collect();
         let mut core = Deferral::default();
@@ -39,7 +40,7 @@ impl Turns {
         Ok(())
     }
 
-    /// Takes note of a message that has changed the store.
+    /// Records a message that has changed the store.
     pub(super) fn folded(&self, message: &StreamMessage, route: &Route) {
         match message {
             StreamMessage::Accepted(envelope) => {
@@ -61,7 +62,7 @@ impl Turns {
         }
     }
 
-    /// Takes note that the jobs of these submissions are queued.
+    /// Records that the jobs of these submissions are queued.
     pub(super) fn released(&self, submissions: &[SubmissionId]) {
         let mut core = self.core.lock();
         submissions.iter().for_each(|id| core.released(*id));
@@ -69,17 +70,17 @@ impl Turns {
         self.gone_out.lock().extend_from_slice(submissions);
     }
 
-    /// Submissions whose jobs were queued since this was asked last.
+    /// Returns the submissions whose jobs were queued since the last call.
     pub(crate) fn gone_out(&self) -> Vec<SubmissionId> {
         std::mem::take(&mut self.gone_out.lock())
     }
 
-    /// Whether a submission waits.
+    /// Returns whether a submission is still deferred.
     pub(crate) fn holds(&self, id: SubmissionId) -> bool {
         self.core.lock().holds(id)
     }
 
-    /// Puts the note of a submission that waits back into its envelope.
+    /// Restores the job metadata of a deferred submission to its envelope.
     pub(crate) fn remember(&self, envelope: &mut Envelope) {
         if let Some(note) = self.core.lock().note(envelope.id()) {
             envelope.take_note(note.clone());
@@ -87,12 +88,12 @@ impl Turns {
         }
     }
 
-    /// How many wait for each job queue.
+    /// Counts the waiting submissions for each job queue.
     pub(crate) fn waiting(&self) -> Vec<(JobQueue, usize)> {
         self.core.lock().waiting()
     }
 
-    /// Whose turn it is; see [`Deferral::choose`].
+    /// Chooses the submissions to release; see [`Deferral::choose`].
     pub(crate) fn choose(
         &self,
         queue: JobQueue,
@@ -102,7 +103,7 @@ impl Turns {
         self.core.lock().choose(queue, most, may)
     }
 
-    /// The job of one that was chosen could not be handed out.
+    /// Puts back a chosen submission whose job could not be published.
     pub(crate) fn put_back(&self, id: SubmissionId) {
         self.core.lock().put_back(id);
     }

@@ -1,14 +1,14 @@
-//! Arguments of queues. The broker ignores an argument it does not know, so each is spelled once, here.
+//! Queue arguments. The broker ignores unknown arguments, so each name is spelled only here.
 
 use lapin::types::{AMQPValue, FieldTable};
 
 use super::{KINDS, PASSED, PRIORITIES, Topology, WITHOUT_LIMIT};
 
-/// Deliveries of a job to judgehosts before it goes to quarantine, less one.
+/// Redeliveries of a job before it goes to quarantine.
 const JOB_LIMIT: i64 = 3;
-/// Deliveries of a job in quarantine before it is dead, less one.
+/// Redeliveries of a job in quarantine before it is dead-lettered.
 const QUARANTINE_LIMIT: i64 = 2;
-/// Deliveries of a producer's message to gateways before it is set aside, less one.
+/// Redeliveries of a producer's message to gateways before it is dead-lettered.
 pub(crate) const INTAKE_LIMIT: i64 = 5;
 
 /// A queue as this version declares it.
@@ -19,7 +19,7 @@ pub(crate) struct Queue {
     pub(crate) bindings: Vec<Binding>,
 }
 
-/// Where a queue's messages come from.
+/// A queue's binding to an exchange.
 #[derive(Clone, Debug)]
 pub(crate) struct Binding {
     pub(crate) exchange: String,
@@ -36,7 +36,7 @@ impl Queue {
     }
 }
 
-/// A table of arguments, written as a chain.
+/// A builder for a table of arguments.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Arguments(pub(super) FieldTable);
 
@@ -72,7 +72,8 @@ impl Arguments {
             .number("x-stream-max-segment-size-bytes", 50_000_000)
     }
 
-    /// Dead letters leave only when their next queue has them; that strategy needs a queue that refuses instead of dropping.
+    /// Enables at-least-once dead-lettering, which removes a message only once the target queue has
+    /// it. That strategy requires `reject-publish` overflow.
     fn dead_letters(self, topology: &Topology, key: impl Into<String>) -> Self {
         self.text("x-overflow", "reject-publish")
             .text("x-dead-letter-exchange", topology.dead_letter_exchange())
@@ -80,7 +81,7 @@ impl Arguments {
             .text("x-dead-letter-strategy", "at-least-once")
     }
 
-    /// Arguments of a queue that lives with its connection.
+    /// Arguments of a queue that is deleted with its connection.
     pub(super) fn transient(max_length: i64, ttl_ms: i64) -> Self {
         Self::default()
             .number("x-max-length", max_length)
@@ -90,7 +91,8 @@ impl Arguments {
 }
 
 impl Topology {
-    /// Every lasting queue: dead letters' last stops first, so that nothing dead-letters into the void.
+    /// Returns every durable queue. Dead-letter targets come first, so that they exist before any
+    /// queue that uses them.
     pub(crate) fn queues(&self) -> Vec<Queue> {
         let main = self.exchange();
         let dlx = self.dead_letter_exchange();
@@ -119,7 +121,7 @@ impl Topology {
             Queue::new(
                 self.journal(),
                 Arguments::quorum(WITHOUT_LIMIT),
-                // What has no job yet lies in no other queue that survives a power cut.
+                // A submission without a job is in no other queue that survives a power cut.
                 vec![bind(&main, "ev.#"), bind(&main, "deferred.#")],
             ),
             Queue::new(
@@ -149,7 +151,8 @@ impl Topology {
                 vec![bind(&dlx, &key)],
             ));
             for priority in PRIORITIES {
-                // No length limit and no TTL: admission bounds what waits, and what was accepted is never dropped.
+                // No length limit and no TTL: admission control bounds the queue, and an accepted
+                // job is never dropped.
                 let arguments = Arguments::quorum(JOB_LIMIT).dead_letters(self, key.clone());
                 let bindings = vec![bind(&main, &Self::job_key(pool, priority))];
                 queues.push(Queue::new(

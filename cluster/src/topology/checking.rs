@@ -1,4 +1,4 @@
-//! Looking at a broker before relying on it.
+//! Checks a broker's version, features and existing queues before use.
 
 use std::time::Duration;
 
@@ -11,16 +11,17 @@ use super::Topology;
 use super::declaring::{declare_queue, exists};
 use crate::broker::{Broker, BrokerError, Purpose};
 
-/// What a look at the broker found.
+/// The result of checking the broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerFacts {
-    /// The broker's version, for example `3.10.8`; `unknown` when it does not say.
+    /// The broker's version, for example `3.10.8`, or `unknown` if it reports none.
     pub version: String,
-    /// The node that answered, `host:port`.
+    /// The node that responded, as `host:port`.
     pub node: String,
-    /// Lasting queues of the topology that exist already, with the arguments this version declares.
+    /// The number of durable queues that already exist with the arguments that this version
+    /// declares.
     pub queues: usize,
-    /// Lasting queues of the topology that the first start will make.
+    /// The number of durable queues that the first start will create.
     pub missing: usize,
 }
 
@@ -28,7 +29,7 @@ pub(super) async fn check(
     topology: &Topology,
     broker: &Broker,
 ) -> Result<BrokerFacts, BrokerError> {
-    // Only a whole connection proves user, password and virtual host.
+    // Only a full connection verifies the user, password and virtual host.
     let connection = broker.connect_once(Purpose::Consume).await?;
     let (version, node) = broker.version().await;
     let mut facts = BrokerFacts {
@@ -45,7 +46,7 @@ pub(super) async fn check(
                 .await
                 .map_err(|e| failed("open a channel", e))?;
             match declare_queue(&channel, queue).await {
-                // A user that may not declare cannot compare either; a gateway does.
+                // A user that may not declare cannot compare arguments either. A gateway does that.
                 Ok(()) | Err(BrokerError::Permission { .. }) => facts.queues += 1,
                 Err(error) => return Err(error),
             }
@@ -61,7 +62,7 @@ pub(super) async fn check(
             }
         }
     }
-    // A connection that will not close in peace is dropped, which is as good.
+    // If the connection does not close cleanly, dropping it is enough.
     let _ = tokio::time::timeout(
         Duration::from_secs(1),
         connection.close(200, "checked".into()),
@@ -77,7 +78,8 @@ fn failed(action: &str, source: lapin::Error) -> BrokerError {
     }
 }
 
-/// Makes and removes a queue of a type, to know at the start and not at the first job.
+/// Creates and deletes a queue of a type, to detect missing support at startup rather than at the
+/// first job.
 async fn probe(
     connection: &Connection,
     topology: &Topology,

@@ -1,4 +1,4 @@
-//! Declares the topology on a broker, and looks at what is there.
+//! Declares the topology on a broker and inspects existing queues.
 
 use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::FieldTable;
@@ -9,7 +9,7 @@ use super::Topology;
 use super::arguments::{Arguments, Queue};
 use crate::broker::BrokerError;
 
-/// A channel that a refused declaration may close.
+/// Opens a disposable channel, because a refused declaration closes its channel.
 async fn throw_away(connection: &Connection) -> Result<Channel, BrokerError> {
     let failed = |source| BrokerError::Protocol {
         action: "open a channel".to_owned(),
@@ -51,10 +51,10 @@ pub(super) async fn declare(
     Ok(())
 }
 
-/// Looks whether every lasting queue is there.
+/// Checks that every durable queue exists.
 pub(super) async fn find(topology: &Topology, connection: &Connection) -> Result<(), BrokerError> {
     for queue in topology.queues() {
-        // Those of runs come with the first gateway that takes runs.
+        // The queues for runs are declared by the first gateway that supports runs.
         if !queue.name.contains(".run.") && !exists(connection, &queue.name).await? {
             return Err(BrokerError::Missing { queue: queue.name });
         }
@@ -62,7 +62,8 @@ pub(super) async fn find(topology: &Topology, connection: &Connection) -> Result
     Ok(())
 }
 
-/// Whether a queue is there. Where the broker does not let this user look, as RabbitMQ 4.2.6 and 4.3 do not, it is taken to be.
+/// Returns whether a queue exists. Assumes that it does if the broker denies this user the check,
+/// as RabbitMQ 4.2.6 and 4.3 do.
 pub(crate) async fn exists(connection: &Connection, name: &str) -> Result<bool, BrokerError> {
     let channel = throw_away(connection).await?;
     let options = QueueDeclareOptions {
@@ -78,7 +79,7 @@ pub(crate) async fn exists(connection: &Connection, name: &str) -> Result<bool, 
     }
 }
 
-/// How many messages lie in a queue and are not delivered to anybody.
+/// Returns the number of messages in a queue that are ready for delivery.
 pub(crate) async fn depth(channel: &Channel, queue: &str) -> Result<u32, lapin::Error> {
     let passive = QueueDeclareOptions {
         passive: true,
@@ -92,7 +93,7 @@ fn is_not_found(error: &lapin::Error) -> bool {
     matches!(error.kind(), ErrorKind::ProtocolError(error) if error.get_id() == 404)
 }
 
-/// Whether the broker does not let this user do something; the channel is closed then.
+/// Returns whether the broker denied access, which also closes the channel.
 pub(crate) fn is_refused(error: &lapin::Error) -> bool {
     matches!(error.kind(), ErrorKind::ProtocolError(error) if error.get_id() == 403)
 }
@@ -173,7 +174,7 @@ pub(super) async fn declare_wake(
     node: &str,
     pools: &[&str],
 ) -> Result<String, BrokerError> {
-    // One call is as good as many: a judgehost that wakes up looks at all its queues.
+    // One wake-up message is enough, because a judgehost that wakes up checks all its queues.
     let name = declare_transient(
         channel,
         &topology.wake_exchange(),

@@ -1,4 +1,5 @@
-//! The queue that a job lies in: one for each pool and priority, and the same again for runs, which older judgehosts do not know.
+//! Identifies job queues. There is one per pool and priority for submissions, and a separate one
+//! for runs, which older judgehosts do not support.
 
 use actors::pool::PoolKind;
 use judging::submissions::{Priority, Submission};
@@ -14,7 +15,8 @@ pub(crate) struct JobQueue {
 }
 
 impl JobQueue {
-    /// That of a submission. In a queue nothing overtakes, so a run that somebody waits for goes into the most urgent one.
+    /// Returns the queue of a submission. Queues are FIFO, so a run that a client is waiting for
+    /// goes to the high-priority queue.
     pub(crate) fn of(pool: PoolKind, submission: &Submission) -> Self {
         let priority = if submission.is_awaited() {
             Priority::High
@@ -28,7 +30,7 @@ impl JobQueue {
         }
     }
 
-    /// Those of a pool and a priority.
+    /// Returns the two queues of a pool and priority.
     pub(crate) fn both(pool: PoolKind, priority: Priority) -> [Self; 2] {
         [false, true].map(|of_runs| Self {
             pool,
@@ -37,19 +39,19 @@ impl JobQueue {
         })
     }
 
-    /// Those of a pool.
+    /// Returns all queues of a pool.
     pub(crate) fn all(pool: PoolKind) -> impl Iterator<Item = Self> {
         [Priority::High, Priority::Normal, Priority::Low]
             .into_iter()
             .flat_map(move |it| Self::both(pool, it))
     }
 
-    /// Its name on the broker.
+    /// Returns the queue's name on the broker.
     pub(crate) fn name(self, topology: &Topology) -> String {
         topology.named(&self.key())
     }
 
-    /// The routing key that leads to it.
+    /// Returns the queue's routing key.
     pub(crate) fn key(self) -> String {
         let run = if self.of_runs { "run." } else { "" };
         Topology::job_key(self.pool.name(), &[run, self.priority.name()].concat())

@@ -1,11 +1,15 @@
-//! Problem packages on a judgehost's disk, by content hash.
+//! A judgehost's disk cache of problem packages, keyed by content hash.
 //!
-//! `packages/<hash>/files` is the package, `packages/<hash>/ids/<problem>` leads to it, since a package is called like its
-//! directory; `entry.json` beside them says what it takes. `incoming/` is what is being fetched or removed.
+//! `packages/<hash>/files` holds the package. `packages/<hash>/ids/<problem>` is a symbolic link to
+//! it, because a package takes its name from its directory. `entry.json` next to them records the
+//! size. `incoming/` holds packages that are being fetched or removed.
 //!
-//! **Invariants**: an entry appears by one rename, after its hash was checked, and is checked again before its first use by
-//! another process, so nothing needs to be synced; what all entries take, those being fetched included, stays within the
-//! bound; an entry that somebody holds is never removed.
+//! **Invariants**:
+//!
+//! - An entry appears through a single rename after its hash was verified. A later process verifies
+//!   it again before first use, so nothing needs to be synced.
+//! - The total size, including downloads in progress, stays within the limit.
+//! - A pinned entry is never evicted.
 
 use std::collections::HashMap;
 use std::fs::{self, File, TryLockError};
@@ -23,13 +27,13 @@ use parking_lot::Mutex;
 use super::entry::{self, Entry, PinnedPackage};
 use super::error::TransferError;
 
-/// The cache.
+/// A package cache with least-recently-used eviction.
 #[derive(Debug)]
 pub(super) struct Cache {
     root: PathBuf,
     limit: u64,
     index: Mutex<Index>,
-    /// Names in `incoming/`.
+    /// The counter for names in `incoming/`.
     serial: AtomicU64,
     /// Held while the process lives.
     _lock: File,
@@ -38,13 +42,14 @@ pub(super) struct Cache {
 #[derive(Debug, Default)]
 struct Index {
     entries: HashMap<ContentHash, Arc<Entry>>,
-    /// Of all entries, and of what is being fetched.
+    /// Bytes of all entries and of downloads in progress.
     total: u64,
     clock: u64,
 }
 
 impl Cache {
-    /// Opens the cache in `root`, bounded to `limit` bytes; what a crash left is removed. Blocks.
+    /// Opens the cache in `root`, limited to `limit` bytes, and removes the leftovers of a crash.
+    /// Blocks.
     pub(super) fn open(root: &Path, limit: u64) -> Result<Self, TransferError> {
         let root = std::path::absolute(root).map_err(TransferError::disk("find", root))?;
         let (packages, incoming) = (root.join("packages"), root.join("incoming"));
@@ -74,7 +79,7 @@ impl Cache {
             match Entry::read(&path) {
                 Ok(entry) => found.push(entry),
                 Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "removing what is no package from the cache");
+                    tracing::warn!(path = %path.display(), %error, "removing an invalid entry from the package cache");
                     self.discard(&path);
                 }
             }
@@ -95,13 +100,14 @@ impl Cache {
         self.index.lock().entries.contains_key(&hash)
     }
 
-    /// The entry, if it needs no more checking.
+    /// Returns the entry if it is already verified.
     pub(super) fn get(&self, hash: ContentHash) -> Option<Arc<Entry>> {
         let entry = self.index.lock().used(hash)?;
         entry.checked.load(Ordering::Acquire).then_some(entry)
     }
 
-    /// The entry, if there is one and its files are what the hash says. Blocks: may read every byte.
+    /// Returns the entry if it exists and its files match the hash. Blocks, because it may read
+    /// every byte.
     pub(super) fn get_checked(&self, hash: ContentHash) -> Option<Arc<Entry>> {
         let entry = self.index.lock().used(hash)?;
         if entry.checked.load(Ordering::Acquire) {
@@ -120,7 +126,7 @@ impl Cache {
         None
     }
 
-    /// A directory to unpack into.
+    /// Creates a directory to unpack into.
     pub(super) fn reserve(&self) -> Result<Reservation<'_>, TransferError> {
         let dir = self.aside();
         fs::create_dir(&dir).map_err(TransferError::disk("make", &dir))?;
@@ -131,7 +137,8 @@ impl Cache {
         })
     }
 
-    /// Pins an entry under the name of a problem. Costs a `stat`, and once a symbolic link.
+    /// Pins an entry under a problem's name. Costs a `stat`, and creates a symbolic link the first
+    /// time.
     pub(super) fn pin(
         &self,
         entry: Arc<Entry>,
@@ -148,7 +155,7 @@ impl Cache {
         Ok(PinnedPackage::new(entry, path))
     }
 
-    /// Counts `bytes` more, after removing what was not used for longest as far as that is needed.
+    /// Reserves `bytes` more, evicting the least recently used entries as needed.
     fn make_room(&self, bytes: u64) -> Result<(), TransferError> {
         let mut gone = Vec::new();
         let mut index = self.index.lock();
@@ -166,7 +173,7 @@ impl Cache {
             let Some(entry) = index.remove(oldest) else {
                 break;
             };
-            // Out of the way while nobody can ask for it; removed when nobody waits for the lock.
+            // Rename the directory while holding the lock, and delete it after releasing the lock.
             gone.extend(self.move_aside(&entry.dir));
             metrics::counter!("gavel_package_cache_evictions_total").increment(1);
         }
@@ -229,7 +236,8 @@ impl Index {
         Some(entry)
     }
 
-    /// New references are only made under the lock that our caller holds, or from one that pins already.
+    /// New references are created only under the lock that the caller holds, or by cloning an
+    /// existing pin.
     fn oldest_unpinned(&self) -> Option<ContentHash> {
         let free = self.entries.values();
         let free = free.filter(|entry| Arc::strong_count(entry) == 1);
@@ -242,7 +250,7 @@ impl Index {
     }
 }
 
-/// Room in the cache for a package under way, given back unless it becomes an entry.
+/// Cache space for a download in progress. It is released on drop unless it was committed.
 #[derive(Debug)]
 pub(super) struct Reservation<'a> {
     cache: &'a Cache,
@@ -251,19 +259,19 @@ pub(super) struct Reservation<'a> {
 }
 
 impl Reservation<'_> {
-    /// Where the package goes.
+    /// Returns the directory to unpack the package into.
     pub(super) fn files(&self) -> PathBuf {
         self.dir.join("files")
     }
 
-    /// Takes room for so many bytes more.
+    /// Reserves `bytes` more.
     pub(super) fn take(&mut self, bytes: u64) -> Result<(), TransferError> {
         self.cache.make_room(bytes)?;
         self.bytes += bytes;
         Ok(())
     }
 
-    /// Makes the package, whose hash was checked, an entry.
+    /// Turns the package into a cache entry. The caller must have verified its hash.
     pub(super) fn commit(
         mut self,
         hash: ContentHash,
@@ -277,7 +285,7 @@ impl Reservation<'_> {
         let bytes = std::mem::take(&mut self.bytes);
         let entry = Arc::new(Entry::fetched(hash, dir, bytes, measured));
         let mut index = self.cache.index.lock();
-        // Counted while it was fetched; from here on as an entry.
+        // These bytes were counted as a download, and now count as an entry.
         index.total = index.total.saturating_sub(entry.bytes);
         index.insert(Arc::clone(&entry));
         Ok(entry)

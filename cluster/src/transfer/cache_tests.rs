@@ -1,4 +1,4 @@
-//! The bound, the pins, and what a restart finds.
+//! Tests the size limit, pinning, and recovery after a restart.
 
 use std::time::SystemTime;
 
@@ -11,7 +11,7 @@ struct Stand {
     dir: tempfile::TempDir,
 }
 
-/// What an entry of [`Stand::add`] takes.
+/// The size of an entry from [`Stand::add`].
 const BYTES: u64 = 100;
 
 impl Stand {
@@ -25,7 +25,7 @@ impl Stand {
         Cache::open(self.dir.path(), entries * BYTES).unwrap()
     }
 
-    /// Adds a package whose content is `name`, as one that was fetched.
+    /// Adds a package whose content is `name`, as if it had been fetched.
     fn add(&self, cache: &Cache, name: &str) -> Result<Arc<Entry>, TransferError> {
         let mut room = cache.reserve()?;
         room.take(BYTES)?;
@@ -133,7 +133,7 @@ fn a_restart_finds_what_was_whole_and_checks_it_before_use() {
     let stand = Stand::new();
     let cache = stand.open(4);
     let [a, b, c] = ["a", "b", "c"].map(|name| stand.add(&cache, name).unwrap());
-    // As uses an hour and a day ago leave it.
+    // Simulate last uses an hour, a day and a minute ago.
     for (entry, seconds) in [(&a, 3600), (&b, 86_400), (&c, 60)] {
         let file = File::options()
             .append(true)
@@ -148,11 +148,11 @@ fn a_restart_finds_what_was_whole_and_checks_it_before_use() {
         Err(TransferError::InUse { .. })
     ));
     drop(cache);
-    // As a crash leaves it, or a person.
+    // Simulate leftovers from a crash or a manual change.
     fs::create_dir(stand.dir.path().join("incoming/7")).unwrap();
     fs::create_dir(packages.join(ContentHash::of(b"x").to_string())).unwrap();
     fs::write(packages.join("notes.txt"), "mine").unwrap();
-    // As a power cut leaves it: the name is there, the content is not.
+    // Simulate a power cut: the file exists but is empty.
     fs::write(c.dir.join("files/problem.yaml"), "").unwrap();
     let cache = stand.open(2);
     assert_eq!(

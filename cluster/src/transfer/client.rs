@@ -1,7 +1,8 @@
-//! The judgehost's end: one gateway after the other is asked until what arrives is what was wanted.
+//! The transfer client. It tries one gateway after another until it receives the requested content.
 //!
-//! **Invariants**: what several wait for is fetched once; one that stops waiting stops no other; a gateway that sends
-//! something else than it was asked for is named in the log, and what it sent is removed.
+//! **Invariants**: concurrent requests for one package share a download. Cancelling one request
+//! does not affect the others. If a gateway sends the wrong content, the gateway is logged and the
+//! content is removed.
 
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -29,13 +30,14 @@ use super::gateways::Gateways;
 use super::unpack::{UnpackError, unpack};
 use super::wire;
 
-/// Packages that are fetched at a time: one alone fills most networks, a few hide each other's many small files.
+/// Maximum concurrent package downloads. One saturates most networks, but a few overlap the cost of
+/// writing many small files.
 const DOWNLOADS: usize = 4;
-/// Bytes of an artifact, far above what submissions may have.
+/// Maximum artifact size in bytes, far above the limit for submissions.
 const MAX_ARTIFACT: u64 = 64 << 20;
-/// Bytes of a list of uploaded packages: a hundred thousand versions.
+/// Maximum size of a package list in bytes, enough for a hundred thousand versions.
 const MAX_INVENTORY: u64 = 32 << 20;
-/// How long a gateway may be at writing its snapshot down before it sends the first byte.
+/// How long a gateway may take to export its snapshot before it sends the first byte.
 const EXPORTING: Duration = Duration::from_secs(300);
 
 /// Fetches from gateways; cheap to clone. Its methods need a tokio runtime.
@@ -71,10 +73,11 @@ impl Transfer {
         })
     }
 
-    /// The package of a problem with this content hash, from the cache or a gateway. It stays while the answer is held.
+    /// Returns a problem's package with this content hash, from the cache or a gateway. It stays on
+    /// disk while the result is held.
     ///
     /// # Errors
-    /// [`TransferError`]; the cache is as before.
+    /// Returns a [`TransferError`] and leaves the cache unchanged.
     pub async fn package(
         &self,
         id: &ProblemId,
@@ -91,7 +94,8 @@ impl Transfer {
         self.shared.cache.pin(entry, id)
     }
 
-    /// The content of an artifact. It is not kept: whoever judges a submission needs its source once.
+    /// Fetches the content of an artifact. It is not cached, because judging needs a submission's
+    /// source only once.
     ///
     /// # Errors
     /// [`TransferError`].
@@ -111,7 +115,7 @@ impl Transfer {
         self.shared.cache.has(hash)
     }
 
-    /// Writes a gateway's snapshot to the file `to`, durably, whole or not at all.
+    /// Writes a gateway's snapshot to the file `to`, atomically and durably.
     ///
     /// # Errors
     /// [`TransferError`].
@@ -121,7 +125,7 @@ impl Transfer {
             .await
     }
 
-    /// The uploaded packages of one gateway, and what was deleted there.
+    /// Fetches one gateway's list of uploaded and deleted packages.
     ///
     /// # Errors
     /// [`TransferError`].
@@ -139,12 +143,12 @@ impl Transfer {
         .await
     }
 
-    /// The fetching of a package that is under way, or a new one.
+    /// Returns the running download of a package, or starts one.
     fn flight(&self, hash: ContentHash) -> Flight {
         let mut flights = self.shared.flights.lock();
         let flight = flights.entry(hash).or_insert_with(|| {
             let shared = Arc::clone(&self.shared);
-            // A task of its own, which goes on when nobody waits any more.
+            // A separate task continues even if all callers stop waiting.
             let task = tokio::spawn(async move {
                 let permit = shared.downloads.acquire().await;
                 let own = Arc::clone(&shared);
@@ -168,7 +172,7 @@ async fn blocking<T: Send + 'static>(
 }
 
 impl Shared {
-    /// Asks the gateways one after the other.
+    /// Tries the gateways one after another.
     fn ask<T>(
         &self,
         wanted: Wanted,
@@ -189,7 +193,7 @@ impl Shared {
                 Err(Failure::Own(error)) => return Err(error),
                 Err(Failure::NotThere) => "does not have it".to_owned(),
                 Err(Failure::Gateway(failure)) => {
-                    tracing::warn!(gateway, %wanted, failure, "a gateway was asked in vain");
+                    tracing::warn!(gateway, %wanted, failure, "a request to a gateway failed");
                     self.gateways.failed(&gateway);
                     unsure = true;
                     failure
@@ -216,14 +220,14 @@ impl Shared {
         let answer = self.fetch.get(gateway, &wire::package(hash), None)?;
         let length = number(&answer, "content-length").unwrap_or_default();
         if length > self.cache.limit() {
-            // Before anything is removed for what does not fit anyway.
+            // Fail before evicting entries for a package that cannot fit anyway.
             return Err(Failure::Own(TransferError::Full {
                 limit_bytes: self.cache.limit(),
                 pinned_bytes: 0,
                 wanted_bytes: length,
             }));
         }
-        // Without them they are measured here.
+        // Without this header, the time limits are measured locally.
         let measured = header(&answer, wire::TIME_LIMITS);
         let measured = measured.and_then(|text| serde_json::from_str(text).ok());
         let mut room = self.cache.reserve()?;
@@ -276,7 +280,7 @@ impl Shared {
         let promised = answer.headers().get(wire::BLAKE3);
         let promised = promised.and_then(|value| value.to_str().ok()?.parse().ok());
         let Some(promised) = promised else {
-            return Err(Failure::Gateway("names no hash of its snapshot".to_owned()));
+            return Err(Failure::Gateway("did not send the hash of its snapshot".to_owned()));
         };
         let mut staged = to.as_os_str().to_owned();
         staged.push(".part");
@@ -293,7 +297,7 @@ impl Shared {
     }
 }
 
-/// Copies a stream into a file and syncs it; gives the hash of what was copied.
+/// Copies a stream into a file, syncs it, and returns the hash of the content.
 fn copy(mut from: impl Read, to: &Path) -> Result<ContentHash, Failure> {
     let failed = || TransferError::disk("write", to);
     let mut file = File::create(to).map_err(failed())?;
@@ -333,7 +337,8 @@ fn broke_off(error: ureq::Error) -> Failure {
     Failure::Gateway(format!("broke off: {error}"))
 }
 
-/// Worth a person's look: a gateway's disk, or somebody between us and it.
+/// Reports a hash mismatch. An operator should investigate, because it indicates a faulty disk on
+/// the gateway or tampering in transit.
 fn wrong(gateway: &str, wanted: Wanted, found: ContentHash) -> Failure {
     tracing::error!(gateway, %wanted, %found, "a gateway sent something else than it was asked for");
     metrics::counter!("gavel_transfers_wrong_total").increment(1);

@@ -1,4 +1,4 @@
-//! What fetching from gateways needs: whom to ask, with which secret, where to keep what came, and how long to wait.
+//! Settings for fetching from gateways: addresses, the secret, the cache and timeouts.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,27 +7,27 @@ use tokio::sync::watch;
 
 use super::secret::Secret;
 
-/// What a [`super::Transfer`] needs.
+/// The settings of a [`super::Transfer`].
 #[derive(Clone, Debug)]
 pub struct TransferConfig {
-    /// The gateways, `http://HOST:PORT`, as they come and go.
+    /// The current gateway URLs, as `http://HOST:PORT`.
     pub gateways: watch::Receiver<Vec<String>>,
     /// The secret of the cluster.
     pub secret: Secret,
-    /// The directory of the cache, which is made.
+    /// The cache directory, which is created if it is missing.
     pub cache: PathBuf,
-    /// What the cache may take on disk.
+    /// The maximum size of the cache on disk.
     pub cache_bytes: u64,
-    /// How long connecting may take.
+    /// The timeout for connecting.
     pub connect: Duration,
-    /// How long a gateway may say nothing.
+    /// The timeout for each read or write.
     pub stalled: Duration,
-    /// How long one transfer may take.
+    /// The timeout for a whole transfer.
     pub whole: Duration,
 }
 
 impl TransferConfig {
-    /// With the usual bounds: 20 GiB, 2 s to connect, 20 s of silence, 30 minutes in all.
+    /// Uses the default limits: 20 GiB, 2 s to connect, 20 s without data, and 30 minutes in total.
     #[must_use]
     pub fn new(gateways: watch::Receiver<Vec<String>>, secret: Secret, cache: PathBuf) -> Self {
         Self {

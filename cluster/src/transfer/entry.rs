@@ -1,4 +1,4 @@
-//! One package in the cache, and what of it is written down beside it.
+//! One cached package and its metadata file.
 
 use std::fs::{self, File};
 use std::io;
@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::error::TransferError;
 
 const DESCRIPTION: &str = "entry.json";
-/// How often the time of the last use is written down.
+/// Minimum interval between updates of the last-use time on disk.
 const TOUCH_EVERY: Duration = Duration::from_secs(60);
-/// Letters of a problem's name, with room in what file systems take.
+/// Maximum bytes of a problem's name, safely below file system limits.
 const MAX_ID: usize = 200;
 
 /// A package in the cache. The index holds one reference; every further one pins it.
@@ -27,13 +27,13 @@ pub(super) struct Entry {
     pub(super) dir: PathBuf,
     pub(super) bytes: u64,
     measured: Option<MeasuredLimits>,
-    /// Whether this process has seen that the files are what the hash says.
+    /// Whether this process has verified the files against the hash.
     pub(super) checked: AtomicBool,
     pub(super) used: AtomicU64,
     pub(super) touched: Mutex<SystemTime>,
 }
 
-/// What `entry.json` says.
+/// The content of `entry.json`.
 #[derive(Serialize, Deserialize)]
 struct Description {
     bytes: u64,
@@ -53,7 +53,7 @@ impl PinnedPackage {
         Self { entry, path }
     }
 
-    /// The package's directory, called like the problem.
+    /// Returns the package's directory, which is named after the problem.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
@@ -65,7 +65,8 @@ impl PinnedPackage {
         self.entry.hash
     }
 
-    /// The time limits that the gateway it came from had measured by then, where the package leaves them to the judge.
+    /// Returns the time limits that the source gateway had measured at the time of the download, if
+    /// the package leaves them to the judge.
     #[must_use]
     pub fn measured_limits(&self) -> Option<&MeasuredLimits> {
         self.entry.measured.as_ref()
@@ -73,7 +74,7 @@ impl PinnedPackage {
 }
 
 impl Entry {
-    /// One that was fetched and checked.
+    /// Creates the entry of a package that was fetched and verified.
     pub(super) fn fetched(
         hash: ContentHash,
         dir: PathBuf,
@@ -91,12 +92,12 @@ impl Entry {
         }
     }
 
-    /// Reads the entry in `dir`, whose files are still to be checked.
+    /// Reads the entry in `dir` without verifying its files.
     pub(super) fn read(dir: &Path) -> io::Result<Self> {
         let hash = dir
             .file_name()
             .and_then(|name| name.to_str()?.parse().ok())
-            .ok_or_else(|| io::Error::other("its name is no hash"))?;
+            .ok_or_else(|| io::Error::other("its name is not a hash"))?;
         let path = dir.join(DESCRIPTION);
         let description: Description = serde_json::from_slice(&fs::read(&path)?)?;
         Ok(Entry {
@@ -110,7 +111,8 @@ impl Entry {
         })
     }
 
-    /// Writes down that it was used, now and then: after a restart that is what eviction goes by.
+    /// Occasionally records the time of use on disk. It determines the eviction order after a
+    /// restart.
     pub(super) fn touch(&self) {
         let now = SystemTime::now();
         let mut touched = self.touched.lock();
@@ -125,12 +127,12 @@ impl Entry {
             .append(true)
             .open(self.dir.join(DESCRIPTION));
         if let Err(error) = file.and_then(|file| file.set_modified(now)) {
-            tracing::debug!(dir = %self.dir.display(), %error, "the time of a use is not written down");
+            tracing::debug!(dir = %self.dir.display(), %error, "failed to record the last use of a package");
         }
     }
 }
 
-/// Writes the description of the entry that is made in `dir`.
+/// Writes `entry.json` for the new entry in `dir`.
 pub(super) fn describe(
     dir: &Path,
     bytes: u64,
@@ -146,7 +148,7 @@ pub(super) fn describe(
         .map_err(TransferError::disk("write", &path))
 }
 
-/// Whether a problem's name can be one of a directory here.
+/// Checks that a problem's name is usable as a directory name.
 pub(super) fn check_id(id: &ProblemId) -> Result<(), TransferError> {
     let name = id.as_str();
     let sound = (1..=MAX_ID).contains(&name.len())

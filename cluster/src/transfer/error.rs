@@ -1,4 +1,4 @@
-//! Why something did not arrive.
+//! Transfer errors.
 
 use std::fmt;
 use std::io;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use judging::ids::{ContentHash, ProblemId};
 
-/// What was to be fetched.
+/// The object of a transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wanted {
     /// A problem package.
@@ -31,26 +31,26 @@ impl fmt::Display for Wanted {
     }
 }
 
-/// A gateway that was asked in vain.
+/// A failed request to a gateway.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
-    /// Its address.
+    /// The gateway's URL.
     pub gateway: String,
-    /// What came of it.
+    /// A description of the failure.
     pub failure: String,
 }
 
-/// Why something was not fetched. Cheap to clone: everybody who waited for the same thing gets it.
+/// Why a transfer failed. Cheap to clone, because all callers that share a download receive it.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum TransferError {
-    /// Our own disk failed.
+    /// A local disk operation failed.
     #[error("failed to {step} {path}", path = .path.display())]
     Disk {
-        /// What was being done.
+        /// The operation.
         step: &'static str,
-        /// To what.
+        /// The affected path.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         #[source]
         source: Arc<io::Error>,
     },
@@ -63,15 +63,15 @@ pub enum TransferError {
     /// No gateway's address is known.
     #[error("no gateway is known to fetch {0} from")]
     NoGateway(Wanted),
-    /// Every gateway was asked, and every one answered that it has no such thing.
+    /// Every gateway responded that it does not have the object.
     #[error("no gateway has {0}")]
     NotFound(Wanted),
-    /// Every gateway was asked, and not every one could answer.
+    /// Every gateway was tried, and at least one request failed.
     #[error("failed to fetch {wanted}: {}", Attempts(.attempts))]
     Failed {
-        /// What was to be fetched.
+        /// The requested object.
         wanted: Wanted,
-        /// Who was asked, in order.
+        /// The requests, in order.
         attempts: Vec<Attempt>,
     },
     /// The cache is full of packages that are in use, or the package is larger than the cache.
@@ -79,24 +79,24 @@ pub enum TransferError {
         "the cache of {limit_bytes} bytes is full: {pinned_bytes} are in use, {wanted_bytes} more are needed"
     )]
     Full {
-        /// What the cache may hold.
+        /// The size limit of the cache.
         limit_bytes: u64,
-        /// What is in use or being fetched.
+        /// Bytes that are pinned or being fetched.
         pinned_bytes: u64,
-        /// What did not fit.
+        /// Bytes that did not fit.
         wanted_bytes: u64,
     },
-    /// The name of a problem that cannot be one of a directory.
+    /// A problem's name is not usable as a directory name.
     #[error("{0:?} cannot be the name of a problem's directory")]
     ProblemId(ProblemId),
-    /// A failure of our own program.
-    #[error("the transfer was given up: its task ended")]
+    /// The download task ended unexpectedly, which is an internal error.
+    #[error("the transfer task was aborted")]
     Ended,
 }
 
 impl TransferError {
-    /// Whether it may work later: something could not be reached, or there was no room. What no gateway has will not be there
-    /// later either.
+    /// Returns whether a retry may succeed, for example after a network error or a full cache. An
+    /// object that no gateway has will not appear later.
     #[must_use]
     pub fn is_passing(&self) -> bool {
         !matches!(self, Self::NotFound(_) | Self::ProblemId(_))

@@ -1,4 +1,4 @@
-//! Asking one gateway for one thing. Blocks: belongs on a thread that may.
+//! Sends one HTTP request to one gateway. It blocks, so it must run on a blocking thread.
 
 use std::io::Read;
 use std::time::Duration;
@@ -12,17 +12,17 @@ use super::error::TransferError;
 use super::secret::Secret;
 use super::wire;
 
-/// Bytes of a refusal that are read for its reason.
+/// Maximum bytes read from an error response.
 const REFUSAL: u64 = 4096;
 
-/// Why one gateway did not give what it was asked for.
+/// Why a request to one gateway failed.
 #[derive(Debug)]
 pub(super) enum Failure {
-    /// It says that it has no such thing.
+    /// The gateway does not have the object.
     NotThere,
-    /// It could not be asked, or gave something else; another one may do better.
+    /// The request failed or returned the wrong content. Another gateway may succeed.
     Gateway(String),
-    /// It is not the gateway's fault: the next one would fare no better.
+    /// A local error, which another gateway would not fix.
     Own(TransferError),
 }
 
@@ -48,7 +48,7 @@ struct Refusal {
 
 impl Fetch {
     pub(super) fn new(config: &TransferConfig) -> Self {
-        // No proxy and no redirect: the secret goes to the gateway that was named, or nowhere.
+        // Proxies and redirects are disabled, so that the secret goes only to the named gateway.
         let agent = Agent::config_builder()
             .http_status_as_error(false)
             .proxy(None)
@@ -66,7 +66,7 @@ impl Fetch {
         }
     }
 
-    /// Asks `gateway` for what is at `path`; `stalled` is how long it may say nothing, if it is not the usual.
+    /// Requests `path` from `gateway`. `stalled` overrides the read timeout.
     pub(super) fn get(
         &self,
         gateway: &str,
@@ -92,7 +92,7 @@ impl Fetch {
             }
         };
         let answer =
-            answer.map_err(|error| Failure::Gateway(format!("could not be asked: {error}")))?;
+            answer.map_err(|error| Failure::Gateway(format!("could not be reached: {error}")))?;
         match answer.status().as_u16() {
             200 => Ok(answer),
             status => Err(refused(status, answer)),
@@ -100,7 +100,7 @@ impl Fetch {
     }
 }
 
-/// That something is not there is only believed in a gateway's own words.
+/// Classifies an error response. A 404 counts as "not found" only if it has a gateway's error code.
 fn refused(status: u16, mut answer: Response<Body>) -> Failure {
     let mut text = Vec::new();
     let reader = answer.body_mut().as_reader();
@@ -110,6 +110,6 @@ fn refused(status: u16, mut answer: Response<Body>) -> Failure {
     match status {
         404 if code == "not_found" => Failure::NotThere,
         401 => Failure::Gateway("refused the secret of the cluster".to_owned()),
-        _ => Failure::Gateway(format!("answered {status} {code} {message:?}")),
+        _ => Failure::Gateway(format!("returned {status} {code} {message:?}")),
     }
 }

@@ -1,4 +1,5 @@
-//! Which gateway is asked first: each in its turn, so that they share the work, and last those that failed a moment ago.
+//! Orders the gateways for a request: round-robin to spread the load, with recently failed ones
+//! last.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -8,13 +9,13 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-/// How long a gateway that failed is asked last.
+/// How long a gateway is tried last after a failure.
 const LAST_FOR: Duration = Duration::from_secs(30);
 
-/// How long to wait for the first one: they are heard every two seconds.
+/// How long to wait for the first gateway. Gateways announce themselves every two seconds.
 const FIRST: Duration = Duration::from_secs(5);
 
-/// The gateways.
+/// The known gateways and their recent failures.
 #[derive(Debug)]
 pub(super) struct Gateways {
     known: watch::Receiver<Vec<String>>,
@@ -24,7 +25,7 @@ pub(super) struct Gateways {
 
 impl Gateways {
     pub(super) fn new(known: watch::Receiver<Vec<String>>) -> Self {
-        // Judgehosts that start together begin with different ones.
+        // Judgehosts that start together begin with different gateways.
         let first = RandomState::new().hash_one(std::process::id());
         Self {
             known,
@@ -33,7 +34,7 @@ impl Gateways {
         }
     }
 
-    /// All of them, in the order in which they are to be asked.
+    /// Returns all gateways in the order in which to try them.
     pub(super) fn in_order(&self) -> Vec<String> {
         let mut order = self.known.borrow().clone();
         if order.is_empty() {
@@ -47,11 +48,12 @@ impl Gateways {
         order
     }
 
-    /// Waits a moment for the first one: they announce themselves, and a process that has just begun has heard of none.
+    /// Waits briefly until a gateway is known. A process that has just started has received no
+    /// announcement yet.
     pub(super) async fn first(&self) {
         let mut known = self.known.clone();
         let known = known.wait_for(|known| !known.is_empty());
-        // The caller finds out that there is none.
+        // After a timeout, the caller finds the list empty.
         let _ = tokio::time::timeout(FIRST, known).await;
     }
 

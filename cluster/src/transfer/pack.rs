@@ -1,8 +1,8 @@
-//! A problem package as a tar archive, made piece by piece while it is sent: memory does not grow with the package.
+//! Streams a problem package as a tar archive, so that memory use does not grow with the package.
 //!
-//! **Invariants**: the same package gives the same bytes, on whatever machine and whenever; the length is known before the first
-//! byte; a file that became shorter meanwhile is an error, never a shorter archive. What became something else is found by
-//! whoever receives it, by the hash.
+//! **Invariants**: a package yields the same bytes on any machine and at any time. The length is
+//! known before the first byte. A file that shrinks during the transfer causes an error, never a
+//! shorter archive. The receiver detects any other change through the hash.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -14,10 +14,11 @@ use judging::packages::{self, Leniency, Member, MemberKind, PackageError};
 const BLOCK: u64 = 512;
 /// Two empty blocks end an archive.
 const END: [u8; 1024] = [0; 1024];
-/// One piece: large enough that a system call per piece is nothing, small enough for a thousand connections.
+/// Bytes per piece: large enough that system calls are negligible, and small enough for a thousand
+/// connections.
 const PIECE: usize = 128 << 10;
 
-/// An archive under way.
+/// A tar archive that is generated while it is read.
 #[derive(Debug)]
 pub struct PackageTar {
     members: std::vec::IntoIter<Member>,
@@ -35,7 +36,8 @@ struct Open {
 }
 
 impl PackageTar {
-    /// Lists the package in the directory `root`, as it was read. Blocks.
+    /// Lists the package in the directory `root`, with the `leniency` that it was loaded with.
+    /// Blocks.
     ///
     /// # Errors
     /// [`PackageError`] when it cannot be listed.
@@ -120,7 +122,8 @@ impl Open {
     }
 }
 
-/// The header of a member, after its long name where it has one. Says nothing that differs between machines.
+/// Builds a member's header, preceded by its long name if needed. It contains nothing that differs
+/// between machines.
 fn header(member: &Member) -> io::Result<Vec<u8>> {
     let mut header = tar::Header::new_gnu();
     header.set_mtime(0);
@@ -142,7 +145,7 @@ fn header(member: &Member) -> io::Result<Vec<u8>> {
     }
     let mut archive = tar::Builder::new(Vec::new());
     archive.append_data(&mut header, &member.path, io::empty())?;
-    // The content follows from the file, and the end once: the archive is not finished here.
+    // Do not finish the archive here. The caller appends the content and the end marker.
     Ok(std::mem::take(archive.get_mut()))
 }
 

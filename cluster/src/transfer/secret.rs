@@ -1,5 +1,5 @@
-//! The secret that gateways and judgehosts share, and the one that only gateways have, if there is one. They are read once, sent as bearer
-//! tokens, and shown nowhere.
+//! The secret that gateways and judgehosts share, and the optional secret that only gateways have.
+//! They are read once, sent as bearer tokens, and never printed.
 
 use std::fmt;
 use std::io;
@@ -8,51 +8,51 @@ use std::sync::Arc;
 
 use ureq::http::HeaderValue;
 
-/// Shorter ones can be guessed.
+/// A shorter secret could be guessed.
 const MIN_LETTERS: usize = 16;
-/// Longer ones are somebody's wrong file.
+/// A longer secret probably means that the wrong file is configured.
 const MAX_LETTERS: usize = 1024;
 
 /// The secret of a cluster.
 #[derive(Clone)]
 pub struct Secret {
     shared: Arc<str>,
-    /// What gateways prove to each other.
+    /// The secret with which gateways authenticate to each other.
     gateways: Arc<str>,
 }
 
-/// Why there is no secret. Never holds a part of what was read.
+/// Why the secret is unusable. Never contains any part of the secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// The file cannot be read.
     #[error("failed to read the cluster's secret from {path}", path = .path.display())]
     File {
-        /// Which one.
+        /// The path of the file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
-    /// It has too few or too many letters.
+    /// The secret is too short or too long.
     #[error(
-        "the cluster's secret in {place} has {found} letters: it needs {MIN_LETTERS} to {MAX_LETTERS}"
+        "the cluster's secret in {place} has {found} characters: it needs {MIN_LETTERS} to {MAX_LETTERS}"
     )]
     Length {
-        /// Where it was read.
+        /// The source of the secret.
         place: String,
-        /// How many there are, without white space around.
+        /// The number of characters, without surrounding white space.
         found: usize,
     },
-    /// It cannot be sent in a header.
-    #[error("the cluster's secret in {place} has other letters than visible ASCII")]
+    /// The secret has characters that cannot be sent in a header.
+    #[error("the cluster's secret in {place} must contain only visible ASCII characters")]
     Letters {
-        /// Where it was read.
+        /// The source of the secret.
         place: String,
     },
 }
 
 impl Secret {
-    /// Reads the file `path`; white space around the secret does not count.
+    /// Reads the secret from the file `path`, ignoring surrounding white space.
     ///
     /// # Errors
     /// [`SecretError`], which names the file.
@@ -70,7 +70,7 @@ impl Secret {
         }
     }
 
-    /// Takes what was read in `place`, a name for people.
+    /// Validates a secret. `place` describes its source for error messages.
     ///
     /// # Errors
     /// [`SecretError`], which names the place.
@@ -91,50 +91,50 @@ impl Secret {
         })
     }
 
-    /// With another secret for what only gateways may have. Without one it is the same.
+    /// Sets a separate secret for gateway-only access. By default the shared secret is used.
     #[must_use]
     pub fn with_gateways(self, gateways: &Self) -> Self {
         let gateways = Arc::clone(&gateways.shared);
         Self { gateways, ..self }
     }
 
-    /// A key for a purpose, made of the secret of gateways.
+    /// Derives a key for `purpose` from the gateways' secret.
     #[must_use]
     pub fn key_for(&self, purpose: &str) -> [u8; 32] {
         blake3::derive_key(purpose, self.gateways.as_bytes())
     }
 
-    /// Whether the value of an `Authorization` header proves that a member of the cluster asks.
+    /// Returns whether an `Authorization` header authenticates a member of the cluster.
     #[must_use]
     pub fn is_proved_by(&self, authorization: &[u8]) -> bool {
         is_bearer(authorization, &self.shared) | is_bearer(authorization, &self.gateways)
     }
 
-    /// Whether the value of an `Authorization` header proves that a gateway asks.
+    /// Returns whether an `Authorization` header authenticates a gateway.
     #[must_use]
     pub fn is_proved_by_gateway(&self, authorization: &[u8]) -> bool {
         is_bearer(authorization, &self.gateways)
     }
 
-    /// The value of an `Authorization` header, marked so that nothing logs it.
+    /// Returns the `Authorization` header value, marked as sensitive so that it is not logged.
     #[must_use]
     pub fn bearer(&self) -> HeaderValue {
         bearer(&self.shared)
     }
 
-    /// The same of a gateway that asks for what only gateways may have.
+    /// Returns the `Authorization` header value for gateway-only requests.
     #[must_use]
     pub fn gateways_bearer(&self) -> HeaderValue {
         bearer(&self.gateways)
     }
 }
 
-/// How long this takes tells nothing of the secret.
+/// The running time reveals nothing about the secret.
 fn is_bearer(authorization: &[u8], secret: &str) -> bool {
     let Some((scheme, token)) = authorization.split_at_checked(7) else {
         return false;
     };
-    // Two hashes compare in constant time, whatever lengths they are of.
+    // Hashes compare in constant time, whatever the lengths of their inputs.
     scheme.eq_ignore_ascii_case(b"bearer ")
         && blake3::hash(token) == blake3::hash(secret.as_bytes())
 }
@@ -212,19 +212,19 @@ mod tests {
         };
         check(
             b"short\n",
-            "the cluster's secret in FILE has 5 letters: it needs 16 to 1024",
+            "the cluster's secret in FILE has 5 characters: it needs 16 to 1024",
         );
         check(
             b"",
-            "the cluster's secret in FILE has 0 letters: it needs 16 to 1024",
+            "the cluster's secret in FILE has 0 characters: it needs 16 to 1024",
         );
         check(
             b"two words of twenty letters",
-            "the cluster's secret in FILE has other letters than visible ASCII",
+            "the cluster's secret in FILE must contain only visible ASCII characters",
         );
         check(
             &[0xff; 20],
-            "the cluster's secret in FILE has other letters than visible ASCII",
+            "the cluster's secret in FILE must contain only visible ASCII characters",
         );
         std::fs::remove_file(&path).unwrap();
         assert!(matches!(

@@ -1,7 +1,8 @@
-//! Unpacking what a gateway sent. It is believed nothing: exactly the kind of archive that [`super::pack`] makes is taken, and
-//! everything about it is bounded before it costs anything.
+//! Unpacks an archive from a gateway. The archive is untrusted: only the format that
+//! [`super::pack`] produces is accepted, and every limit is checked before resources are used.
 //!
-//! **Invariant**: nothing is written outside the directory that was given, and no link is ever made there.
+//! **Invariant**: nothing is written outside the given directory, and no link is ever created in
+//! it.
 
 use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Read};
@@ -10,49 +11,50 @@ use std::path::{Path, PathBuf};
 
 use tar::EntryType;
 
-/// Files, directories and long names: as many as a package may have on disk.
+/// Maximum number of files, directories and long names, as for a package on disk.
 const MAX_ENTRIES: u64 = 1_000_000;
-/// Levels of directories, as many as a package may have.
+/// Maximum directory depth, as for a package.
 const MAX_DEPTH: usize = 32;
-/// Letters of one part of a name: what file systems take.
+/// Maximum bytes of a path component, the usual file system limit.
 const MAX_PART: usize = 255;
-/// Letters of a whole name, as Linux has it.
+/// Maximum bytes of a path, as on Linux.
 const MAX_NAME: u64 = 4096;
-/// What a file takes on disk beside its bytes, rounded up: its inode, and its last block.
+/// A file's disk overhead for its inode and its last block, rounded up.
 const FILE_COST: u64 = 4096;
 
-/// Why an archive is not unpacked.
+/// Why an archive cannot be unpacked.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum UnpackError {
-    /// The stream broke off, or is no archive.
+    /// The stream is truncated or is not an archive.
     #[error("the archive broke off: {0}")]
     Stream(io::Error),
-    /// An entry that no package has.
+    /// An entry is not allowed in a package.
     #[error("the archive holds {entry:?}, which {rule}")]
     Entry {
         /// Its name.
         entry: String,
-        /// What is wrong with it.
+        /// The rule that it violates.
         rule: &'static str,
     },
     /// More entries than a package may have.
     #[error("the archive has more than {MAX_ENTRIES} entries")]
     TooMany,
-    /// Nothing more may be written.
+    /// The cache has no more room.
     #[error("{0}")]
     NoRoom(super::TransferError),
-    /// Our own disk failed.
+    /// A local disk operation failed.
     #[error("failed to write {path}", path = .path.display())]
     Disk {
-        /// What was written.
+        /// The path that was being written.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
 }
 
-/// Unpacks `archive` into the directory `into`, which is made. `take` is asked for room on disk before it is used.
+/// Creates the directory `into` and unpacks `archive` into it. Calls `take` to reserve disk space
+/// before using it.
 pub(super) fn unpack(
     archive: impl Read,
     into: &Path,
@@ -61,7 +63,8 @@ pub(super) fn unpack(
     fs::create_dir(into).map_err(|source| disk(into, source))?;
     let mut archive = tar::Archive::new(archive);
     let mut long_name = None;
-    // Raw: long names and the like are bounded here, before anything of them is in memory.
+    // Raw mode lets this code limit long names and similar extensions before they are loaded into
+    // memory.
     let entries = archive.entries().map_err(UnpackError::Stream)?.raw(true);
     for (count, entry) in entries.enumerate() {
         let mut entry = entry.map_err(UnpackError::Stream)?;
@@ -110,14 +113,14 @@ fn read_name(entry: &mut impl Read) -> Result<Vec<u8>, UnpackError> {
     Ok(name)
 }
 
-/// The name in a header, without what other formats add to it.
+/// Returns the name in a header, ignoring the extensions of other tar formats.
 fn short_name(header: &tar::Header) -> Vec<u8> {
     let name = &header.as_old().name;
     let end = name.iter().position(|byte| *byte == 0);
     name[..end.unwrap_or(name.len())].to_vec()
 }
 
-/// The path below the package, proved to lead nowhere but down and to be one that packages have.
+/// Checks that a name is a relative path that stays inside the package and is allowed in it.
 fn checked(name: &[u8]) -> Result<&Path, UnpackError> {
     let Ok(text) = std::str::from_utf8(name) else {
         return Err(broken(name, "has a name that is not UTF-8"));
@@ -153,7 +156,7 @@ fn write(
         .mode(mode)
         .open(path)
         .map_err(|source| not_made(path, source))?;
-    // Whatever the umask is: submissions, which are other users, open inputs once more.
+    // Override the umask, because submissions run as other users and reopen their input files.
     file.set_permissions(Permissions::from_mode(mode))
         .map_err(|source| disk(path, source))?;
     copy(entry, bytes, &mut file, path)
@@ -163,7 +166,8 @@ fn make_dir(path: &Path) -> Result<(), UnpackError> {
     fs::create_dir(path).map_err(|source| not_made(path, source))
 }
 
-/// Into a directory that was empty: what stands in the way was in the archive, and what is missing was not.
+/// Classifies a failure to create a path. The directory started empty, so a conflict or a missing
+/// parent is the archive's fault.
 fn not_made(path: &Path, source: io::Error) -> UnpackError {
     let name = path.as_os_str().as_encoded_bytes();
     match source.kind() {
@@ -175,7 +179,8 @@ fn not_made(path: &Path, source: io::Error) -> UnpackError {
     }
 }
 
-/// Copies what an entry claims to have. Failures of the two ends are told apart: one is the gateway's, one is ours.
+/// Copies the declared size of an entry. Distinguishes read errors, which are the gateway's fault,
+/// from local write errors.
 fn copy(
     from: &mut impl Read,
     mut left: u64,

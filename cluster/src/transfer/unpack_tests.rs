@@ -1,4 +1,5 @@
-//! What comes out is what went in; what no package holds is refused, and nothing of it lies outside.
+//! Tests that packages survive a round trip, and that invalid archives are rejected without writing
+//! outside the target.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -30,7 +31,8 @@ fn other(name: &str, kind: EntryType) -> Entry<'_> {
     }
 }
 
-/// An archive with any names: the library that makes them refuses some, those who attack do not use it.
+/// Builds an archive with arbitrary names. It bypasses the `tar` crate's name checks, as an
+/// attacker would.
 fn archive(entries: &[Entry]) -> Vec<u8> {
     let mut archive = Builder::new(Vec::new());
     for entry in entries {
@@ -48,7 +50,7 @@ fn archive(entries: &[Entry]) -> Vec<u8> {
     archive.into_inner().unwrap()
 }
 
-/// Unpacks into a directory of a directory, and gives what was said and what lies in the outer one.
+/// Unpacks into a subdirectory. Returns the result and the entries of the parent directory.
 fn try_unpack(bytes: &[u8]) -> (Result<(), UnpackError>, Vec<String>) {
     let dir = tempfile::tempdir().unwrap();
     let said = unpack(bytes, &dir.path().join("files"), |_| Ok(()));

@@ -1,33 +1,33 @@
-//! Paths and headers that both ends of a transfer know.
+//! The HTTP paths and headers shared by the transfer client and server.
 
 use judging::ids::ContentHash;
 
-/// Below which every route is.
+/// The path prefix of every route.
 pub const BASE: &str = "/cluster/v1";
-/// Hash of the whole body of a snapshot.
+/// The header with the hash of a snapshot's body.
 pub const BLAKE3: &str = "x-gavel-blake3";
-/// The time limits that a gateway measured for a package, if any, as JSON.
+/// The header with the time limits that a gateway measured for a package, if any, as JSON.
 pub const TIME_LIMITS: &str = "x-gavel-time-limits";
 
-/// Where a package is, as a tar archive.
+/// Returns the path of a package's tar archive.
 #[must_use]
 pub fn package(hash: ContentHash) -> String {
     format!("{BASE}/packages/{hash}")
 }
 
-/// Where an artifact is.
+/// Returns the path of an artifact.
 #[must_use]
 pub fn artifact(hash: ContentHash) -> String {
     format!("{BASE}/artifacts/{hash}")
 }
 
-/// Where a snapshot is.
+/// Returns the path of the snapshot.
 #[must_use]
 pub fn snapshot() -> String {
     format!("{BASE}/snapshot")
 }
 
-/// Where the uploaded packages are listed, and those that were deleted.
+/// Returns the path of the list of uploaded and deleted packages.
 #[must_use]
 pub fn inventory() -> String {
     format!("{BASE}/inventory")

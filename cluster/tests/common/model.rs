@@ -1,39 +1,46 @@
-//! The fold as a model: every replica that reads the same stream ends with the same submissions and verdicts. The store's own fold is
-//! compared with this one by a differential test, and the simulation uses this one because it needs no disk.
+//! A model of the fold, which applies stream events to a replica. All replicas that read the same
+//! stream end with the same submissions and verdicts. A differential test compares the store's fold
+//! with this model, and the simulation uses the model because it needs no disk.
 //!
-//! **Invariants**: `accepted` inserts if absent; the first `judged` of a (submission, generation) wins and is never overwritten, others
-//! are counted; a `judged` or `rejudge` without its `accepted` brings the submission along, for a repaired stream may show them in this
-//! order; a verdict about other content than the accepted one is none; a rejudge opens a generation and keeps the verdicts of those
-//! before. The order of events decides, never a clock.
+//! **Invariants**:
+//!
+//! - `accepted` inserts a submission if it is absent.
+//! - The first `judged` of a (submission, generation) wins and is never overwritten. Later ones are
+//!   only counted.
+//! - A `judged` or `rejudge` before its `accepted` also inserts the submission, because a repaired
+//!   stream may have them in this order.
+//! - A verdict about different content than the accepted one is ignored.
+//! - A rejudge opens a generation and keeps the verdicts of earlier ones.
+//! - Only the order of events matters, never a clock.
 
 use std::collections::BTreeMap;
 
 use judging::ids::{JudgementId, SubmissionId};
 
-/// A fact of the stream, reduced to what decides. `V` is a verdict.
+/// A stream event, reduced to the fields that affect the fold. `V` is a verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Fact<V> {
     /// A submission passed admission. `payload` stands for its content.
     Accepted {
-        /// Which.
+        /// The submission's id.
         submission: SubmissionId,
-        /// Hash of what was handed in.
+        /// The hash of the submitted content.
         payload: u64,
     },
     /// A judgement ended.
     Judged {
-        /// Which.
+        /// The judgement's id.
         judgement: JudgementId,
-        /// Hash of what was handed in: the envelope of the verdict.
+        /// The hash of the submitted content, from the verdict's envelope.
         payload: u64,
-        /// How.
+        /// The verdict.
         verdict: V,
     },
     /// A rejudge opens this generation.
     Rejudge {
-        /// Which.
+        /// The judgement's id.
         judgement: JudgementId,
-        /// Hash of what was handed in.
+        /// The hash of the submitted content.
         payload: u64,
     },
 }
@@ -50,23 +57,23 @@ impl<V> Fact<V> {
     }
 }
 
-/// What an event did.
+/// The effect of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Folded {
     /// It changed the state.
     Applied,
-    /// The same was there before.
+    /// It had already been applied.
     Duplicate,
-    /// It is about other content under the same id: the first one stays.
+    /// It refers to different content with the same id. The first content is kept.
     Conflict,
 }
 
 /// One submission in a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Entry<V> {
-    /// Hash of what was handed in.
+    /// The hash of the submitted content.
     pub(crate) payload: u64,
-    /// By generation; `None` while it is pending.
+    /// The verdict of each generation, or `None` while it is pending.
     pub(crate) verdicts: BTreeMap<u32, Option<V>>,
 }
 
@@ -75,7 +82,7 @@ pub(crate) struct Entry<V> {
 pub(crate) struct State<V> {
     /// Every submission.
     pub(crate) submissions: BTreeMap<SubmissionId, Entry<V>>,
-    /// Verdicts that came second.
+    /// The number of verdicts for judgements that already had one.
     pub(crate) duplicate_verdicts: u64,
 }
 
@@ -132,7 +139,7 @@ impl<V: Clone + PartialEq> State<V> {
         folded
     }
 
-    /// Whether folding this event would change nothing, because its effect is there.
+    /// Returns whether the event's effect is already in the state.
     #[must_use]
     pub(crate) fn has(&self, fact: &Fact<V>) -> bool {
         let entry = self.submissions.get(&fact.submission());
@@ -147,14 +154,14 @@ impl<V: Clone + PartialEq> State<V> {
         }
     }
 
-    /// The verdict of a judgement, once it is there.
+    /// Returns the verdict of a judgement, if it has one.
     #[must_use]
     pub(crate) fn verdict(&self, judgement: JudgementId) -> Option<&V> {
         let entry = self.submissions.get(&judgement.submission)?;
         entry.verdicts.get(&judgement.generation)?.as_ref()
     }
 
-    /// Everything that is owed a verdict.
+    /// Returns the judgements without a verdict.
     pub(crate) fn pending(&self) -> impl Iterator<Item = JudgementId> + '_ {
         self.submissions.iter().flat_map(|(submission, entry)| {
             let open = entry
@@ -241,7 +248,7 @@ mod tests {
     }
 
     proptest! {
-        /// Reading a stream again from its start, over the state it made, changes nothing a client sees.
+        /// Folding a stream a second time changes nothing that a client can see.
         #[test]
         fn folding_twice_is_folding_once(
             facts in prop::collection::vec((0u8..3, 0u8..4, 1u32..3, any::<u8>()), 0..40),

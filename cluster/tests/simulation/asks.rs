@@ -1,4 +1,5 @@
-//! What clients asked of a gateway and were not answered yet: a submission or a rejudge, published until it is confirmed and seen.
+//! A gateway's pending client requests. A submission or rejudge is republished until it is
+//! confirmed and read back.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +10,18 @@ use crate::core::Core;
 use crate::facts::{Fact, FactId};
 use crate::replica::Replica;
 
-/// How long a gateway tries before it answers 503.
+/// How long a gateway tries before it responds with 503.
 const DEADLINE: Millis = 4000;
 
-/// How long it waits for a confirm before the same id goes out once more.
+/// How long a gateway waits for a confirm before it republishes with the same id.
 const CONFIRM_WITHIN: Millis = 2000;
 
-/// One thing asked.
+/// A pending request.
 #[derive(Clone, Debug)]
 pub(crate) struct Ask {
     pub(crate) fact: Fact,
     pub(crate) confirmed: bool,
-    /// When it was published and not answered yet.
+    /// The time of the publish that is waiting for a confirm.
     pub(crate) sent: Option<Millis>,
     begun: Millis,
     /// Whether this gateway published it.
@@ -40,7 +41,7 @@ impl Ask {
         }
     }
 
-    /// Answers everybody who asked for it, by what the replica has.
+    /// Responds to all waiting clients, based on the replica's state.
     pub(crate) fn answer(self, gateway: usize, replica: &Replica, core: &mut Core) {
         let there = replica.payload(self.fact.submission());
         let answer = match &self.fact {
@@ -66,12 +67,13 @@ impl Ask {
     }
 }
 
-/// All that is asked of a gateway.
+/// All pending requests of a gateway.
 #[derive(Debug, Default)]
 pub(crate) struct Asks(BTreeMap<FactId, Ask>);
 
 impl Asks {
-    /// Takes it on, or joins what is under way. Not for other content under an id that is under way.
+    /// Starts a request or joins an identical pending one. Returns `false` if a pending request has
+    /// the same id but different content.
     pub(crate) fn begin(&mut self, fact: Fact, client: usize, now: Millis) -> bool {
         let id = FactId::of(&fact);
         match self.0.get_mut(&id) {
@@ -103,7 +105,7 @@ impl Asks {
         self.0.is_empty()
     }
 
-    /// Answers 503 to what took too long; returns what is to be published again.
+    /// Responds with 503 to requests that timed out, and returns those to republish.
     pub(crate) fn due(&mut self, gateway: usize, core: &mut Core) -> Vec<FactId> {
         let now = core.now;
         let late = |ask: &Ask| now.saturating_sub(ask.begun) >= DEADLINE;

@@ -11,7 +11,7 @@ use crate::mutation::Mutation;
 use crate::replica::Replica;
 
 impl Gateway {
-    /// The probe at the end of the stream came back.
+    /// Handles the result of the probe for the stream's last offset.
     pub(crate) fn probed(&mut self, last: Option<u64>, core: &mut Core) {
         if self.reading != Reading::Probing {
             return;
@@ -25,7 +25,7 @@ impl Gateway {
             return self.begin_repair(last, core);
         }
         if stored.is_none() && self.replica.log.is_empty() && self.replica.records.is_empty() {
-            // A fresh gateway prefers what a peer decided to deciding it again from the stream.
+            // A new gateway prefers a peer's snapshot to folding the stream itself.
             self.reading = Reading::Snapshot { last };
             return self.wake(GatewayTimer::Snapshot, 50, core);
         }
@@ -39,7 +39,8 @@ impl Gateway {
             return;
         };
         self.consumer += 1;
-        // An empty stream, or one that ends at the own position, may stay without a delivery for long.
+        // If the stream is empty or ends at this replica's position, no delivery may arrive for a
+        // long time.
         let stored = self.replica.position.is_some();
         self.reading = match last {
             None if !stored => Reading::Yes,
@@ -49,7 +50,8 @@ impl Gateway {
         core.ask(self.who(), session, Op::ReadStream { consumer, from });
     }
 
-    /// Whether the first delivery shows the stream to be the own one. Acts when it is not.
+    /// Returns whether the first delivery confirms that this is the known stream. Starts recovery
+    /// if it does not.
     pub(crate) fn recognised(&mut self, first: Option<&Entry>, core: &mut Core) -> bool {
         let last = match self.reading {
             Reading::Attached { last } => last,
@@ -85,7 +87,7 @@ impl Gateway {
         true
     }
 
-    /// The first message of the stream tells a gap from another stream.
+    /// Uses the stream's first offset to distinguish a gap from a regression.
     fn confirmed(&mut self, last: Option<u64>, first: Option<u64>, core: &mut Core) {
         if confirm_gap(self.replica.position.as_ref(), first) == Finding::Regressed {
             return self.begin_repair(last, core);
@@ -96,7 +98,7 @@ impl Gateway {
         self.wake(GatewayTimer::Snapshot, 50, core);
     }
 
-    /// A peer answered with its replica, or nobody did.
+    /// Handles a peer's snapshot, or `None` if no peer provided one.
     pub(crate) fn snapshot(&mut self, peer: Option<Replica>, core: &mut Core) {
         let Reading::Snapshot { last } = self.reading else {
             return;
@@ -106,9 +108,9 @@ impl Gateway {
             self.replica = peer;
             self.gap = false;
             self.rebuilt(core.now);
-            // The peer may have seen things in another order: let watchers come back with their numbers.
+            // The peer may have numbered events differently, so make the watchers reconnect.
             self.watchers.drop_all(self.index, core);
-            // Probe again: the peer may be further than the stream was a moment ago.
+            // Probe again, because the peer may be past the last offset that was found earlier.
             self.reading = Reading::Probing;
             if let Some(session) = self.session {
                 core.ask(self.who(), session, Op::Probe);

@@ -1,9 +1,14 @@
-//! The modelled broker: quorum queues, one stream, single-active-consumer ticks, sessions.
+//! The modelled broker: quorum queues, one stream, single-active-consumer ticks and sessions.
 //!
-//! It does what RabbitMQ was measured to do: a lost session returns its unacknowledged deliveries with their count raised, a limit of
-//! N gives N + 1 deliveries and then dead-letters, a nack may mean "stored in one of two", a stream consumer ahead of the end hears
-//! nothing, one behind retention starts later without a word, offsets have holes, and a power cut takes the tail of the stream and
-//! nothing of the queues.
+//! It reproduces the measured behaviour of RabbitMQ:
+//!
+//! - A lost session requeues its unacknowledged deliveries and increments their counts.
+//! - A limit of N allows N + 1 deliveries and then dead-letters.
+//! - After a nack, one of two queues may have stored the message.
+//! - A stream consumer that is ahead of the end receives nothing.
+//! - A stream consumer that is behind retention silently starts later.
+//! - Offsets have holes.
+//! - A power cut loses the tail of the stream but nothing from the queues.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -25,7 +30,7 @@ pub(crate) enum Queue {
     Low,
     Quarantine,
     Dead,
-    /// What a judgehost could not begin.
+    /// Jobs that a judgehost could not start.
     Passed,
     Journal,
 }
@@ -75,7 +80,7 @@ impl Route {
     }
 }
 
-/// What a process asks of the broker.
+/// A request from a process to the broker.
 #[derive(Clone, Debug)]
 pub(crate) enum Op {
     Publish {
@@ -87,7 +92,7 @@ pub(crate) enum Op {
     Requeue(u64),
     Get(Queue),
     Depths,
-    /// Consume journal, dead and ticks.
+    /// Consume the journal, dead letters and ticks.
     Consume,
     Probe,
     ReadStream {
@@ -106,7 +111,7 @@ pub(crate) struct Entry {
     pub(crate) message: Shared,
 }
 
-/// What the broker says to a process.
+/// A message from the broker to a process.
 #[derive(Clone, Debug)]
 pub(crate) enum Word {
     Confirm(u64),
@@ -118,7 +123,7 @@ pub(crate) enum Word {
         message: Shared,
     },
     Empty(Queue),
-    /// Whether something waits in high, normal, low and quarantine.
+    /// Whether the high, normal, low and quarantine queues have jobs.
     Depths([bool; 4]),
     Wake,
     Last(Option<u64>),
@@ -169,7 +174,8 @@ pub(crate) struct Broker {
 }
 
 impl Broker {
-    /// So many of a thousand publishes are refused by one queue, by all, or never answered.
+    /// Creates a broker on which `trouble` of 1,000 publishes are refused by one queue, refused by
+    /// all, or never confirmed.
     pub(crate) fn with_trouble(trouble: u64) -> Self {
         Self {
             trouble,
@@ -192,7 +198,7 @@ impl Broker {
         self.next_session
     }
 
-    /// The session is gone: what it had not acknowledged is delivered to others, and counted.
+    /// Closes a session. Its unacknowledged deliveries are requeued with incremented counts.
     pub(crate) fn close(&mut self, session: u64, core: &mut Core) {
         if self.sessions.remove(&session).is_none() {
             return;
@@ -281,7 +287,7 @@ impl Broker {
                 }
             }
             Op::Tick => {
-                // Only the single active consumer hears it: the oldest that consumes.
+                // Only the single active consumer, which is the oldest, receives the tick.
                 if let Some((session, of)) = self.sessions.iter().find(|(_, of)| of.consumes) {
                     core.tell(of.who, *session, Word::Ticked);
                 }
@@ -290,13 +296,13 @@ impl Broker {
         }
     }
 
-    /// A power cut: the queues were written through, the stream was not.
+    /// Simulates a power cut. The queues were synced to disk, but the stream was not.
     pub(crate) fn lose_power(&mut self, keep: usize) {
         self.stream.truncate(keep);
         self.next_offset = self.stream.last().map_or(0, |entry| entry.offset + 1);
     }
 
-    /// The offset that the slowest attached consumer is given next.
+    /// Returns the next offset of the slowest attached consumer.
     pub(crate) fn slowest_reader(&self) -> u64 {
         let readers = self.sessions.values().filter_map(|of| of.stream.as_ref());
         readers
@@ -305,13 +311,13 @@ impl Broker {
             .unwrap_or(u64::MAX)
     }
 
-    /// Retention takes whole segments from the front.
+    /// Simulates retention, which deletes whole segments from the front.
     pub(crate) fn retain(&mut self, drop_first: usize) {
         self.stream
             .drain(..drop_first.min(self.stream.len().saturating_sub(1)));
     }
 
-    /// What still lies in a queue, delivered or not.
+    /// Counts the messages left in each queue, including unacknowledged ones.
     pub(crate) fn left(&self) -> BTreeMap<Queue, usize> {
         let mut left = BTreeMap::new();
         for (queue, ready) in &self.ready {
@@ -352,7 +358,8 @@ impl Broker {
             answer = core.random.permille(500).then_some(Word::Nack(token));
         }
         if to_stream {
-            // A hole now and then, as at the roll of a segment; the first message of all has offset 0.
+            // Occasionally skip an offset, as happens when a segment rolls over. The first message
+            // ever has offset 0.
             self.next_offset += u64::from(self.next_offset > 0 && core.random.permille(150));
             let entry = Entry {
                 offset: self.next_offset,
@@ -419,7 +426,8 @@ impl Broker {
             return false;
         };
         self.next_tag += 1;
-        // Tags count up within a session, so that a tag of an old one may well mean something in the next.
+        // Tags count up within a session, so a tag from an old session may be valid in the next
+        // one.
         let tag = match self
             .unacked
             .range((session, 0)..(session + 1, 0))
@@ -456,7 +464,7 @@ impl Broker {
         }
     }
 
-    /// Hands the next entries to a consumer that has credit.
+    /// Delivers the next entries to a consumer that has credit.
     fn feed(&mut self, session: u64, core: &mut Core) {
         let Some(of) = self.sessions.get_mut(&session) else {
             return;
@@ -492,7 +500,7 @@ impl Broker {
     }
 }
 
-/// Names of the facts a stream shows, those included that others bring along.
+/// Returns the ids of the events in a stream, including the submissions that other events imply.
 pub(crate) fn facts_of(stream: &[Entry]) -> std::collections::HashSet<FactId> {
     let each = stream.iter().filter_map(|entry| entry.message.fact());
     each.flat_map(|fact| [FactId::of(&fact), FactId::accepted(fact.submission())])

@@ -1,4 +1,4 @@
-//! What must hold at every moment and in the end. The first breach ends a run.
+//! The invariants that must hold during and after a run. The first violation ends the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,31 +7,31 @@ use judging::ids::{JudgementId, SubmissionId};
 use crate::broker::Queue;
 use crate::facts::{Body, Fact, FactId, INTERNAL_ERROR, Message, Verdict, is_hopeless, is_poison};
 
-/// Knows the truth of a run and notices what contradicts it.
+/// Records the ground truth of a run and detects violations.
 #[derive(Debug, Default)]
 pub(crate) struct Check {
-    /// The first breach.
+    /// The first violation.
     pub(crate) breach: Option<String>,
-    /// Answered with 202, with the content that was acknowledged.
+    /// Submissions that got a 202 response, with the acknowledged content.
     pub(crate) accepted: BTreeMap<SubmissionId, u64>,
     /// Rejudges that were acknowledged.
     pub(crate) rejudges: BTreeSet<JudgementId>,
     /// The first verdict any client could see.
     pub(crate) visible: BTreeMap<JudgementId, Verdict>,
-    /// Facts a replica had durable at some moment.
+    /// Events that some replica has had on disk at some point.
     pub(crate) ever_durable: BTreeSet<FactId>,
-    /// Judgements whose verdict a queue or the stream took, with the content it is about.
+    /// Judgements whose verdict was stored in a queue or the stream, with the judged content.
     judged: BTreeSet<(JudgementId, u64)>,
-    /// Jobs that a job queue took, by submission and content.
+    /// Jobs that were stored in a job queue, by submission and content.
     queued: BTreeSet<(SubmissionId, u64)>,
-    /// How many messages of a job lie in queues, delivered or not.
+    /// The number of copies of each job in queues, including unacknowledged ones.
     copies: BTreeMap<(JudgementId, u64), u64>,
-    /// Of each key the latest write that a replica had durable at some moment.
+    /// For each key, the latest write that some replica has had on disk.
     pub(crate) records: crate::records::Records,
     pub(crate) counts: Counts,
 }
 
-/// What happened in a run, for the summary.
+/// Statistics of a run, for the summary.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Counts {
     pub(crate) accepted: u64,
@@ -65,7 +65,7 @@ impl Check {
         }
     }
 
-    /// A queue took a message.
+    /// A queue stored a message.
     pub(crate) fn queued(&mut self, message: &Message) {
         self.stored(message);
         if let Body::Job(job) = &message.body {
@@ -74,7 +74,8 @@ impl Check {
         }
     }
 
-    /// A job may be acknowledged once its verdict is stored, or while another message of the same job lies in a queue.
+    /// A job may be acknowledged only once its verdict is stored, or while a queue has another copy
+    /// of it.
     pub(crate) fn acknowledged(&mut self, queue: Queue, message: &Message) {
         let Body::Job(job) = &message.body else {
             return;
@@ -98,8 +99,9 @@ impl Check {
         }
     }
 
-    /// A gateway answers 202 for this content: it must have it on disk (`durable`), and no other content may have been answered with 202 under
-    /// the same id. When it published the submission itself (`own`), the job must be in a queue; for others the sweeper makes sure of that.
+    /// Checks a 202 response. The gateway must have this content on disk (`durable`), and no other
+    /// content may have got a 202 with the same id. If the gateway published the submission itself
+    /// (`own`), the job must have been queued. Otherwise the sweeper ensures that.
     pub(crate) fn answered(
         &mut self,
         submission: SubmissionId,
@@ -124,8 +126,8 @@ impl Check {
         }
     }
 
-    /// A client can see this verdict at some gateway: it must be the one that any client saw before, and an internal error only where nothing
-    /// else can come of the submission.
+    /// Checks a verdict that a client can see at some gateway. It must equal the verdict that any
+    /// client saw before, and may be an internal error only if the submission cannot be judged.
     pub(crate) fn visible(&mut self, judgement: JudgementId, verdict: Verdict) {
         let first = *self.visible.entry(judgement).or_insert(verdict);
         if first != verdict {

@@ -1,5 +1,6 @@
-//! Clients: submitters that repeat the same id until somebody answers, rivals with other content under the same id, and watchers that
-//! move from gateway to gateway with the last number they saw.
+//! Simulated clients: submitters that retry with the same id until they get a response, rivals that
+//! submit different content with that id, and watchers that move between gateways with the last
+//! sequence number that they saw.
 
 use std::collections::BTreeSet;
 
@@ -11,12 +12,12 @@ use crate::facts::FactId;
 /// A watcher's request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Watch {
-    /// The highest number it saw anywhere.
+    /// The highest sequence number that it saw at any gateway.
     pub(crate) since: u64,
     pub(crate) connection: u64,
 }
 
-/// What a client asks of a gateway.
+/// A client's request to a gateway.
 #[derive(Clone, Debug)]
 pub(crate) enum Request {
     Submit {
@@ -27,22 +28,22 @@ pub(crate) enum Request {
     Watch(Watch),
 }
 
-/// What a gateway answers.
+/// A gateway's response.
 #[derive(Clone, Debug)]
 pub(crate) enum Answer {
     /// 202.
     Accepted,
     /// 409.
     Conflict,
-    /// 503, or nobody listens.
+    /// 503, or the gateway is down.
     Unavailable,
-    /// Over the watcher's connection: events, and the number of the last one.
+    /// The watcher's connection, the events, and the sequence number of the last one.
     Events(u64, Vec<FactId>, u64),
     /// The watcher's connection broke.
     Dropped(u64),
 }
 
-/// What a client is there for.
+/// A client's task.
 #[derive(Clone, Debug)]
 pub(crate) enum Errand {
     Submit {
@@ -62,7 +63,7 @@ pub(crate) struct Client {
     attempt: u64,
     pub(crate) done: bool,
     since: u64,
-    /// What a watcher was shown.
+    /// The events that a watcher has received.
     pub(crate) seen: BTreeSet<FactId>,
 }
 
@@ -82,7 +83,7 @@ impl Client {
         matches!(self.errand, Errand::Watch)
     }
 
-    /// Sends, or sends again: nothing came back from the attempt before.
+    /// Sends the request, or resends it because the previous attempt got no response.
     pub(crate) fn wake(&mut self, attempt: u64, gateways: usize, core: &mut Core) {
         if self.done || attempt != self.attempt {
             return;
@@ -105,7 +106,7 @@ impl Client {
             }),
         };
         core.request(self.index, gateway, request);
-        // A watcher moves on after a while, out of curiosity.
+        // A watcher also reconnects after this time, possibly to another gateway.
         let patience = core.random.between(3000, 9000);
         core.after(patience, Event::ClientWakes(self.index, self.attempt));
     }

@@ -1,5 +1,6 @@
-//! Time, order and chance of one run, and the wires between processes. Every hop takes a while and keeps its order, as a TCP
-//! connection does; a process that is cut off or frozen finds what was said to it when it comes back, unless the session died.
+//! The clock, event queue and randomness of one run, and the network between processes. Every hop
+//! has a delay and preserves order, as TCP does. A partitioned or frozen process receives its
+//! messages when it returns, unless its session has died.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -23,7 +24,7 @@ pub(crate) enum Who {
     Client(usize),
 }
 
-/// Something that happens.
+/// A scheduled simulation event.
 #[derive(Debug)]
 pub(crate) enum Event {
     AtBroker {
@@ -36,7 +37,7 @@ pub(crate) enum Event {
         session: u64,
         word: Word,
     },
-    /// Both ends of a session learn of its end by themselves.
+    /// Each end of a session notices its death independently.
     SessionDiesAtBroker(u64),
     SessionDiesAt(Who, u64),
     Gateway {
@@ -89,22 +90,24 @@ impl Ord for Scheduled {
     }
 }
 
-/// What a run may contain. Two things a power cut makes undecidable without a consensus of our own are kept apart from it:
-/// verdicts that differ from run to run, and different content under one id.
+/// The features that a run may contain. Normal runs do not combine power cuts with nondeterministic
+/// verdicts or with different content under one id. Resolving those combinations would need a
+/// consensus protocol.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Profile {
     pub(crate) power_cuts: bool,
-    /// Verdicts differ from run to run, and some ids are handed in twice with different content.
+    /// Verdicts are nondeterministic, and some ids are submitted twice with different content.
     pub(crate) unlike: bool,
 }
 
-/// The frame of one run.
+/// The scheduler and shared state of one run.
 pub(crate) struct Core {
     pub(crate) now: Millis,
     pub(crate) random: Random,
     pub(crate) mutation: Option<Mutation>,
     pub(crate) profile: Profile,
-    /// Dead letters keep the count of their deliveries, as with RabbitMQ from 4.0 on, and it is held against the next queue's limit.
+    /// Whether dead letters keep their delivery count, which then counts against the next queue's
+    /// limit, as from RabbitMQ 4.0 on.
     pub(crate) keeps_counts: bool,
     pub(crate) check: Check,
     pub(crate) events: u64,
@@ -112,13 +115,13 @@ pub(crate) struct Core {
     heap: BinaryHeap<Reverse<Scheduled>>,
     order: u64,
     nonce: u64,
-    /// When the last message of each wire arrives, by process and direction.
+    /// The arrival time of the last message on each connection, by process and direction.
     wires: HashMap<(Who, Who, bool), Millis>,
-    /// Until when a process hears and says nothing.
+    /// The time until which each process is partitioned.
     pub(crate) cut: HashMap<Who, Millis>,
-    /// Until when a process does nothing at all.
+    /// The time until which each process is frozen.
     pub(crate) frozen: HashMap<Who, Millis>,
-    /// Until when no judgehost can fetch a package.
+    /// The time until which no judgehost can fetch a package.
     pub(crate) no_packages_until: Millis,
 }
 
@@ -165,15 +168,15 @@ impl Core {
         self.at(self.now + delay, event);
     }
 
-    /// Says what happens, when a single seed is replayed with `GAVEL_SIMULATION_TRACE=1`.
-    #[expect(clippy::print_stdout, reason = "a trace somebody asked for, in a test")]
+    /// Prints a trace line if `GAVEL_SIMULATION_TRACE=1` is set, for replaying a single seed.
+    #[expect(clippy::print_stdout, reason = "the test prints a trace on request")]
     pub(crate) fn trace(&self, what: impl FnOnce() -> String) {
         if self.traced {
             println!("{:>8} {}", self.now, what());
         }
     }
 
-    /// The next thing that happens; the clock moves there.
+    /// Returns the next event and advances the clock to it.
     pub(crate) fn next(&mut self) -> Option<Event> {
         let Reverse(scheduled) = self.heap.pop()?;
         self.now = self.now.max(scheduled.at);
@@ -181,7 +184,8 @@ impl Core {
         Some(scheduled.event)
     }
 
-    /// Mostly a millisecond or three, sometimes much longer.
+    /// Returns a message's arrival time. The delay is usually 1 to 3 ms, and occasionally much
+    /// longer.
     fn wire(&mut self, from: Who, to: Who, outward: bool) -> Millis {
         let slow = self.random.permille(20);
         let delay = self.random.between(1, if slow { 300 } else { 3 });
@@ -190,13 +194,13 @@ impl Core {
         *last
     }
 
-    /// The broker says something to a process.
+    /// Sends a message from the broker to a process.
     pub(crate) fn tell(&mut self, to: Who, session: u64, word: Word) {
         let at = self.wire(to, to, false);
         self.at(at, Event::AtProcess { to, session, word });
     }
 
-    /// A process asks something of the broker.
+    /// Sends a request from a process to the broker.
     pub(crate) fn ask(&mut self, from: Who, session: u64, op: Op) {
         let at = self.wire(from, from, true);
         self.at(at, Event::AtBroker { from, session, op });

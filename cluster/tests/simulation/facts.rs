@@ -1,4 +1,4 @@
-//! What travels in the simulated cluster: jobs and facts, reduced to what decides.
+//! The jobs and events of the simulated cluster, reduced to the fields that affect decisions.
 
 use std::rc::Rc;
 
@@ -12,19 +12,20 @@ use uuid::Uuid;
 use crate::core::Core;
 use crate::mutation::Mutation;
 
-/// A verdict names the content it is about, so that one about other content is noticed.
+/// A verdict includes the judged content, so that a verdict about other content is detected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Verdict {
     pub(crate) code: u64,
     pub(crate) payload: u64,
 }
 
-/// "Internal error": what poison ends with and nothing else.
+/// The code of an internal error, which only submissions that cannot be judged may get.
 pub(crate) const INTERNAL_ERROR: u64 = 0;
 
 pub(crate) type Fact = FactOf<Verdict>;
 
-/// Names a fact, the same for every publish of it: its kind, submission and generation.
+/// Identifies an event by its kind, submission and generation. It is the same for every publish of
+/// that event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct FactId(pub(crate) u8, pub(crate) JudgementId);
 
@@ -50,14 +51,14 @@ impl FactId {
     }
 }
 
-/// The work of one judgement. It carries the whole submission, so it is a fact of its own.
+/// The job for one judgement. It carries the whole submission, so it also serves as an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Job {
     pub(crate) judgement: JudgementId,
     pub(crate) payload: u64,
 }
 
-/// What a publish carries.
+/// The body of a message.
 #[derive(Clone, Debug)]
 pub(crate) enum Body {
     Job(Job),
@@ -71,14 +72,14 @@ pub(crate) struct Message {
     /// Unique per publish.
     pub(crate) nonce: u64,
     pub(crate) body: Body,
-    /// Of a job that was passed on.
+    /// The history of a job that was passed on.
     pub(crate) history: Option<Passed>,
 }
 
 pub(crate) type Shared = Rc<Message>;
 
 impl Message {
-    /// How the stream reads it: a job is the acceptance of its submission.
+    /// Returns the message as a stream event. A job counts as the acceptance of its submission.
     pub(crate) fn fact(&self) -> Option<Fact> {
         Some(match &self.body {
             Body::Job(job) => FactOf::Accepted {
@@ -90,7 +91,7 @@ impl Message {
         })
     }
 
-    /// What a replica recognises it by.
+    /// Returns the anchor by which a replica recognises the message.
     pub(crate) fn anchor(&self, core: &Core) -> String {
         match self.fact() {
             Some(fact) if core.broken(Mutation::AnchorNamesFact) => FactId::of(&fact).name(),
@@ -99,7 +100,7 @@ impl Message {
     }
 }
 
-/// The acceptance that a fact implies.
+/// Returns the acceptance that an event implies.
 pub(crate) fn acceptance(fact: &Fact) -> Fact {
     let (Fact::Accepted { payload, .. }
     | Fact::Judged { payload, .. }
@@ -121,7 +122,7 @@ pub(crate) fn first(submission: SubmissionId) -> JudgementId {
     }
 }
 
-/// The verdict of whoever gives a judgement up.
+/// Builds the verdict for a judgement that is given up.
 pub(crate) fn internal_error(judgement: JudgementId, payload: u64) -> Fact {
     Fact::Judged {
         judgement,
@@ -133,12 +134,13 @@ pub(crate) fn internal_error(judgement: JudgementId, payload: u64) -> Fact {
     }
 }
 
-/// A content is hostile (takes its host down with it) when its lowest bit is set.
+/// A payload whose lowest bit is set crashes its host.
 pub(crate) fn is_poison(payload: u64) -> bool {
     payload & 1 == 1
 }
 
-/// Languages: most contents are in one that all hosts have, some in one that only the first host has, a few in nobody's.
+/// Language bits. Most payloads use a language that all hosts have, some use one that only the
+/// first host has, and a few use one that no host has.
 pub(crate) const RARE: u64 = 1 << 4;
 pub(crate) const NOBODYS: u64 = 2 << 4;
 
@@ -150,7 +152,7 @@ pub(crate) fn can_judge(host: usize, payload: u64) -> bool {
     }
 }
 
-/// Whether a content ends as an internal error: nothing else does.
+/// Returns whether a payload must end as an internal error. No other payload may.
 pub(crate) fn is_hopeless(payload: u64) -> bool {
     is_poison(payload) || payload & NOBODYS != 0
 }

@@ -1,12 +1,13 @@
-//! What goes wrong, and when. Each fault keeps to the fault model: no fact loses its last copy to a fault that the design does not
-//! claim to survive (wiping the only replica that has it after a power cut took it from the stream).
+//! Plans and injects faults. They stay within the fault model: no fault that the cluster does not
+//! claim to survive destroys the last copy of an event. An example is wiping the only replica that
+//! has an event after a power cut removed it from the stream.
 
 use cluster::rules::Millis;
 
 use crate::core::{Core, Event, Who};
 use crate::world::World;
 
-/// Something that goes wrong, or ends.
+/// A fault, or a control event of the run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Fault {
     KillGateway,
@@ -18,7 +19,7 @@ pub(crate) enum Fault {
     CutHost,
     SickHost,
     DrainHost,
-    /// No gateway gives packages.
+    /// No gateway serves packages.
     NoPackages,
     /// A node restarts: some connections are lost.
     BrokerNode,
@@ -26,11 +27,11 @@ pub(crate) enum Fault {
     BrokerRestart,
     PowerCut,
     Retention,
-    /// The operator brings a host back that took itself out.
+    /// The operator restores the hosts that became unfit.
     ResetHosts,
     /// No more faults.
     Quiet,
-    /// Is it all over?
+    /// Check whether the run has finished.
     Look,
 }
 
@@ -49,7 +50,7 @@ const EVERYWHERE: [Fault; 12] = [
     Fault::BrokerNode,
 ];
 
-/// When the last fault happens.
+/// The time at which faults stop.
 pub(crate) const QUIET_AT: Millis = 45_000;
 
 /// Plans the faults of a run.
@@ -65,7 +66,7 @@ pub(crate) fn plan(core: &mut Core) {
         };
         core.at(at, Event::Fault(fault));
         if matches!(fault, Fault::PowerCut) && core.random.permille(400) {
-            // Trouble rarely comes alone: whoever repairs dies over it.
+            // Often also kill a gateway during the repair.
             let soon = at + core.random.between(1500, 8000);
             core.at(soon, Event::Fault(Fault::KillGateway));
         }
@@ -114,8 +115,8 @@ impl World {
     }
 
     fn wipe(&mut self, gateway: usize) {
-        // The disk of a gateway is lost only while another place has what was on it: another gateway, or a whole stream together with
-        // nothing that a power cut could take from it.
+        // Wipe a gateway's disk only if its data exists elsewhere: on another gateway, or in a
+        // complete stream that no power cut can truncate.
         let begins = self.broker.stream.first().map_or(0, |entry| entry.offset);
         let (spared, others): (Vec<_>, Vec<_>) =
             self.gateways.iter().partition(|it| it.index == gateway);
@@ -134,7 +135,8 @@ impl World {
         self.kill_gateway(gateway, kept);
     }
 
-    /// Cuts a process off or stops it. After two or three heartbeats both ends give the connection up.
+    /// Partitions or freezes a process. Both ends drop the connection after two or three
+    /// heartbeats.
     fn hold(&mut self, who: Who, freeze: bool) {
         let until = self.core.now + self.core.random.between(300, 16_000);
         let held = if freeze {
@@ -162,7 +164,7 @@ impl World {
         self.broker.up_at = self.core.now + self.core.random.between(300, 5000);
     }
 
-    /// A power cut takes the tail of the stream, or all of it.
+    /// A power cut loses the tail of the stream, or all of it.
     fn cut_power(&mut self) {
         self.restart_broker();
         let on_disk = |id| {
@@ -182,8 +184,9 @@ impl World {
         self.broker.lose_power(keep);
     }
 
-    /// Retention takes what at least one gateway has folded, and nothing from under a consumer that is attached: for that one would
-    /// have to lag by the whole retention, and the first delivery of its next attachment finds the gap.
+    /// Retention deletes only entries that at least one gateway has folded, and none that an
+    /// attached consumer still has to read. Such a consumer would have to lag by the whole
+    /// retention period, and would find the gap when it next attaches.
     fn expire(&mut self) {
         let reached = self
             .gateways

@@ -1,4 +1,5 @@
-//! A gateway: takes submissions, folds the stream, sweeps, repairs, buries the dead, serves watchers. Decisions come from the rules.
+//! A simulated gateway. It accepts submissions, folds the stream, sweeps, repairs, handles dead
+//! letters and serves watchers. Its decisions come from `cluster::rules`.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -23,7 +24,7 @@ use crate::mutation::Mutation;
 use crate::replica::Replica;
 use crate::watching::Watchers;
 
-/// What wakes a gateway.
+/// A gateway's timers.
 #[derive(Debug)]
 pub(crate) enum GatewayTimer {
     Connect,
@@ -34,45 +35,45 @@ pub(crate) enum GatewayTimer {
         consumer: u64,
         entries: Vec<Entry>,
     },
-    /// A peer is asked for its snapshot.
+    /// Request a snapshot from a peer.
     Snapshot,
 }
 
-/// A publish without an answer for so long is unknown.
+/// A publish that is not confirmed within this time has an unknown outcome.
 const CONFIRM_WITHIN: Millis = 10_000;
 
-/// Where a gateway is with the stream.
+/// The state of a gateway's stream consumer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
     No,
     Probing,
-    /// Attached; the first delivery is to be judged by what the probe found.
+    /// Attached. The first delivery still has to be checked against the probe's result.
     Attached {
         last: Option<u64>,
     },
     Yes,
-    /// Looks where the stream begins.
+    /// Looking up the stream's first offset.
     Confirming {
         last: Option<u64>,
     },
-    /// Waits for a peer.
+    /// Waiting for a peer's snapshot.
     Snapshot {
         last: Option<u64>,
     },
 }
 
-/// Why a publish was made.
+/// The purpose of a publish.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Purpose {
     Ask(FactId),
-    /// The verdict for a dead job, to be acknowledged in that session.
+    /// The verdict for a dead letter, whose delivery is then acknowledged in this session.
     Burial {
         session: u64,
         tag: u64,
     },
 }
 
-/// One gateway. What is not in `replica` dies with the process.
+/// One gateway. Only `replica` survives the death of the process.
 pub(crate) struct Gateway {
     pub(crate) index: usize,
     pub(crate) life: u32,
@@ -81,10 +82,10 @@ pub(crate) struct Gateway {
     pub(crate) replica: Replica,
     pub(crate) reading: Reading,
     pub(crate) consumer: u64,
-    /// The stream begins too late for this replica, so only a peer can help.
+    /// The stream starts after this replica's position, so it needs a peer's snapshot.
     pub(crate) gap: bool,
     pub(crate) repair: Option<Repair<FactId>>,
-    /// Its other part, while `repair` is under way.
+    /// The repair of records, which runs alongside `repair`.
     pub(crate) repair_of_records: Repair<RecordSet>,
     pub(crate) asks: Asks,
     pub(crate) watchers: Watchers,
@@ -156,7 +157,7 @@ impl Gateway {
         Who::Gateway(self.index)
     }
 
-    /// Attached, caught up as far as it knows, and not repairing.
+    /// Returns whether the gateway is attached, caught up as far as it knows, and not repairing.
     pub(crate) fn is_settled(&self) -> bool {
         self.alive
             && self.session.is_some()
@@ -430,7 +431,7 @@ impl Gateway {
         self.publish(Route::Repair, Body::Fact(fact), None, core);
     }
 
-    /// After a peer's state was taken over.
+    /// Rebuilds the sweeper after a peer's snapshot was imported.
     pub(crate) fn rebuilt(&mut self, now: Millis) {
         self.sweeper = sweeper(&self.replica.state, now);
     }

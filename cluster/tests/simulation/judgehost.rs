@@ -1,4 +1,5 @@
-//! A judgehost: pulls when a slot is free, judges, keeps verdicts on disk until they are confirmed, acknowledges after that.
+//! A simulated judgehost. It pulls when a slot is free, judges, keeps each verdict on disk until it
+//! is confirmed, and then acknowledges the job.
 
 use std::collections::BTreeMap;
 
@@ -20,20 +21,20 @@ use crate::passing::OnItsWay;
 /// Slots of each host.
 const SLOTS: usize = 2;
 
-/// What wakes a judgehost.
+/// A judgehost's timers.
 #[derive(Debug)]
 pub(crate) enum HostTimer {
     Connect,
     Second,
     Finish(u64),
-    /// A program takes the whole host with it.
+    /// A program crashes the whole host.
     Crash(u64),
 }
 
-/// What was judged: the judgement and the content.
+/// Identifies a judged job by its judgement and content.
 type Key = (JudgementId, u64);
 
-/// What survives the death of a host: its verdicts, and whether they were confirmed.
+/// The state that survives a host's death: its verdicts, and whether they were confirmed.
 pub(crate) type Disk = BTreeMap<Key, (Verdict, bool)>;
 
 #[derive(Clone, Debug)]
@@ -51,7 +52,7 @@ pub(crate) struct Judgehost {
     pub(crate) alive: bool,
     pub(crate) session: Option<u64>,
     pub(crate) disk: Disk,
-    /// Until when its walls do not work.
+    /// The time until which its sandbox backends fail.
     pub(crate) sick_until: Millis,
     pub(crate) draining: bool,
     pub(crate) health: HostHealth,
@@ -62,7 +63,7 @@ pub(crate) struct Judgehost {
     runs: BTreeMap<u64, Run>,
     next_run: u64,
     publishing: BTreeMap<u64, Key>,
-    /// What is passed on, by the publish.
+    /// Jobs being passed on, by publish token.
     pub(crate) passing: BTreeMap<u64, OnItsWay>,
     /// Deliveries to acknowledge when this verdict is confirmed.
     acks: BTreeMap<Key, Vec<(u64, u64)>>,
@@ -189,7 +190,7 @@ impl Judgehost {
                 if self.health.must_test_itself() {
                     let sick = core.now < self.sick_until;
                     let outcome = if sick {
-                        Err("no wall".to_owned())
+                        Err("no sandbox".to_owned())
                     } else {
                         Ok(())
                     };
@@ -310,7 +311,7 @@ impl Judgehost {
         };
         let job = run.job;
         if core.now < self.sick_until {
-            self.health.failed(job.judgement.submission, "no wall");
+            self.health.failed(job.judgement.submission, "no sandbox");
             if self.session == Some(run.session) {
                 self.ask(Op::Requeue(run.tag), core);
             }
@@ -385,7 +386,8 @@ impl Judgehost {
         self.pull(core);
     }
 
-    /// Acknowledges the deliveries behind a verdict, each on the channel that delivered it: a tag means nothing on another.
+    /// Acknowledges the deliveries of a verdict, each on its own channel. A tag is meaningless on
+    /// another channel.
     fn acknowledge(&mut self, key: Key, core: &mut Core) {
         for (session, tag) in self.acks.remove(&key).unwrap_or_default() {
             if self.session == Some(session) || core.broken(Mutation::AckOnAnyChannel) {

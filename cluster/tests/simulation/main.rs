@@ -1,7 +1,9 @@
-//! The cluster in one process under a seeded clock: gateways, judgehosts, clients and a modelled broker, with faults at seeded moments,
-//! held at every step to the rules in docs/guides/cluster.md (`check.rs`, `rest.rs`). The decisions are made by the same code as in real processes.
+//! A deterministic simulation of the cluster in one process: gateways, judgehosts, clients and a
+//! modelled broker, with seeded faults. Every step is checked against the rules in
+//! docs/guides/cluster.md (`check.rs`, `rest.rs`). Decisions are made by the same code as in real
+//! processes.
 //!
-//! `GAVEL_SIMULATION_SEED=n` replays one seed, `GAVEL_SIMULATION_SEEDS=n` tries so many.
+//! `GAVEL_SIMULATION_SEED=n` replays one seed, and `GAVEL_SIMULATION_SEEDS=n` runs `n` seeds.
 
 mod asks;
 mod attaching;
@@ -33,10 +35,10 @@ use core::Profile;
 use mutation::Mutation;
 use world::World;
 
-/// Seeds of a plain test run.
+/// The default number of seeds.
 const SEEDS: u64 = 1000;
 
-/// A mutation that is not caught within so many seeds is not caught.
+/// Each mutation must be caught within this many seeds.
 const SEEDS_PER_MUTATION: u64 = 3000;
 
 fn from_environment(name: &str) -> Option<u64> {
@@ -58,7 +60,8 @@ fn run(seed: u64, mutation: Option<Mutation>) -> Result<(Counts, u64), String> {
     Ok((world.core.check.counts, world.core.events))
 }
 
-/// Runs the seeds on all cores; the first breach in order of seeds, and what happened in all of them.
+/// Runs the seeds on all cores. Returns the violation with the lowest seed, or the combined
+/// statistics.
 fn run_all(
     seeds: std::ops::Range<u64>,
     mutation: Option<Mutation>,
@@ -128,7 +131,7 @@ fn no_seed_breaks_a_rule() {
     }
 }
 
-/// The same seed makes the same run, or a failure could not be replayed.
+/// A seed must always produce the same run, so that failures can be replayed.
 #[test]
 fn a_seed_is_a_run() {
     for seed in 0..10 {
@@ -137,7 +140,7 @@ fn a_seed_is_a_run() {
     }
 }
 
-/// A harness that cannot fail proves nothing.
+/// Checks that the harness can fail, by breaking each rule in turn.
 #[test]
 fn every_broken_rule_is_noticed() {
     let mut unnoticed = Vec::new();
@@ -154,11 +157,15 @@ fn every_broken_rule_is_noticed() {
     );
 }
 
-/// The known limit. A verdict that some clients saw can be lost from the stream by a power cut and come back, by the repair, behind
-/// another verdict about the same judgement; a replica that had read neither then takes the other one. That needs two runs of one
-/// judgement with unlike verdicts, or two contents under one id, and nothing short of a consensus of the gateways decides it. (The
-/// real replicas then take what the repaired stream shows first; the modelled ones keep their own.) This
-/// says how often it happens under constant power cuts; should it happen no more, hold it as a rule.
+/// Documents a known limitation. A power cut can remove a verdict from the stream after some
+/// clients saw it, and the repair can restore it behind another verdict for the same judgement. A
+/// replica that had read neither then takes the other one. This requires two runs of one judgement
+/// with different verdicts, or two contents with one id, and only consensus among the gateways
+/// could resolve it. Real replicas then adopt the first verdict in the repaired stream, whereas the
+/// modelled ones keep their own.
+///
+/// The test reports how often this happens under constant power cuts. If it no longer happens, make
+/// it a rule.
 #[test]
 fn a_power_cut_between_unlike_verdicts_is_beyond_the_rules() {
     let profile = Profile {

@@ -1,9 +1,9 @@
-//! Rules broken on purpose: a harness that cannot fail proves nothing, so each of these must be caught.
+//! Deliberate bugs. The simulation must catch each of them, which shows that it can fail.
 
-/// One rule that somebody forgot.
+/// One deliberately broken rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mutation {
-    /// The judgehost acknowledges the job when it judged it, before the verdict is confirmed.
+    /// The judgehost acknowledges a job before its verdict is confirmed.
     AckBeforeConfirm,
     /// Tags of a lost channel are used on the next one.
     AckOnAnyChannel,
@@ -11,21 +11,21 @@ pub(crate) enum Mutation {
     LastVerdictWins,
     /// A verdict about other content under the same id counts.
     AnyContentCounts,
-    /// A judgehost answers a job of other content with the verdict it has for that id.
+    /// A judgehost reuses a stored verdict for a job with the same id but different content.
     OutboxIgnoresContent,
-    /// A judgehost goes on after a failure of its own without a self-test.
+    /// A judgehost continues after its own failure without a self-test.
     NoSelfTest,
-    /// A judgehost ends what it cannot begin.
+    /// A judgehost fails a job that it cannot start.
     UnableGivesUp,
-    /// A judgehost acknowledges what it passes on before anybody has it.
+    /// A judgehost acknowledges a job that it passes on before the broker has confirmed it.
     AckBeforePassed,
-    /// What happened to a job is forgotten when it is passed on.
+    /// A job's history is lost when it is passed on.
     HistoryForgotten,
-    /// Nobody hands lost jobs out again.
+    /// Lost jobs are not requeued.
     NoSweeper,
-    /// Nobody turns dead jobs into verdicts, and nobody gives up.
+    /// Dead letters get no verdict, and the sweeper never gives up.
     DeadLettersIgnored,
-    /// The job queue dead-letters to the end instead of into quarantine.
+    /// Job queues dead-letter directly to the dead-letter queue instead of to quarantine.
     NoQuarantine,
     /// 202 on the confirm alone.
     AnswerBeforeEcho,
@@ -33,29 +33,29 @@ pub(crate) enum Mutation {
     AnswerBeforeConfirm,
     /// The echo counts before it is durable.
     EchoBeforeDurable,
-    /// The replica takes whatever stream it finds for its own.
+    /// The replica assumes that any stream is the one that it knows.
     NoAnchorCheck,
-    /// The anchor names the fact and not the publish.
+    /// The anchor identifies the event instead of the publish.
     AnchorNamesFact,
-    /// A regressed stream is read again, but nobody fills it.
+    /// A regressed stream is read again but not repaired.
     NoRepair,
-    /// That a repair is under way is forgotten with the process.
+    /// A restart forgets that a repair is in progress.
     RepairForgotten,
-    /// A repair ends with its publishes, not when they came back.
+    /// A repair ends after publishing, without waiting to read the events back.
     RepairEndsEarly,
-    /// A watcher resumes from the number it names, whatever this gateway has under it.
+    /// A watcher resumes from its sequence number, even if this gateway numbers events differently.
     SinceIsBelieved,
-    /// A fresh gateway behind the retention takes the rest of the stream for the whole.
+    /// A new gateway treats a stream that retention has truncated as complete.
     GapUnnoticed,
-    /// A hole in a stream made anew is taken for the work of retention.
+    /// A hole in a recreated stream is attributed to retention.
     GapIsBelieved,
-    /// A write of a record that the stream shows again undoes later ones.
+    /// A record write that reappears in the stream undoes later writes.
     RepeatedWriteCounts,
     /// A repair leaves records out.
     RecordsNotRepaired,
 }
 
-/// All of them.
+/// All mutations.
 pub(crate) const ALL: [Mutation; 25] = [
     Mutation::AckBeforeConfirm,
     Mutation::AckOnAnyChannel,

@@ -1,5 +1,5 @@
-//! Jobs that a judgehost cannot begin: it passes them on, and a gateway finds another one, or asks again later. The decisions are those of
-//! the rules.
+//! Simulates jobs that a judgehost cannot start. It passes them on, and a gateway finds another
+//! judgehost or retries later. The decisions come from `cluster::rules`.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ use crate::gateway::{Gateway, Purpose};
 use crate::judgehost::Judgehost;
 use crate::mutation::Mutation;
 
-/// A publish without an answer for so long goes out again.
+/// A publish that is not confirmed within this time is repeated.
 const CONFIRM_WITHIN: Millis = 2_000;
 
-/// A job that a judgehost passes on, on its way to the dead letters.
+/// A job that a judgehost is publishing to the dead-letter queue.
 #[derive(Debug)]
 pub(crate) struct OnItsWay {
     sent: Millis,
@@ -28,12 +28,12 @@ pub(crate) struct OnItsWay {
 }
 
 impl Judgehost {
-    /// What a job lacks here, if anything.
+    /// Returns what this host lacks for a job, if anything.
     pub(crate) fn lacks(&self, job: Job, core: &Core) -> Option<Lack> {
         if !can_judge(self.index, job.payload) {
             return Some(Lack::Ability);
         }
-        // Half of the packages are here already.
+        // Half of the packages are already cached.
         let is_here = job.payload >> 10 & 1 == 0;
         (core.now < core.no_packages_until && !is_here).then_some(Lack::Content)
     }
@@ -81,7 +81,7 @@ impl Judgehost {
         nonce
     }
 
-    /// Whether the answer was about a job that is passed on.
+    /// Handles a confirm or nack. Returns whether it referred to a job that is being passed on.
     pub(crate) fn passed_on(&mut self, token: u64, confirmed: bool, core: &mut Core) -> bool {
         let Some(passing) = self.passing.get_mut(&token) else {
             return false;
@@ -96,7 +96,7 @@ impl Judgehost {
         true
     }
 
-    /// Publishes again what was not answered.
+    /// Republishes the jobs that were not confirmed in time.
     pub(crate) fn pass_on_again(&mut self, core: &mut Core) {
         let now = core.now;
         let late = |passing: &OnItsWay| now.saturating_sub(passing.sent) >= CONFIRM_WITHIN;
@@ -111,7 +111,7 @@ impl Judgehost {
 }
 
 impl Gateway {
-    /// A judgehost could not begin this job.
+    /// Holds a job that a judgehost could not start.
     pub(crate) fn take_over(&mut self, tag: u64, message: &Message, core: &mut Core) {
         let Body::Job(job) = &message.body else {
             return;
@@ -126,7 +126,7 @@ impl Gateway {
         self.look_after(core);
     }
 
-    /// Decides on what rests here.
+    /// Decides the next step for each held job.
     pub(crate) fn look_after(&mut self, core: &mut Core) {
         let Some(session) = self
             .session

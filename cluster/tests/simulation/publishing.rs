@@ -1,4 +1,5 @@
-//! What a gateway publishes, and what it does with the broker's answers: asks of clients, verdicts for the dead.
+//! A gateway's publishing of client requests and of verdicts for dead letters, and its handling of
+//! confirms.
 
 use cluster::rules::passing::Passed;
 use judging::ids::JudgementId;
@@ -93,7 +94,7 @@ impl Gateway {
         self.publish_passed(route, body, None, purpose, core);
     }
 
-    /// Publishes a job with what happened to it before.
+    /// Publishes a job with its history.
     pub(crate) fn publish_passed(
         &mut self,
         route: Route,

@@ -1,4 +1,4 @@
-//! The only source of chance: one seed makes one run, on every machine.
+//! The only source of randomness. A seed produces the same run on every machine.
 
 /// A small generator (splitmix64): good enough to choose faults, and the same everywhere.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ impl Random {
         (self.next() % end.max(1) as u64) as usize
     }
 
-    /// True in so many of a thousand cases.
+    /// Returns true with a probability of `chance` in 1,000.
     pub(crate) fn permille(&mut self, chance: u64) -> bool {
         self.next() % 1000 < chance
     }

@@ -1,4 +1,5 @@
-//! Records: all gateways write the same few keys at once, under clocks that differ. The rule of which write counts is the real one.
+//! Simulates records. All gateways write the same few keys concurrently, with skewed clocks. The
+//! real rule decides which write wins.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +17,10 @@ use crate::mutation::Mutation;
 use crate::replica::Replica;
 use crate::world::World;
 
-/// The writes that count, by key.
+/// The winning write of each key.
 pub(crate) type Records = BTreeMap<String, RecordSet>;
 
-/// Names a write.
+/// Returns the id of a write.
 pub(crate) fn name(set: &RecordSet) -> String {
     format!("{}/{}/{}", set.key, set.revision, set.value)
 }
@@ -38,7 +39,7 @@ impl Replica {
 }
 
 impl Gateway {
-    /// Now and then sets or deletes a record.
+    /// Occasionally sets or deletes a record.
     pub(crate) fn write_record(&mut self, core: &mut Core) {
         if core.now > QUIET_AT || !core.random.permille(200) {
             return;
@@ -58,7 +59,7 @@ impl Gateway {
         self.publish(Route::Event, Body::Record(set), None, core);
     }
 
-    /// A write is on disk, with its position.
+    /// Stores a write together with its position.
     pub(crate) fn fold_record(&mut self, entry: &Entry, set: &RecordSet, core: &mut Core) {
         let reached = self.replica.position.as_ref().map(|at| at.offset);
         if reached < Some(entry.offset) {
@@ -76,7 +77,7 @@ impl Gateway {
         self.leaves_journal(&name(set), core);
     }
 
-    /// Begins to give the stream the records back that it lacks.
+    /// Starts republishing the records that the stream lacks.
     pub(crate) fn begin_repair_of_records(&mut self, last: Option<u64>, core: &Core) {
         let own = self.replica.records.values().cloned();
         let own = own.filter(|_| !core.broken(Mutation::RecordsNotRepaired));
@@ -85,7 +86,8 @@ impl Gateway {
 }
 
 impl World {
-    /// Whether each write that was ever on a disk, or a later one, is on that of another gateway than `without`.
+    /// Returns whether a gateway other than `without` has each write that was ever on a disk, or a
+    /// later one.
     pub(crate) fn records_are_kept(&self, without: Option<usize>) -> bool {
         let others = || self.gateways.iter().filter(|it| Some(it.index) != without);
         self.core
@@ -95,7 +97,7 @@ impl World {
             .all(|set| others().any(|it| it.replica.has_record(set)))
     }
 
-    /// Who lacks the latest write of a key that anybody has seen: a gateway, or the stream.
+    /// Describes a gateway or the stream if it lacks the latest known write of a key.
     pub(crate) fn lacks_a_record(&self) -> Option<String> {
         let latest = &self.core.check.records;
         if let Some(other) = self

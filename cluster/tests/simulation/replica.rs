@@ -1,4 +1,4 @@
-//! A gateway's replica: what survives its death. The fold is the model of the rules.
+//! A gateway's replica, the state that survives its death. It uses the model's fold.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -16,12 +16,12 @@ use crate::records::Records;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Replica {
     pub(crate) state: State<Verdict>,
-    /// What changed something, in order: the first has number 1.
+    /// The events that changed the state, in order. The first has sequence number 1.
     pub(crate) log: Vec<FactId>,
     pub(crate) facts: HashMap<FactId, Fact>,
     pub(crate) records: Records,
     pub(crate) position: Option<Position>,
-    /// A repair is under way.
+    /// Whether a repair is in progress.
     pub(crate) repairing: bool,
 }
 
@@ -40,7 +40,8 @@ impl Replica {
             anchor,
         });
         self.break_rules(&fact, core);
-        // What a verdict brings along is an event of its own: watchers of every replica see the same ones.
+        // The submission that a verdict implies is a separate event, so that the watchers of all
+        // replicas see the same events.
         let brought = acceptance(&fact);
         if brought != fact && !self.state.has(&brought) {
             self.apply(&brought, core);
@@ -67,7 +68,7 @@ impl Replica {
         folded
     }
 
-    /// The log with its numbers.
+    /// Returns the log with sequence numbers.
     pub(crate) fn numbered(&self) -> impl Iterator<Item = (u64, FactId)> + '_ {
         (1..).zip(self.log.iter().copied())
     }

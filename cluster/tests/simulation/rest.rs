@@ -1,4 +1,4 @@
-//! When a run is over, and what must be true then.
+//! Detects the end of a run and checks the final state.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::replica::Replica;
 use crate::world::World;
 
 impl World {
-    /// What is not at rest yet.
+    /// Describes something that has not settled yet, if anything.
     pub(crate) fn unrest(&self) -> Option<String> {
         if let Some(gateway) = self.gateways.iter().find(|it| !it.is_settled()) {
             let repairing = gateway.repair.is_some();
@@ -40,7 +40,8 @@ impl World {
         self.disagreement().or_else(|| self.lacks_a_record())
     }
 
-    /// Replicas that differ, a stream that lacks something, watchers that missed something: for a moment that is no breach.
+    /// Describes differing replicas, an incomplete stream, or a watcher that missed an event. These
+    /// are allowed temporarily.
     fn disagreement(&self) -> Option<String> {
         let first = &self.gateways[0].replica;
         for other in &self.gateways[1..] {
@@ -52,7 +53,8 @@ impl World {
             }
         }
         let facts: BTreeSet<FactId> = first.facts.keys().copied().collect();
-        // Where a stream was repaired replicas count differently, and what is promised then is the verdict.
+        // After a repair, replicas number events differently, and only the verdict is guaranteed to
+        // be delivered.
         let shown = if self.core.profile.power_cuts {
             first.verdicts().into_values().map(|(_, id)| id).collect()
         } else {
@@ -75,7 +77,7 @@ impl World {
         None
     }
 
-    /// What a run at rest must show.
+    /// Checks the final state of a run.
     pub(crate) fn judge_the_end(&mut self) {
         let state = self.gateways[0].replica.state.submissions.clone();
         let core = &mut self.core;

@@ -1,4 +1,5 @@
-//! Watchers at a gateway: each follows every submission, from the last number that it saw at any gateway.
+//! The watchers of a gateway. Each follows every submission, from the last sequence number that it
+//! saw at any gateway.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +14,12 @@ use crate::replica::Replica;
 /// How many events go into one message.
 const AT_ONCE: usize = 8;
 
-/// By client: its connection and the last number it was shown.
+/// The connection and the last sent sequence number of each client.
 #[derive(Debug, Default)]
 pub(crate) struct Watchers(BTreeMap<usize, (u64, u64)>);
 
 impl Watchers {
-    /// A client comes with a number.
+    /// Registers a client that resumes from a sequence number.
     pub(crate) fn begin(
         &mut self,
         gateway: usize,
@@ -50,7 +51,7 @@ impl Watchers {
         self.0.insert(client, (connection, shown));
     }
 
-    /// Shows everybody what is new.
+    /// Sends new events to all watchers.
     pub(crate) fn show(&mut self, gateway: usize, replica: &Replica, core: &mut Core) {
         let known = replica.log.len() as u64;
         for (client, (connection, shown)) in &mut self.0 {
@@ -66,7 +67,7 @@ impl Watchers {
         }
     }
 
-    /// The process dies, and with it every socket.
+    /// Closes every connection, as when the process dies.
     pub(crate) fn drop_all(&mut self, gateway: usize, core: &mut Core) {
         for (client, (connection, _)) in std::mem::take(&mut self.0) {
             core.answer(gateway, client, Answer::Dropped(connection));

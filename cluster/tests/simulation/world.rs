@@ -1,4 +1,4 @@
-//! One run: everything that exists, and what happens to it in order.
+//! The state and event loop of one simulation run.
 
 use cluster::rules::Millis;
 
@@ -12,17 +12,17 @@ use crate::judgehost::{HostTimer, Judgehost};
 use crate::mutation::Mutation;
 use crate::replica::Replica;
 
-/// When a run that has not come to rest has failed.
+/// A run fails if it has not settled by this time.
 const DEADLINE: Millis = 20 * 60_000;
 
-/// The whole.
+/// All state of one run.
 pub(crate) struct World {
     pub(crate) core: Core,
     pub(crate) broker: Broker,
     pub(crate) gateways: Vec<Gateway>,
     pub(crate) hosts: Vec<Judgehost>,
     pub(crate) clients: Vec<Client>,
-    /// Retention took something: the stream alone no longer makes a replica.
+    /// Whether retention has deleted entries, so that the stream alone cannot rebuild a replica.
     pub(crate) expired: bool,
     pub(crate) over: bool,
 }
@@ -56,7 +56,8 @@ impl World {
         world
     }
 
-    /// Clients: two watchers and a few dozen submissions, some hostile, some with a rival, some judged twice.
+    /// Creates the clients: two watchers and a few dozen submissions. Some crash their host, some
+    /// have a rival, and some are rejudged.
     fn invite(&mut self) {
         for _ in 0..2 {
             self.client(Errand::Watch, 1);
@@ -92,7 +93,7 @@ impl World {
         self.core.at(at, Event::ClientWakes(index, 0));
     }
 
-    /// Runs until it is over or something broke.
+    /// Runs until the simulation settles or a rule is violated.
     pub(crate) fn run(&mut self) -> Result<(), String> {
         while !self.over && self.core.check.breach.is_none() {
             let Some(event) = self.core.next() else {
@@ -212,7 +213,7 @@ impl World {
         }
     }
 
-    /// The replica of the live peer that has read furthest, if that helps.
+    /// Returns the replica of the live peer that has read furthest, if it is ahead of this one.
     fn peer_of(&self, index: usize) -> Option<Replica> {
         let own = &self.gateways[index];
         let frozen = |peer: &Gateway| self.core.is_frozen(peer.who()).is_some();
@@ -316,7 +317,8 @@ impl World {
         }
     }
 
-    /// Every `nth` session dies (1: all of them), at the broker now and at its process a moment later.
+    /// Kills each session with a probability of 1 in `one_in`, at the broker now and at its process
+    /// a moment later.
     pub(crate) fn lose_sessions(&mut self, one_in: u64) {
         for (session, who) in self.broker.sessions() {
             if self.core.random.next().is_multiple_of(one_in) {

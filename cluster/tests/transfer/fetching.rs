@@ -1,4 +1,4 @@
-//! What arrives is what was wanted, or nothing does.
+//! Tests that a transfer returns exactly the requested content or fails.
 
 use std::collections::HashMap;
 use std::fs;
@@ -27,7 +27,7 @@ async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
         })
         .collect();
     wait(&barrier).await;
-    // Whoever stops waiting stops nobody else, the first least of all.
+    // Cancelling one caller, even the first, does not affect the others.
     waiting[0].abort();
     assert!(!transfer.has_package(package.hash));
     wait(&barrier).await;
@@ -54,7 +54,7 @@ async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
     assert!(again.path().join("data/secret/1.in").exists());
 }
 
-/// The task of a fetch holds the cache a moment longer than who waited for it.
+/// The download task holds the cache slightly longer than its callers do.
 async fn reopen(stand: &Stand) -> Transfer {
     loop {
         match Transfer::new(stand.config()) {
@@ -89,7 +89,8 @@ async fn a_fetch_goes_on_when_nobody_waits_any_more() {
     assert_eq!(gateway.asked(), 1);
 }
 
-/// Asks for two packages, so that the broken gateway has its turn, and gives what the log and the cache then hold.
+/// Fetches two packages, so that the broken gateway gets a turn, and checks the request counts and
+/// the cache.
 async fn check_passed_over(name: &str, break_it: impl Fn(&Package) -> Answer) {
     let wanted = [Package::new("1 2\n"), Package::new("1 2 \n")];
     let good = wanted
@@ -177,7 +178,7 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     let error = ask().await.unwrap_err();
     assert!(matches!(error, TransferError::NoGateway(what) if what == wanted));
     assert!(error.is_passing());
-    // They are learned of later.
+    // The gateways become known later.
     stand
         .gateways
         .send_replace(vec![one.url.clone(), other.url.clone()]);
@@ -206,7 +207,7 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     expected.sort_unstable();
     assert_eq!(asked, expected);
     assert!(!error.to_string().contains(SECRET));
-    // Not a gateway's own words.
+    // A 404 without a gateway's error code does not mean "not found".
     let stranger = Gateway::of(package.path(), Answer::Whole(404, Vec::new(), Vec::new()));
     stand.gateways.send_replace(vec![stranger.url.clone()]);
     assert!(matches!(

@@ -1,4 +1,5 @@
-//! Fetching from gateways that are dead, slow, broken or lying, over real sockets.
+//! Tests fetching over real sockets from gateways that are down, slow, broken or send wrong
+//! content.
 
 #[cfg(test)]
 mod fetching;

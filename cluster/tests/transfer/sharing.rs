@@ -1,4 +1,4 @@
-//! Uploaded packages of gateways that are slow or lying, and of those that have them.
+//! Tests package replication with gateways that are slow, send wrong content, or work.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use crate::stand::{Answer, Gateway, Package, Stand, whole};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The list of a gateway that has these packages, each as another problem, the last one uploaded last.
+/// Builds a gateway's package list, with each package as a separate problem, uploaded in this
+/// order.
 fn list(packages: &[(&str, &Package)]) -> Answer {
     let entry = |(at, (problem, package)): (i64, &(&str, &Package))| Entry {
         problem: ProblemId((*problem).to_owned()),

@@ -1,4 +1,5 @@
-//! Gateways as bad as one likes, the judgehost that asks them, and packages to send.
+//! Test fixtures: mock gateways with configurable faults, a judgehost's transfer client, and
+//! packages.
 
 use std::collections::HashMap;
 use std::fs;
@@ -15,20 +16,20 @@ use tokio::sync::watch;
 
 pub(crate) const SECRET: &str = "a-secret-of-many-letters";
 
-/// What a server does with a request.
+/// A mock gateway's response to a request.
 #[derive(Clone)]
 pub(crate) enum Answer {
     /// Status, headers, body.
     Whole(u16, Vec<(&'static str, String)>, Vec<u8>),
-    /// Promises the body, sends half of it and hangs up.
+    /// Sends the headers and half of the body, then closes the connection.
     Half(Vec<u8>),
-    /// Promises the body, sends half of it and says nothing more.
+    /// Sends the headers and half of the body, then stalls.
     Stalled(Vec<u8>),
-    /// Waits for both, then answers.
+    /// Waits at the barrier twice, then responds.
     Held(Arc<Barrier>, Box<Answer>),
 }
 
-/// A gateway as bad as one likes, until the process ends.
+/// A mock gateway that runs until the process ends.
 pub(crate) struct Gateway {
     pub(crate) url: String,
     asked: Arc<AtomicUsize>,
@@ -49,7 +50,7 @@ impl Gateway {
         Self { url, asked }
     }
 
-    /// One that answers every request of this path alike.
+    /// Starts a gateway that returns the same response to every request for `path`.
     pub(crate) fn of(path: String, answer: Answer) -> Self {
         Self::start(HashMap::from([(path, answer)]))
     }
@@ -59,7 +60,7 @@ impl Gateway {
     }
 }
 
-/// One request per connection. A client that hangs up is no failure.
+/// Serves one request per connection. A client that disconnects is not an error.
 fn serve(mut stream: &TcpStream, answers: &HashMap<String, Answer>, asked: &AtomicUsize) {
     let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
     let Some(first) = lines.next() else { return };
@@ -155,7 +156,7 @@ impl Stand {
     }
 }
 
-/// A package called `sum`, told from others by its input.
+/// A package called `sum`. Its input distinguishes it from other packages.
 pub(crate) struct Package {
     pub(crate) id: ProblemId,
     pub(crate) hash: ContentHash,

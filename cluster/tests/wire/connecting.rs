@@ -1,4 +1,4 @@
-//! What an operator reads when the broker cannot be reached, and when it can.
+//! Tests connecting to the broker, and the errors that an operator sees when it fails.
 
 use std::time::{Duration, Instant};
 
@@ -54,7 +54,7 @@ async fn every_way_to_fail_has_its_own_words() {
     assert!(matches!(wrong, BrokerError::Refused { .. }), "{wrong:?}");
     let wrong = refusal(&[url().replacen("amqp://", "amqps://", 1)]).await;
     assert!(matches!(wrong, BrokerError::Tls { .. }), "{wrong:?}");
-    // Of several nodes the most telling failure is shown, and one good node is enough.
+    // With several nodes, the most informative error is reported, and one working node is enough.
     let dead = url_with(None, Some(&free.to_string()), "");
     let wrong = refusal(&[dead.clone(), url_with(Some("gavel:hunter2"), None, "")]).await;
     assert!(
@@ -67,7 +67,7 @@ async fn every_way_to_fail_has_its_own_words() {
         .unwrap();
 }
 
-/// A broker that is stopped in its tracks still has its port open: the kernel answers for it.
+/// A frozen broker still has its port open, because the kernel accepts connections for it.
 #[tokio::test]
 async fn a_node_that_accepts_and_says_nothing_is_given_up() {
     let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -84,7 +84,7 @@ async fn a_node_that_accepts_and_says_nothing_is_given_up() {
         "{:?}",
         begun.elapsed()
     );
-    // The client gave the socket up too: after what it had sent comes the end of the stream.
+    // The client also closed the socket, so its data is followed by the end of the stream.
     let (mut peer, _) = frozen.accept().unwrap();
     peer.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
     let mut sent = Vec::new();
@@ -137,7 +137,7 @@ async fn a_check_finds_the_version_and_whatever_differs() {
     let version = ctl(&["version"]).await;
     assert_eq!(facts.version, version.trim());
     assert_eq!((facts.queues, facts.missing), (27, 0));
-    // Nothing is there yet, and nothing stays.
+    // Nothing exists yet, and the check leaves nothing behind.
     let fresh = Topology::new(format!("gavel.fresh.{}", uuid::Uuid::now_v7().simple()));
     let facts = fresh.check(&bench.broker).await.unwrap();
     assert_eq!((facts.queues, facts.missing), (0, 27));
@@ -145,7 +145,7 @@ async fn a_check_finds_the_version_and_whatever_differs() {
     bench.remove().await;
 }
 
-/// A broker of its own, with an authority that no host knows.
+/// Uses a separate broker with a private CA.
 #[tokio::test]
 async fn tls_trusts_the_configured_authority_and_no_other() {
     let _together = together().await;
@@ -181,7 +181,8 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
     rabbitmq(&[&["wipe"], &name[..]].concat()).await;
 }
 
-/// The client library ends a connection when both sides close a channel at once, and often gives the channel's error as the reason.
+/// lapin closes a connection when both sides close a channel simultaneously, and often reports the
+/// channel's error as the reason.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
     let _together = together().await;

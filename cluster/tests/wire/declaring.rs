@@ -1,4 +1,4 @@
-//! The topology as the broker has it, not as we wrote it.
+//! Tests the topology as the broker reports it.
 
 use cluster::broker::{BrokerError, Purpose};
 use cluster::topology::{KINDS, PRIORITIES, Topology};
@@ -34,7 +34,7 @@ async fn declaring_twice_changes_nothing_and_the_broker_has_every_argument() {
     bench.remove().await;
 }
 
-/// What rabbitmqctl must show of each queue.
+/// Returns the arguments that rabbitmqctl must show for each queue.
 fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
     let text = |name: &str, value: &str| format!(r#"{{"x-{name}","{value}"}}"#);
     let other = |name: &str, value: &str| format!(r#"{{"x-{name}",{value}}}"#);
@@ -142,7 +142,7 @@ async fn a_queue_of_another_version_is_named_and_left_alone() {
 async fn one_queue_can_be_made_again() {
     let _together = together().await;
     let bench = Bench::new().await;
-    // Once the publisher is up, it declares no more.
+    // Wait until the publisher is connected, after which it declares nothing more.
     bench
         .publisher
         .publish(bench.message("ev.x", "first"), PATIENCE)
@@ -168,7 +168,8 @@ async fn one_queue_can_be_made_again() {
         bench.topology.check(&bench.broker).await.unwrap().missing,
         0
     );
-    // With its bindings: a deferred submission goes to the stream and to the journal, and to no job queue.
+    // With its bindings: a deferred submission goes to the stream and to the journal, and to no job
+    // queue.
     let key = Topology::deferred_key("container", "low");
     bench
         .publisher
@@ -195,7 +196,7 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
         .declare_live(&channel, "h1", &["run.#", "host.#"])
         .await
         .unwrap();
-    // The same node again, as after a torn connection that the broker has not noticed yet.
+    // The same node again, as after a broken connection that the broker has not noticed yet.
     let other = broker_at(&[url()])
         .connect_once(Purpose::Consume)
         .await
@@ -219,7 +220,8 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
         .basic_consume(live.into(), "l".into(), options, FieldTable::default())
         .await
         .unwrap();
-    // The first confirmed message proves that the publisher is connected; transient ones are dropped before.
+    // A confirmed message proves that the publisher is connected. Transient messages are dropped
+    // until then.
     bench
         .publisher
         .publish(bench.message("ev.ready", "m"), PATIENCE)

@@ -1,4 +1,4 @@
-//! Lost connections, alarms and brokers that are away.
+//! Tests lost connections, resource alarms and unreachable brokers.
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,7 +20,7 @@ async fn connections_closed_under_many_messages_lose_none() {
         let (bench, closed) = (&bench, &closed);
         async move {
             let mut published = Vec::new();
-            // On and on until the last closing is behind us, so that each of them hits messages under way.
+            // Publish until after the last close, so that every close hits messages in flight.
             while !closed.load(Ordering::Relaxed) || published.len() < 10 {
                 let id = format!("{task}.{}", published.len());
                 let message = bench.message("ev.x", &id);
@@ -70,7 +70,8 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
         .unwrap();
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
     ctl(&["set_vm_memory_high_watermark", "0.000001"]).await;
-    // The broker blocks those who publish when they do; the one it learns it from may be stored or not.
+    // The broker blocks a connection only when it publishes. The message that triggers this may or
+    // may not be stored.
     let first = bench
         .publisher
         .publish(bench.message("ev.x", "first"), Duration::from_secs(3))
@@ -103,7 +104,7 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
         "{:?}",
         begun.elapsed()
     );
-    // Reading goes on: only who publishes is blocked.
+    // Reading still works, because only publishers are blocked.
     assert!(bench.ready(&bench.topology.journal()).await >= 1);
     ctl(&["set_vm_memory_high_watermark", "0.4"]).await;
     let up = state.wait_for(|state| *state == BrokerState::Up);

@@ -1,4 +1,4 @@
-//! A judgehost's half, with nobody who judges.
+//! Tests the judgehost's job source without judging anything.
 
 use std::sync::Arc;
 
@@ -38,7 +38,8 @@ fn job() -> StreamMessage {
     StreamMessage::Accepted(Box::new(envelope))
 }
 
-/// A job that was pulled when the signal came waited until everything else had ended, which may take minutes.
+/// A job that was pulled but not started must not wait for the running judgements, which can take
+/// minutes.
 #[tokio::test]
 async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
     let _together = together().await;

@@ -1,5 +1,5 @@
-//! The wire against a real broker, the one at `GAVEL_TEST_AMQP`; its faults are injected by `deploy/rabbitmq`, which knows it by
-//! `GAVEL_RABBITMQ_NAME` (`default`):
+//! Tests against the real broker at `GAVEL_TEST_AMQP`. `deploy/rabbitmq` injects faults into the
+//! broker named by `GAVEL_RABBITMQ_NAME` (`default`):
 //!
 //! ```text
 //! GAVEL_TEST_AMQP=$(deploy/rabbitmq start | head -1) cargo test -p cluster --test wire

@@ -1,4 +1,4 @@
-//! What "published" means.
+//! Tests the publisher's guarantees.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -55,7 +55,7 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
     assert_eq!(fact.properties.message_id().clone().unwrap().as_str(), "m");
     assert_eq!(*fact.properties.delivery_mode(), Some(2));
     fact.ack(BasicAckOptions::default()).await.unwrap();
-    // The copy that repairs goes to the stream and to no queue.
+    // A message to the repair exchange goes to the stream and to no queue.
     let repair = Message {
         exchange: bench.topology.repair_exchange(),
         ..bench.message("", "r")
@@ -70,7 +70,8 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
     bench.remove().await;
 }
 
-/// The client library gives a returned message to whichever confirm comes next; here each must come to its own.
+/// lapin attaches a returned message to whichever confirm comes next. The publisher must match each
+/// to its own.
 #[tokio::test(flavor = "multi_thread")]
 async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
     let _together = together().await;
@@ -148,12 +149,12 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
     }
     assert_eq!(outcomes[0], Ok(()));
     assert_eq!(outcomes[9], Err(PublishError::Refused));
-    // A nack of one queue does not wait for the other, which has every one.
+    // One queue's nack does not wait for the other queue, which stores every message.
     let begun = Instant::now();
     while bench.ready(&bench.topology.journal()).await < 10 {
         assert!(begun.elapsed() < PATIENCE);
     }
-    // The channel that was refused on serves on.
+    // The channel remains usable after a refusal.
     channel
         .queue_purge(small.as_str().into(), QueuePurgeOptions::default())
         .await
@@ -177,7 +178,7 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
     bench.remove().await;
 }
 
-/// The broker closes the channel of such a message; its neighbours must not lose their confirms with it.
+/// The broker closes the channel of such a message. Other messages must not lose their confirms.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_exchange_costs_nobody_else_anything() {
     let _together = together().await;
@@ -211,19 +212,19 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
         );
     }
     assert!(good.iter().all(Result::is_ok), "{good:?}");
-    // It cost its own channel, not the connection.
+    // Only its own channel was closed, not the connection.
     assert!(!state.has_changed().unwrap(), "{:?}", *state.borrow());
     let took = begun.elapsed();
     assert!(took < PATIENCE, "impatient callers went on for {took:?}");
     let stored = bench.drain(&bench.topology.journal()).await;
     let copies = stored.len();
     assert_eq!(stored.into_iter().collect::<HashSet<_>>().len(), 200);
-    // On a machine this busy a confirm may come too late; else none was sent twice.
+    // No message was sent twice, unless the machine is so busy that a confirm timed out.
     assert!(copies == 200 || took >= CONFIRM, "{copies} in {took:?}");
     bench.remove().await;
 }
 
-/// Its caller gives up just when the broker closes the channel.
+/// The caller gives up just when the broker closes the channel.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
     let _together = together().await;
@@ -241,7 +242,8 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
         ..bench.message("x", "bad")
     };
     for _ in 0..10 {
-        // These leave channels that are ready, so that each of the others is sent when it is first polled.
+        // These publishes leave idle channels, so that each of the following ones is sent when it
+        // is first polled.
         let stored = join_all((0..16).map(|_| good())).await;
         assert!(stored.iter().all(Result::is_ok), "{stored:?}");
         for _ in 0..16 {
@@ -283,7 +285,7 @@ async fn any_thread_may_publish() {
     bench.remove().await;
 }
 
-/// What a thread has that knows no tokio.
+/// Blocks on a future without a tokio runtime.
 fn wait_without_runtime<F: Future>(future: F) -> F::Output {
     struct Unpark(std::thread::Thread);
     impl std::task::Wake for Unpark {

@@ -1,4 +1,4 @@
-//! A broker, a topology of the test's own on it, and the tool that disturbs it.
+//! Test fixtures: a broker, a separate topology for each test, and the script that injects faults.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -16,7 +16,7 @@ use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel, Connection};
 use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-/// Faults hit everybody on the broker: who injects one is alone.
+/// Faults affect every test on the broker, so a test that injects one runs alone.
 static ALONE: RwLock<()> = RwLock::const_new(());
 
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
@@ -29,14 +29,14 @@ pub(crate) async fn alone() -> RwLockWriteGuard<'static, ()> {
     ALONE.write().await
 }
 
-/// The URL of the broker of these tests; without one they fail.
+/// Returns the test broker's URL. Panics if none is configured.
 pub(crate) fn url() -> String {
     std::env::var("GAVEL_TEST_AMQP").expect(
         "GAVEL_TEST_AMQP names no broker: run deploy/rabbitmq start and set it to a URL it prints",
     )
 }
 
-/// The URL with something in place of the user and password, the address, or the virtual host.
+/// Returns the URL with other credentials, another address or another virtual host.
 pub(crate) fn url_with(user: Option<&str>, address: Option<&str>, vhost: &str) -> String {
     let url = url();
     let (scheme, rest) = url.split_once("://").unwrap();
@@ -74,7 +74,7 @@ pub(crate) async fn ctl(arguments: &[&str]) -> String {
     rabbitmq(&[&["ctl", "1"], arguments].concat()).await
 }
 
-/// A topology of one test, declared, with a publisher.
+/// One test's declared topology, with a publisher.
 pub(crate) struct Bench {
     pub(crate) broker: Broker,
     pub(crate) topology: Topology,
@@ -101,7 +101,7 @@ impl Bench {
         self.connection.create_channel().await.unwrap()
     }
 
-    /// A message for the exchange of jobs and facts.
+    /// Builds a message for the exchange of jobs and events.
     pub(crate) fn message(&self, key: &str, id: &str) -> Message {
         let properties = BasicProperties::default().with_message_id(id.into());
         Message {
@@ -126,8 +126,8 @@ impl Bench {
             .message_count()
     }
 
-    /// Waits until exactly so many messages are ready. A quorum queue counts a rejected one only when its log has the rejection, which is
-    /// after the channel has read it.
+    /// Waits until exactly `count` messages are ready. A quorum queue counts a rejected message
+    /// only once its log has the rejection, which is after the channel has processed it.
     pub(crate) async fn until_ready(&self, queue: &str, count: u32) {
         let counted = async {
             while self.ready(queue).await != count {
@@ -178,7 +178,7 @@ impl Bench {
         ids
     }
 
-    /// Deletes what the test made. A test that failed leaves its topology to be looked at.
+    /// Deletes the test's topology. A failed test leaves it behind for inspection.
     pub(crate) async fn remove(self) {
         let broker = broker_at(&[url()]);
         let connection = broker.connect_once(Purpose::Consume).await.unwrap();
