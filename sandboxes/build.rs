@@ -1,11 +1,13 @@
-//! Builds the runner as a static executable of its own, to be embedded: a nested cargo with its own target directory.
+//! Builds the runner as a separate static executable, which this crate embeds. The build is a
+//! nested cargo invocation with its own target directory.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const TARGET: &str = "x86_64-unknown-linux-gnu";
 
-/// What the outer cargo or a developer's shell sets for the outer build and must not leak into the nested one.
+/// Environment variables of the outer cargo or the developer's shell that must not affect the
+/// nested build.
 const LEAKING: [&str; 12] = [
     "RUSTFLAGS",
     "CARGO_ENCODED_RUSTFLAGS",
@@ -35,7 +37,7 @@ fn main() {
     build(&manifest, &target_directory);
     assert!(
         built.is_file(),
-        "the nested build left no {}",
+        "the nested build did not produce {}",
         built.display()
     );
     println!("cargo::rustc-env=GAVEL_RUNNER={}", built.display());
@@ -65,7 +67,8 @@ fn build(manifest: &Path, target_directory: &Path) {
     for name in LEAKING {
         cargo.env_remove(name);
     }
-    // Static, and at a fixed address: nothing to relocate when a shim starts. Small, because shims fork.
+    // Static linking at a fixed address avoids relocations when a shim starts. The executable is
+    // kept small because shims fork.
     cargo.env(
         "CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUSTFLAGS",
         "-Ctarget-feature=+crt-static -Crelocation-model=static",

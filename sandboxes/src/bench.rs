@@ -1,7 +1,8 @@
-//! Measures a back end against the floor: the same program started bare, by an equally small process on the same CPU.
+//! Benchmarks a sandbox backend against a baseline: the same program started without a sandbox, by
+//! an equally small process on the same CPU.
 //!
-//! Floor and figure alternate within one measurement, because a machine's speed changes from minute to minute. All times are
-//! medians and percentiles of single starts, in nanoseconds.
+//! Baseline and sandboxed runs alternate within one measurement, because a machine's speed changes
+//! from minute to minute. All times are medians and percentiles of single starts, in nanoseconds.
 
 mod dialogues;
 
@@ -21,18 +22,20 @@ use crate::sandbox::{Executable, Limits, Run, Sandbox, Slot, Wall, WallError};
 
 pub use self::dialogues::{Dialogues, compile_talk, dialogues};
 
-/// Starts, bare and in a sandbox. Without a gap a value is the mean of 20 starts in a row, because outcomes of short
-/// runs travel together; with a gap it is one start, from request to outcome.
+/// Start times with and without a sandbox.
+///
+/// Without a gap, each value is the mean of 20 consecutive starts, because the outcomes of short
+/// runs are sent in batches. With a gap, each value is one start, from request to outcome.
 #[derive(Clone, Debug, Default)]
 pub struct Comparison {
-    /// Bare starts, nanoseconds each.
+    /// Baseline times, in nanoseconds per start.
     pub floor_ns: Vec<u64>,
-    /// Runs in a sandbox, nanoseconds each.
+    /// Sandboxed times, in nanoseconds per run.
     pub figure_ns: Vec<u64>,
 }
 
 impl Comparison {
-    /// Median of the figure over median of the floor.
+    /// Returns the sandboxed median divided by the baseline median.
     #[must_use]
     pub fn ratio(&self) -> f64 {
         as_f64(percentile(&self.figure_ns, 50)) / as_f64(percentile(&self.floor_ns, 50).max(1))
@@ -47,7 +50,7 @@ fn as_f64(value: u64) -> f64 {
     value as f64
 }
 
-/// The value that `percent` of 100 values do not exceed; 0 of none.
+/// Returns the given percentile of `values`, or 0 if there are none.
 #[must_use]
 pub fn percentile(values: &[u64], percent: usize) -> u64 {
     let mut sorted = values.to_vec();
@@ -56,20 +59,20 @@ pub fn percentile(values: &[u64], percent: usize) -> u64 {
     sorted.get(index).copied().unwrap_or(0)
 }
 
-/// The programs measurements run, compiled into a directory.
+/// The compiled benchmark programs.
 #[derive(Clone, Debug)]
 pub struct Programs {
-    /// Returns at once; statically linked.
+    /// A statically linked program that exits immediately.
     pub nothing: PathBuf,
-    /// Never returns.
+    /// A program that loops forever.
     pub spin: PathBuf,
 }
 
 impl Programs {
-    /// Compiles them with `cc`.
+    /// Compiles the programs into `directory` with `cc`.
     ///
     /// # Errors
-    /// When there is no C compiler or it fails.
+    /// Fails if there is no C compiler or compilation fails.
     pub fn compile(directory: &Path) -> std::io::Result<Self> {
         let compile = |name: &str, source: &str| compile(directory, name, source);
         Ok(Self {
@@ -101,7 +104,7 @@ fn compile(directory: &Path, name: &str, source: &str) -> std::io::Result<PathBu
     }
 }
 
-/// How many starts at a time before floor and figure change places.
+/// Number of consecutive starts before switching between baseline and sandbox.
 const BLOCK: usize = 20;
 
 fn run(program: &Arc<File>, cpu: Duration) -> Run {
@@ -113,7 +116,7 @@ fn run(program: &Arc<File>, cpu: Duration) -> Run {
         dialogue: None,
         limits: Limits {
             cpu,
-            // No guard: a busy machine is not what is measured.
+            // Generous, so that a busy machine does not fail the benchmark.
             wall: cpu * 10 + Duration::from_secs(10),
             memory_bytes: 256 << 20,
             output_bytes: 8 << 20,
@@ -134,11 +137,12 @@ fn open(program: &Path) -> Result<Arc<File>, WallError> {
         .map_err(step("open the program"))
 }
 
-/// Runs `program` about `count` times bare and in sandboxes of `wall`, alternating. With a `gap` every single start is preceded by that
-/// much quiet, and the two change places each time.
+/// Runs `program` about `count` times each without a sandbox and in a sandbox of `wall`,
+/// alternating between the two. With a non-zero `gap`, it sleeps that long before every start and
+/// alternates after each one.
 ///
 /// # Errors
-/// [`WallError`] when the sandbox fails or the program does not end with code 0.
+/// [`WallError`] if the sandbox fails or the program does not exit with code 0.
 pub async fn compare(
     wall: &dyn Wall,
     slot: Slot,
@@ -150,14 +154,14 @@ pub async fn compare(
     let mut sandbox = wall.prepare(slot).await?;
     let file = open(program)?;
     let mut comparison = Comparison::default();
-    // Once each, unmeasured: caches and first touches are not what is compared.
-    floor.measure(5).await.map_err(step("measure the floor"))?;
+    // Warm up both sides, so that cold caches and first page faults are not measured.
+    floor.measure(5).await.map_err(step("measure the baseline"))?;
     figure(&mut *sandbox, &file, 5).await?;
     let block = if gap.is_zero() { BLOCK } else { 1 };
     while comparison.figure_ns.len() < count / block {
         pause(gap).await;
         let bare = floor.measure(block).await;
-        let bare = bare.map_err(step("measure the floor"))?;
+        let bare = bare.map_err(step("measure the baseline"))?;
         comparison
             .floor_ns
             .push(bare.iter().sum::<u64>() / block as u64);
@@ -170,10 +174,11 @@ pub async fn compare(
     Ok(comparison)
 }
 
-/// Runs `program` about `count` times in sandboxes of `wall` and behind another one, whose runs are the floor, alternating.
+/// Runs `program` about `count` times each in sandboxes of `wall` and of `other`, alternating
+/// between the two. The runs in `other` are the baseline.
 ///
 /// # Errors
-/// [`WallError`] when a sandbox fails or the program does not end with code 0.
+/// [`WallError`] if a sandbox fails or the program does not exit with code 0.
 pub async fn compare_walls(
     wall: &dyn Wall,
     other: &dyn Wall,
@@ -185,7 +190,7 @@ pub async fn compare_walls(
     let mut sandbox = wall.prepare(slot).await?;
     let file = open(program)?;
     let mut comparison = Comparison::default();
-    // Once each, unmeasured.
+    // Warm up both sides.
     figure(&mut *floor, &file, 5).await?;
     figure(&mut *sandbox, &file, 5).await?;
     while comparison.figure_ns.len() < count / BLOCK {
@@ -205,7 +210,7 @@ async fn pause(gap: Duration) {
     }
 }
 
-/// Nanoseconds a run, of `count` runs that are queued as far ahead as the back end allows.
+/// Returns the mean nanoseconds per run of `count` runs, queued as far ahead as the backend allows.
 async fn figure(
     sandbox: &mut dyn Sandbox,
     program: &Arc<File>,
@@ -230,14 +235,15 @@ fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), WallError> {
         return Ok(());
     }
     Err(WallError::Lost(format!(
-        "the measured program ended otherwise than expected: {outcome:?}"
+        "the benchmark program ended unexpectedly: {outcome:?}"
     )))
 }
 
-/// How far beyond a CPU limit a program gets that never ends: CPU time of the group minus the limit, nanoseconds.
+/// Measures how far an infinite loop overshoots a CPU limit. Each value is the cgroup's CPU time
+/// minus the limit, in nanoseconds.
 ///
 /// # Errors
-/// [`WallError`] when the sandbox fails or the program ends in another way.
+/// [`WallError`] if the sandbox fails or the program is not stopped by the CPU limit.
 pub async fn overshoot(
     wall: &dyn Wall,
     slot: Slot,
@@ -258,10 +264,10 @@ pub async fn overshoot(
     Ok(times)
 }
 
-/// Nanoseconds of preparing and destroying a sandbox, each.
+/// Measures how long it takes to prepare and destroy a sandbox, in nanoseconds per sandbox.
 ///
 /// # Errors
-/// [`WallError`] when the sandbox fails.
+/// [`WallError`] if the sandbox fails.
 pub async fn renewals(wall: &dyn Wall, slot: Slot, count: usize) -> Result<Vec<u64>, WallError> {
     let mut times = Vec::with_capacity(count);
     for _ in 0..count {
@@ -272,7 +278,7 @@ pub async fn renewals(wall: &dyn Wall, slot: Slot, count: usize) -> Result<Vec<u
     Ok(times)
 }
 
-/// The small process that starts programs with nothing around them.
+/// The small helper process that starts programs without a sandbox, for the baseline.
 #[derive(Debug)]
 pub struct Floor {
     socket: tokio::net::UnixStream,
@@ -280,10 +286,10 @@ pub struct Floor {
 }
 
 impl Floor {
-    /// Starts it on the slot's CPU, for `program`.
+    /// Starts the helper process for `program` on the slot's CPU.
     ///
     /// # Errors
-    /// [`WallError`] when it cannot be started.
+    /// [`WallError`] if the process cannot be started.
     pub fn start(slot: Slot, program: &Path) -> Result<Self, WallError> {
         let start = || {
             let (ours, theirs) = UnixStream::pair()?;
@@ -297,13 +303,13 @@ impl Floor {
                 child,
             })
         };
-        start().map_err(step("start the floor"))
+        start().map_err(step("start the baseline process"))
     }
 
-    /// Starts the program `count` times, one after the other; nanoseconds each.
+    /// Starts the program `count` times in sequence and returns the nanoseconds of each start.
     ///
     /// # Errors
-    /// When the process is gone.
+    /// Fails if the helper process has exited.
     pub async fn measure(&mut self, count: usize) -> std::io::Result<Vec<u64>> {
         self.socket.write_all(&(count as u64).to_le_bytes()).await?;
         let mut times = Vec::with_capacity(count);
@@ -316,7 +322,7 @@ impl Floor {
 
 impl Drop for Floor {
     fn drop(&mut self) {
-        // It measures for milliseconds at a time, so there is nothing to wait for but its end.
+        // A measurement takes only milliseconds, so there is no need for a graceful shutdown.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

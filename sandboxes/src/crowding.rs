@@ -1,5 +1,8 @@
-//! Whether judging has half of the CPUs or more. An idle control group is not enough then: the scheduler still gives it turns between and
-//! within short runs, which then take up to three times as long. So workspaces also get a quota for as long as it is crowded.
+//! Detects when judging occupies at least half of the CPUs, which is called crowded here.
+//!
+//! In that state an idle-priority cgroup is not enough to keep workspaces from disturbing judging.
+//! The scheduler still runs the cgroup between and during short runs, which then take up to three
+//! times as long. Workspaces therefore also get a CPU quota while the host is crowded.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
@@ -8,25 +11,27 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-/// How often other processes are looked at, and for how long there must have been room.
+/// How often other processes are polled, and how long the load must stay low to end the crowded
+/// state.
 const CALM: Duration = Duration::from_millis(50);
-/// Of a CPU. Less than this is what spare sandboxes use.
+/// Load to ignore, as a fraction of one CPU. Spare sandboxes use less than this.
 const NOISE: f64 = 0.1;
 
 pub(crate) static OF_PROCESS: Crowding = Crowding::new();
 
 pub(crate) struct Crowding {
     busy: AtomicUsize,
-    /// Half of the CPUs.
+    /// The threshold: half of the CPUs.
     enough: AtomicUsize,
     filled: Notify,
 }
 
-/// Held while a CPU works for a verdict or for a time limit.
+/// A guard that is held while a CPU is judging or measuring a time limit.
 pub struct Busy(&'static Crowding);
 
 impl Busy {
-    /// Makes the workspaces of this process give way, where they share CPUs with judging.
+    /// Marks one CPU as busy. This throttles this process's workspaces if they share CPUs with
+    /// judging and the host becomes crowded.
     #[must_use]
     pub fn begin() -> Self {
         OF_PROCESS.busy()
@@ -49,7 +54,8 @@ impl Crowding {
         Busy(self)
     }
 
-    /// Tells each change to its one watcher. `others` is the CPU time so far of what other processes judge. Never returns.
+    /// Calls `tell` whenever the crowded state changes. Only one watcher is supported. `others`
+    /// returns the total CPU time of the programs that other processes have judged. Never returns.
     pub(crate) async fn watch(
         &self,
         cpus: usize,
@@ -89,7 +95,8 @@ impl Drop for Busy {
 mod tests {
     use super::*;
 
-    /// Watches four CPUs; answers with what was told within a span.
+    /// Watches four CPUs. The returned closure waits for a given time and returns the reported
+    /// changes.
     fn watched(
         crowding: &'static Crowding,
         others: impl Fn() -> Duration + Send + 'static,
@@ -123,7 +130,7 @@ mod tests {
     async fn what_other_processes_judge_counts_too() {
         static OWN: Crowding = Crowding::new();
         let began = Instant::now();
-        // Half a CPU, and then next to nothing.
+        // Half a CPU at first, then almost none.
         let others = move || began.elapsed().min(CALM * 10) / 2 + began.elapsed() / 100;
         let after = watched(&OWN, others);
         assert!(after(CALM * 3).await.is_empty());

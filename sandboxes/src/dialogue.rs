@@ -1,9 +1,13 @@
-//! Dialogues: two programs that write to each other through pipes, and what is known of each while both run.
+//! Interactive runs (dialogues): two programs connected by pipes, and their live status.
 //!
-//! Each program runs in a sandbox of its own, both on one slot. The worker of a sandbox keeps its program's ends of the pipes open until
-//! every process of the program is dead, and reports when the program ended. So the order of the two ends is certain: neither program
-//! can have read the end of its input before the other one's end was recorded. If a living program closes an end, its worker closes it
-//! too, within [`NOTICED_WITHIN`]. **Invariant:** a run in a dialogue is never stopped for idling; the host decides whether both sleep.
+//! Each program runs in its own sandbox, and both share one slot. A sandbox's worker keeps its
+//! program's pipe ends open until all of the program's processes are dead, and reports when the
+//! program ended. This makes the order of the two exits reliable: neither program can read EOF
+//! before the other's exit has been recorded. If a running program closes a pipe end, its worker
+//! closes that end too, within [`NOTICED_WITHIN`].
+//!
+//! **Invariant:** a run in a dialogue is never stopped for idling. The host decides whether both
+//! programs are asleep.
 
 mod recorder;
 
@@ -17,39 +21,40 @@ use rustix::pipe::{PipeFlags, fcntl_setpipe_size, pipe_with};
 
 pub use self::recorder::{Ends, Record, RecordedMessage, Recorder};
 
-/// How much one program may write before the other has to read: what every user of Linux may ask for, and what other judges
-/// give.
+/// Pipe capacity. This is the most that an unprivileged Linux user may request by default, and
+/// other judges use the same size.
 const PIPE_BYTES: usize = 1 << 20;
 
-/// How long it may take until an end of a pipe that a living program has closed is closed for its partner too.
+/// The longest delay between a running program closing a pipe end and its partner seeing that.
 pub const NOTICED_WITHIN: Duration = Duration::from_millis(120);
 
-/// Makes a run one half of a dialogue. Its standard input is the reading end of another [`Pipe`].
+/// Makes a run one side of a dialogue. The run's standard input is the read end of another
+/// [`Pipe`].
 #[derive(Clone, Debug)]
 pub struct Dialogue {
-    /// Standard output: the writing end of a [`Pipe`]. Nothing is captured.
+    /// Standard output: the write end of a [`Pipe`]. The output is not captured.
     pub stdout: Arc<File>,
-    /// Shows how the run is getting on.
+    /// Receives the run's live status.
     pub meter: Arc<Meter>,
 }
 
-/// One direction between two programs.
+/// A pipe from one program to another.
 #[derive(Clone, Debug)]
 pub struct Pipe {
-    /// The end to read from.
+    /// The read end.
     pub reader: Arc<File>,
-    /// The end to write to.
+    /// The write end.
     pub writer: Arc<File>,
 }
 
 impl Pipe {
-    /// An empty pipe with room for a mebibyte where the host allows it.
+    /// Creates a pipe with a capacity of 1 MiB, if the host allows that.
     ///
     /// # Errors
-    /// When the host has no descriptors left.
+    /// Fails if the host is out of file descriptors.
     pub fn new() -> Result<Self> {
         let (reader, writer) = pipe_with(PipeFlags::CLOEXEC)?;
-        // On a host that allows less than Linux does by default, the pipe keeps its usual size.
+        // If the host's limit is below the Linux default, the pipe keeps its standard size.
         let _ = fcntl_setpipe_size(&writer, PIPE_BYTES);
         Ok(Self {
             reader: Arc::new(File::from(reader)),
@@ -58,8 +63,8 @@ impl Pipe {
     }
 }
 
-/// Makes the programs' user the owner of a pipe, because a program may open `/dev/stdin` and `/dev/stdout`. Does nothing to a file that is
-/// not a pipe.
+/// Makes the sandbox user the owner of a pipe, so that programs can open `/dev/stdin` and
+/// `/dev/stdout`. Does nothing if the file is not a pipe.
 pub(crate) fn give_to(pipe: &File, uid: u32) -> Result<()> {
     let mode = rustix::fs::fstat(pipe)?.st_mode;
     if FileType::from_raw_mode(mode) != FileType::Fifo {
@@ -72,29 +77,29 @@ pub(crate) fn give_to(pipe: &File, uid: u32) -> Result<()> {
     )?)
 }
 
-/// A run under way, as its worker last saw it: some ten times a second.
+/// The live status of a run. Its worker updates it about ten times a second.
 #[derive(Debug, Default)]
 pub struct Meter {
     seen: Mutex<Seen>,
 }
 
-/// What a [`Meter`] shows.
+/// A reading of a [`Meter`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Seen {
     /// CPU time so far.
     pub cpu: Duration,
-    /// Since when every process of the run has been asleep, if it is.
+    /// When all processes of the run went to sleep, or `None` if any is awake.
     pub asleep_since: Option<Instant>,
 }
 
 impl Meter {
-    /// What was last seen.
+    /// Returns the latest reading.
     #[must_use]
     pub fn seen(&self) -> Seen {
         *self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes what a worker saw.
+    /// Records a status update from the worker.
     pub(crate) fn note(&self, cpu: Duration, asleep: bool) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         seen.cpu = cpu;

@@ -1,6 +1,8 @@
-//! Sandboxes for programs: the back ends that make them, the runner inside them, and the languages.
+//! Runs programs in sandboxes. This crate contains the sandbox backends, the host side of the
+//! runner, and the language definitions.
 //!
-//! The only crate with `unsafe`. It knows no contest word: it starts programs, measures them and says what happened.
+//! It is the only crate with `unsafe`. It knows nothing about contests: it starts programs,
+//! measures them and reports the outcome.
 
 pub mod bench;
 pub mod crowding;

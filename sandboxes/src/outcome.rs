@@ -1,4 +1,4 @@
-//! What one program did, measured from outside it.
+//! The outcome of a run, measured from outside the program.
 
 use std::fs::File;
 use std::io;
@@ -11,13 +11,13 @@ use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 /// How a program ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// It returned this exit code.
+    /// It exited with this code.
     Code(i32),
-    /// This signal ended it.
+    /// It was killed by this signal.
     Signal(i32),
 }
 
-/// Why a program was stopped that had not ended by itself.
+/// Why the runner stopped a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stop {
     /// CPU time reached the limit.
@@ -26,29 +26,29 @@ pub enum Stop {
     WallLimit,
     /// It used less than 1 % of a CPU for too long.
     Idle,
-    /// It wrote more than its output cap.
+    /// It exceeded its output limit.
     OutputLimit,
-    /// The host asked for it ([`crate::sandbox::Sandbox::cancel`]).
+    /// The host cancelled it with [`crate::sandbox::Sandbox::cancel`].
     Cancelled,
 }
 
-/// Captured output, which nobody writes any more; cheap to clone.
+/// Captured output. It is immutable and cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Captured {
     held: Held,
-    /// How many bytes there are.
+    /// The length in bytes.
     pub len: u64,
 }
 
 #[derive(Clone, Debug)]
 enum Held {
     Bytes(Arc<Vec<u8>>),
-    /// Its offset is unspecified, and it may be longer than the output.
+    /// The file offset is unspecified, and the file may be longer than the output.
     File(Arc<File>),
 }
 
 impl Captured {
-    /// These bytes.
+    /// Wraps output that is in memory.
     #[must_use]
     pub fn of_bytes(bytes: Vec<u8>) -> Self {
         Self {
@@ -57,7 +57,7 @@ impl Captured {
         }
     }
 
-    /// The first `len` bytes of a file.
+    /// Wraps the first `len` bytes of a file.
     #[must_use]
     pub fn of_file(file: File, len: u64) -> Self {
         Self {
@@ -66,10 +66,10 @@ impl Captured {
         }
     }
 
-    /// Its first bytes, at most so many.
+    /// Returns up to `most` bytes from the start.
     ///
     /// # Errors
-    /// When its file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn start(&self, most: u64) -> io::Result<Vec<u8>> {
         let len = usize::try_from(self.len.min(most)).map_err(io::Error::other)?;
         match &self.held {
@@ -82,18 +82,19 @@ impl Captured {
         }
     }
 
-    /// All of it.
+    /// Returns the whole output.
     ///
     /// # Errors
-    /// When its file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn bytes(&self) -> io::Result<Vec<u8>> {
         self.start(self.len)
     }
 
-    /// A file that begins with it, for another program or to be read with `pread`.
+    /// Returns a file that starts with the output, to pass to another program or to read with
+    /// `pread`.
     ///
     /// # Errors
-    /// When it has no file, and none can be made.
+    /// Fails if the output is in memory and no memfd can be created.
     pub fn file(&self) -> io::Result<Arc<File>> {
         match &self.held {
             Held::Bytes(bytes) => sealed_file(bytes),
@@ -102,10 +103,10 @@ impl Captured {
     }
 }
 
-/// A file in memory with this content, which nobody can change.
+/// Creates a sealed memfd with this content.
 ///
 /// # Errors
-/// When there is no memory or no descriptor for it.
+/// Fails if the process is out of memory or file descriptors.
 pub fn sealed_file(content: &[u8]) -> io::Result<Arc<File>> {
     let flags = MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING;
     let file = File::from(memfd_create("gavel-content", flags)?);
@@ -115,33 +116,37 @@ pub fn sealed_file(content: &[u8]) -> io::Result<Arc<File>> {
     Ok(Arc::new(file))
 }
 
-/// What one run did. This includes a program's misbehaviour; a failure of the sandbox is a [`crate::sandbox::WallError`].
+/// The outcome of one run, including any misbehaviour of the program. A failure of the sandbox is a
+/// [`crate::sandbox::WallError`] instead.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// How it ended.
+    /// How the program ended.
     pub exit: Exit,
-    /// Set when it was stopped.
+    /// Why the runner stopped the program, if it did.
     pub stop: Option<Stop>,
-    /// CPU time of the whole group of processes (cgroup counter), not only of the first process.
+    /// CPU time of all of the run's processes, from the cgroup's counter.
     pub cpu: Duration,
     /// Wall time, monotonic clock.
     pub wall: Duration,
-    /// Peak memory of the group, bytes.
+    /// Peak memory of all of the run's processes together, in bytes.
     pub memory_bytes: u64,
-    /// Processes of the group the kernel killed at the memory limit.
+    /// The number of processes that the OOM killer killed at the memory limit.
     pub oom_kills: u64,
-    /// Processes that were still alive when the first one had ended, and were killed.
+    /// The number of processes that outlived the main process and were killed.
     pub left_over_processes: u32,
-    /// When its first process was seen to end, on a clock that all runs of one host share; says who of two ended first.
+    /// When the main process's exit was observed. All runs on a host share this clock, so it shows
+    /// which of two programs ended first.
     pub ended_at: Duration,
-    /// Standard output, at most the cap; empty in a dialogue.
+    /// Standard output, up to the limit. Empty in a dialogue.
     pub stdout: Captured,
-    /// What a program in a dialogue wrote: to its partner, to standard error and into files, as far as the kernel counts it.
+    /// The bytes that a program in a dialogue wrote to its partner, to standard error and to files,
+    /// as counted by the kernel.
     pub piped_bytes: u64,
-    /// First bytes of standard error, at most the cap.
+    /// The start of standard error, up to the limit.
     pub stderr: Vec<u8>,
-    /// How many there were.
+    /// The total length of standard error.
     pub stderr_len: u64,
-    /// Bit `i` is set if standard error contained marker `i` of [`crate::sandbox::Manner::markers`].
+    /// Bit `i` is set if standard error contained marker `i` of
+    /// [`crate::sandbox::Manner::markers`].
     pub markers_found: u64,
 }

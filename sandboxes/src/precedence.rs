@@ -1,23 +1,25 @@
-//! Lets one thread run before the others of its process. It is here because the call that keeps children from inheriting that is `unsafe`.
+//! Raises the scheduling priority of one thread. This is in this crate because the call that stops
+//! children from inheriting the priority is `unsafe`.
 
 use std::io::{Error, Result};
 
 use rustix::process::{getpid, getpriority_process, setpriority_process};
 
-/// Gives a thread 28 times the weight of the others, so that it seldom waits for a processor when it wakes up.
+/// Gives a thread 28 times the default weight, so that it rarely waits for a CPU after waking up.
 const NICENESS: i32 = -15;
 
-/// Makes the calling thread less nice than the others. Threads and processes that it starts have no precedence.
+/// Raises the calling thread's priority. Threads and processes that it starts do not inherit it.
 ///
 /// # Errors
-/// Without `CAP_SYS_NICE` or room in `RLIMIT_NICE`, and where an operator has chosen a niceness or a policy for the process.
+/// Fails if neither `CAP_SYS_NICE` nor `RLIMIT_NICE` permits it, or if an operator has set a
+/// niceness or scheduling policy for the process.
 pub fn take() -> Result<()> {
     // SAFETY: no pointers; 0 is the calling thread.
     let policy = unsafe { libc::sched_getscheduler(0) };
-    // The niceness of the first thread is the one that the process was started with.
+    // The main thread has the niceness that the process was started with.
     let started_with = getpriority_process(Some(getpid()))?;
     if policy & !libc::SCHED_RESET_ON_FORK != libc::SCHED_OTHER || started_with != 0 {
-        return Err(Error::other("the process was given a priority of its own"));
+        return Err(Error::other("the process already has a custom scheduling priority"));
     }
     let none = libc::sched_param { sched_priority: 0 };
     // SAFETY: `none` outlives the call, which only reads it.
@@ -43,7 +45,7 @@ mod tests {
     fn what_a_thread_with_precedence_starts_has_none() {
         let ahead = spawn(|| {
             take().unwrap();
-            // As after a restart by its supervisor.
+            // A second call happens when a supervisor restarts the caller.
             take().unwrap();
             (niceness(), spawn(niceness).join().unwrap())
         });

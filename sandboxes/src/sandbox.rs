@@ -1,4 +1,5 @@
-//! The interface of every sandbox back end: a [`Wall`] prepares fresh [`Sandbox`]es; each serves one submission and is destroyed.
+//! The interface of all sandbox backends. A [`Wall`] creates fresh [`Sandbox`]es, each of which
+//! serves one submission and is then destroyed.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -10,26 +11,27 @@ use futures_util::future::BoxFuture;
 use crate::dialogue::Dialogue;
 use crate::outcome::Outcome;
 
-/// Where a program finds its own files, read-only: sources, class files, a validator's testcase.
+/// The box directory, which holds a program's read-only files: sources, class files or a
+/// validator's testcase.
 pub const BOX_DIR: &str = "/box";
-/// Where a program may write, and its working directory; wiped after every run.
+/// The work directory: a program's writable working directory. It is emptied after every run.
 pub const WORK_DIR: &str = "/tmp";
 
-/// The directory that [`Sandbox::furnish`] makes, when it is writable.
+/// The directory that [`Sandbox::furnish`] creates, if it is writable.
 pub const FURNISHED_DIR: &str = "/tmp/here";
 
 /// A place to run programs on one CPU of this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Slot {
-    /// 0-based; also picks the unprivileged uid.
+    /// The zero-based index, which also determines the unprivileged uid.
     pub index: u32,
     /// The CPU the slot is pinned to.
     pub cpu: u32,
 }
 
 impl Slot {
-    /// The slot of this number. Slots are spread in turn over the CPUs that this process may use; for a service or in a container that
-    /// may be only some of the host's.
+    /// Returns the slot with this index. Slots are assigned round-robin to the CPUs that this
+    /// process may use, which in a service or container may be a subset of the host's.
     #[must_use]
     pub fn in_turn(index: u32) -> Self {
         let allowed = rustix::thread::sched_getaffinity(None).unwrap_or_default();
@@ -45,16 +47,16 @@ impl Slot {
     }
 }
 
-/// Bounds of one run.
+/// The limits of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// CPU time of the whole group.
+    /// CPU time of all of the run's processes together.
     pub cpu: Duration,
     /// Wall time, for programs that sleep.
     pub wall: Duration,
-    /// Memory of the whole group, bytes; also the stack limit.
+    /// Memory of all of the run's processes together, in bytes. This is also the stack limit.
     pub memory_bytes: u64,
-    /// Standard output, bytes; one byte more is [`crate::outcome::Stop::OutputLimit`].
+    /// Standard output, in bytes. Exceeding it causes [`crate::outcome::Stop::OutputLimit`].
     pub output_bytes: u64,
     /// How much of standard error is kept; the rest is discarded.
     pub stderr_bytes: u64,
@@ -69,7 +71,7 @@ pub struct Limits {
 /// What to execute.
 #[derive(Clone, Debug)]
 pub enum Executable {
-    /// A file of the host, executed by descriptor; it need not exist inside the sandbox.
+    /// A host file, executed by descriptor. It need not exist inside the sandbox.
     File(Arc<File>),
     /// A path inside the sandbox: an interpreter, or something under [`BOX_DIR`].
     Path(PathBuf),
@@ -84,16 +86,18 @@ pub struct Run {
     pub args: Vec<String>,
     /// The whole environment, `NAME=value`.
     pub env: Vec<String>,
-    /// Standard input: a regular file, or in a dialogue the end of a pipe; `None` is an empty one. Reads of a file start at
-    /// offset 0 whatever else reads it.
+    /// Standard input: a regular file, or a pipe end in a dialogue. `None` means empty input. A
+    /// file is always read from offset 0, regardless of other readers.
     pub stdin: Option<Arc<File>>,
-    /// Set when it talks to another program instead of being captured.
+    /// Set if standard output is piped to another program instead of captured.
     pub dialogue: Option<Dialogue>,
-    /// Bounds.
+    /// The resource limits.
     pub limits: Limits,
-    /// Keep what the run left in [`WORK_DIR`] for [`Sandbox::collect`] and for later runs: compilers and validators.
+    /// Whether to keep the run's files in [`WORK_DIR`] for [`Sandbox::collect`] and later runs.
+    /// Compilers and validators use this.
     pub keep_work: bool,
-    /// Start in [`BOX_DIR`], where it can write nothing, and not in [`WORK_DIR`]. A directory of [`Sandbox::furnish`] comes first.
+    /// Whether to start in the read-only [`BOX_DIR`] instead of [`WORK_DIR`]. A directory from
+    /// [`Sandbox::furnish`] takes precedence.
     pub starts_in_box: bool,
     /// Options.
     pub manner: Manner,
@@ -102,11 +106,11 @@ pub struct Run {
 /// Options of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Manner {
-    /// It is not stopped for being idle, only at its wall time.
+    /// Disables idle detection, so that a sleeping program runs until its wall time limit.
     pub may_sleep: bool,
-    /// Its standard error is its standard output.
+    /// Redirects standard error to standard output.
     pub joins_errors: bool,
-    /// Texts to search for in all of its standard error, including the part that is not kept.
+    /// Texts to search for in all of standard error, including the part that is discarded.
     pub markers: Vec<String>,
 }
 
@@ -121,30 +125,30 @@ pub struct PlacedFile {
     pub executable: bool,
 }
 
-/// Bytes given to a sandbox.
+/// The content of a file for a sandbox.
 #[derive(Clone, Debug)]
 pub enum Content {
     /// Small content, in memory.
     Bytes(Vec<u8>),
     /// A file of the host, read from offset 0 to its end.
     File(Arc<File>),
-    /// The same, but if it is large and the back end can do so, it is mounted instead of copied. In [`BOX_DIR`] only. Its content must
-    /// not change while the sandbox lives.
+    /// Like `File`, but a large file is mounted instead of copied if the backend supports that.
+    /// This works only in [`BOX_DIR`]. The content must not change while the sandbox exists.
     Shown(Arc<File>),
 }
 
-/// A file to be taken out of a sandbox if it is there.
+/// A file to retrieve from a sandbox, if it exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WantedFile {
-    /// Its name, one component.
+    /// The file name, a single path component.
     pub name: String,
-    /// How much of it is taken; [`CollectedFile::len`] tells the whole size.
+    /// The maximum number of bytes to retrieve. [`CollectedFile::len`] has the full size.
     pub most_bytes: u64,
     /// Whether it is removed from the sandbox.
     pub remove: bool,
 }
 
-/// A regular file taken out of a sandbox: bounded, links refused.
+/// A regular file retrieved from a sandbox. Sizes are limited, and links are refused.
 #[derive(Debug)]
 pub struct CollectedFile {
     /// Path relative to the collected directory.
@@ -157,48 +161,53 @@ pub struct CollectedFile {
     pub executable: bool,
 }
 
-/// Bounds of [`Sandbox::collect`].
+/// The limits of [`Sandbox::collect`].
 #[derive(Clone, Copy, Debug)]
 pub struct CollectLimits {
-    /// How many files.
+    /// The maximum number of files.
     pub files: u32,
-    /// Their sizes added up.
+    /// The maximum total size.
     pub total_bytes: u64,
 }
 
-/// How many sandboxes one slot may hold at once: the solution's, its validator's, one being destroyed, and one spare.
+/// The maximum number of concurrent sandboxes per slot: the solution's, its validator's, one being
+/// destroyed, and one spare.
 pub const SANDBOXES_PER_SLOT: usize = 4;
 
-/// A sandbox back end: prepares sandboxes of one kind.
+/// A sandbox backend, which creates sandboxes of one kind.
 pub trait Wall: Send + Sync {
-    /// `native`, `trusted`, ...
+    /// Returns the backend's name, such as `native` or `trusted`.
     fn name(&self) -> &'static str;
 
-    /// Prepares one fresh sandbox on `slot`, ahead of need. A slot holds at most [`SANDBOXES_PER_SLOT`] that are not destroyed.
-    /// Programs may run in several of them at once: they share the slot's processor, and each is accounted and limited by
-    /// itself. None can see, signal or otherwise reach what runs in another.
+    /// Creates a fresh sandbox on `slot`, ahead of its use. A slot may have at most
+    /// [`SANDBOXES_PER_SLOT`] sandboxes at a time.
+    ///
+    /// Programs may run concurrently in several of them. They share the slot's CPU, but each is
+    /// measured and limited separately. None can see, signal or otherwise reach a program in
+    /// another sandbox.
     ///
     /// # Errors
-    /// When a mechanism of the back end fails; the message names the step.
+    /// Fails if the backend cannot create the sandbox. The message names the failed step.
     fn prepare(&self, slot: Slot) -> BoxFuture<'_, Result<Box<dyn Sandbox>, WallError>>;
 
-    /// How many times as long programs take in these sandboxes as directly on the host. Time limits have to be multiplied by it, and
-    /// a verdict has to report it. A back end that has to measure it knows it once the first sandbox is prepared; it does not change
-    /// afterwards.
+    /// Returns how many times longer programs take in these sandboxes than directly on the host.
+    /// Time limits must be multiplied by it, and verdicts must report it. If the backend has to
+    /// measure it, it is known once the first sandbox is prepared and does not change afterwards.
     fn time_factor(&self) -> f64 {
         1.0
     }
 }
 
-/// One sandbox: serves one submission, then is destroyed.
+/// A sandbox. It serves one submission and is then destroyed.
 ///
-/// Runs are queued with [`Sandbox::start`] and finish in order; queueing the next run before the last one has finished
-/// hides the round trip to the runner. Dropping a sandbox destroys it too, without waiting.
+/// Runs are queued with [`Sandbox::start`] and finish in order. Queueing the next run before the
+/// previous one finishes hides the round trip to the runner. Dropping a sandbox also destroys it,
+/// without waiting.
 pub trait Sandbox: Send {
     /// Puts files under [`BOX_DIR`].
     ///
     /// # Errors
-    /// [`WallError`]; also for a path that escapes.
+    /// [`WallError`] if the sandbox fails or a path escapes the directory.
     fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), WallError>>;
 
     /// Queues a run. At most [`Sandbox::window`] may be unfinished.
@@ -207,8 +216,9 @@ pub trait Sandbox: Send {
     /// [`WallError`] when the runner is gone.
     fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), WallError>>;
 
-    /// Queues a run like [`Sandbox::start`], but it may begin only when an outcome is waited for, so that several runs travel
-    /// together. A sandbox that cannot do this gives the run back.
+    /// Queues a run like [`Sandbox::start`], but may delay it until the caller waits for an
+    /// outcome, so that several runs are sent in one batch. A sandbox that does not support this
+    /// returns the run.
     ///
     /// # Errors
     /// [`WallError`] when the runner is gone.
@@ -216,110 +226,120 @@ pub trait Sandbox: Send {
         Ok(Some(run))
     }
 
-    /// Waits for the oldest unfinished run. When it resolves, every process of that run is dead. Dropping the future loses
-    /// nothing: the next call waits for the same run.
+    /// Waits for the oldest unfinished run. When this resolves, all processes of that run are dead.
+    /// It is cancel safe: the next call waits for the same run.
     ///
     /// # Errors
-    /// [`WallError`] when the sandbox failed; it cannot be used any further then.
+    /// [`WallError`] if the sandbox failed. It cannot be used afterwards.
     fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>>;
 
-    /// Stops the current run and drops the queued ones; each unfinished run still finishes, as [`crate::outcome::Stop::Cancelled`].
+    /// Stops the current run and skips the queued ones. Each unfinished run still yields an
+    /// outcome, with [`crate::outcome::Stop::Cancelled`].
     ///
     /// # Errors
     /// [`WallError`] when the runner is gone.
     fn cancel(&mut self) -> BoxFuture<'_, Result<(), WallError>>;
 
-    /// How many runs may be queued at once.
+    /// Returns the maximum number of unfinished runs.
     fn window(&self) -> usize;
 
-    /// Takes the regular files below `dir`, an absolute path inside [`WORK_DIR`], out of the sandbox.
+    /// Retrieves the regular files below `dir`, an absolute path inside [`WORK_DIR`].
     ///
     /// # Errors
-    /// [`WallError::Refused`] for a link, a device or too much; other [`WallError`]s when the sandbox failed.
+    /// [`WallError::Refused`] for a link, a device or an exceeded limit. Other [`WallError`]s mean
+    /// that the sandbox failed.
     fn collect<'a>(
         &'a mut self,
         dir: &'a str,
         limits: CollectLimits,
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>>;
 
-    /// Takes these files out of `dir`, an absolute path inside [`WORK_DIR`]; those that are not there are left out, and whatever
-    /// else is there is not looked at.
+    /// Retrieves the named files from `dir`, an absolute path inside [`WORK_DIR`]. Missing files
+    /// are skipped, and other files are ignored.
     ///
     /// # Errors
-    /// [`WallError::Refused`] when one of them is a link, a device or a directory; other [`WallError`]s when the sandbox failed.
+    /// [`WallError::Refused`] if one of them is a link, a device or a directory. Other
+    /// [`WallError`]s mean that the sandbox failed.
     fn take<'a>(
         &'a mut self,
         dir: &'a str,
         wanted: &'a [WantedFile],
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>>;
 
-    /// Makes a directory inside [`WORK_DIR`] with these files in it, in which runs start until the work directory is emptied,
-    /// which is after the next run unless that keeps it. The program may write there if `writable`; in [`WORK_DIR`] itself it
-    /// always may. Only while no run is unfinished.
+    /// Creates a directory with these files inside [`WORK_DIR`]. Runs start in it until the work
+    /// directory is emptied, which happens after the next run unless that run keeps it.
+    ///
+    /// Programs may write to the directory if `writable` is set, and can always write to
+    /// [`WORK_DIR`] itself. Call this only when no run is unfinished.
     ///
     /// # Errors
-    /// [`WallError`] when the sandbox failed; [`WallError::Refused`] for a path that escapes and for more than fits.
+    /// [`WallError::Refused`] if a path escapes the directory or the files do not fit. Other
+    /// [`WallError`]s mean that the sandbox failed.
     fn furnish(
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
     ) -> BoxFuture<'_, Result<(), WallError>>;
 
-    /// Empties [`WORK_DIR`], then makes `dirs` in it (one component each), writable for the program: a validator's feedback
-    /// directory. Only while no run is unfinished.
+    /// Empties [`WORK_DIR`] and creates the writable directories `dirs` in it, such as a
+    /// validator's feedback directory. Each name is one path component. Call this only when no run
+    /// is unfinished.
     ///
     /// # Errors
     /// [`WallError`] when the sandbox failed.
     fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), WallError>>;
 
-    /// Kills every process inside and frees what the sandbox held on the host.
+    /// Kills all processes in the sandbox and releases its resources on the host.
     fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>>;
 }
 
-/// A failure of the sandbox, never of the program: the run is retried in a fresh sandbox, then on another host.
+/// A failure of the sandbox, as opposed to the program. The run is retried in a fresh sandbox, and
+/// then on another host.
 #[derive(Debug, thiserror::Error)]
 pub enum WallError {
-    /// A mechanism is missing on this host; the back end refuses to start.
+    /// A prerequisite is missing on this host, so the backend cannot start.
     #[error("{mechanism} is not available: {reason}")]
     Missing {
-        /// The mechanism: `cgroup memory controller`, `seccomp`, ...
+        /// The prerequisite, such as `cgroup memory controller` or `seccomp`.
         mechanism: &'static str,
-        /// Why, and how to get it.
+        /// Why it is unavailable, and how to fix that.
         reason: String,
     },
-    /// A step failed.
+    /// An operation on the host failed.
     #[error("failed to {step}")]
     Step {
-        /// What was being done.
+        /// The operation that failed.
         step: &'static str,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },
     /// The runner reported that one of its steps failed.
     #[error("the runner failed to {step}: {cause}")]
     Runner {
-        /// What it was doing.
+        /// The operation that failed.
         step: String,
-        /// What the system said.
+        /// The underlying I/O error.
         cause: std::io::Error,
     },
-    /// The runner broke the protocol or is gone.
+    /// The runner violated the protocol or has exited.
     #[error("lost the runner: {0}")]
     Lost(String),
-    /// The kernel would not execute what the run named: no such file, not an executable format, no permission. The sandbox goes on
-    /// with the next run. If the submission built the file, this is the submission's fault.
+    /// The kernel refused to execute the program, because it is missing, has an invalid format or
+    /// lacks permission. The sandbox continues with the next run. If the submission built the file,
+    /// this is the submission's fault.
     #[error("failed to execute the program: {cause}")]
     NotExecutable {
-        /// What the system said.
+        /// The underlying I/O error.
         cause: std::io::Error,
     },
-    /// The content of the sandbox, shaped by the program, breaks a rule: `symbolic link "a.out"`, `more than 64 MiB`.
+    /// Files that the program created violate a rule, such as `symbolic link "a.out"` or
+    /// `more than 64 MiB`.
     #[error("{0}")]
     Refused(String),
 }
 
-/// An error with all that caused it, in one line.
+/// Formats an error and all its sources on one line.
 #[must_use]
 pub fn in_full(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
@@ -350,7 +370,7 @@ mod tests {
         assert_eq!(in_full(&unnamed), "failed to mount: no room");
     }
 
-    /// A service may be forbidden to use the first processor.
+    /// A service may not be allowed to use the first CPU.
     #[test]
     fn slots_are_on_processors_that_may_be_used() {
         let allowed = sched_getaffinity(None).unwrap();
@@ -358,7 +378,7 @@ mod tests {
         let last = last.unwrap();
         let mut only = CpuSet::new();
         only.set(last);
-        // Zero stands for this thread.
+        // `None` means the calling thread.
         sched_setaffinity(None, &only).unwrap();
         for index in 0..3 {
             let slot = Slot::in_turn(index);

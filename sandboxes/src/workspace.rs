@@ -1,6 +1,8 @@
-//! Sandboxes that last: a terminal, files that stay from one program to the next, and a network of loopback alone.
+//! Long-lived sandboxes for workspaces. Each has a terminal, files that persist between programs,
+//! and a loopback-only network.
 //!
-//! **Invariant:** the host opens no path inside of one. What goes in or out is a stream of a program that runs there.
+//! **Invariant:** the host never opens a path inside such a sandbox. All data enters and leaves
+//! through the streams of programs that run in it.
 
 mod making;
 
@@ -26,14 +28,15 @@ use crate::link::socket::Socket;
 pub use crate::native::Usage;
 use crate::sandbox::WallError;
 
-/// One of them. It ends with [`LastingSandbox::destroy`], or in the background when it is dropped.
+/// A long-lived sandbox. [`LastingSandbox::destroy`] destroys it, and dropping it does so in the
+/// background.
 pub struct LastingSandbox {
-    /// With the number of answers that are owed to calls that were dropped.
+    /// The init process's socket, and the number of outstanding responses to cancelled calls.
     init: tokio::sync::Mutex<(Socket, usize)>,
     remains: std::sync::Mutex<Option<Remains>>,
 }
 
-/// A program that was started.
+/// A program running in a workspace sandbox.
 pub struct Process(UnixStream);
 
 impl LastingSandbox {
@@ -52,13 +55,13 @@ impl LastingSandbox {
             let (answer, mut beside) = socket
                 .receive::<Result<(), Fault>>()
                 .await
-                .map_err(step("hear from the sandbox"))?;
+                .map_err(step("read the sandbox's response"))?;
             *owed -= 1;
             if *owed == 0 {
                 answer.map_err(wall_error)?;
                 return beside
                     .pop_front()
-                    .ok_or_else(|| WallError::Lost("an answer without its descriptor".to_owned()));
+                    .ok_or_else(|| WallError::Lost("a response arrived without its file descriptor".to_owned()));
             }
         }
     }
@@ -69,14 +72,15 @@ impl LastingSandbox {
             .unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Bounds all its programs and files together, before the first one starts.
+    /// Sets the limits for all programs and files together. Call this before starting the first
+    /// program.
     pub fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), WallError> {
         self.remains()
             .as_ref()
             .map_or(Ok(()), |it| it.groups.limit(memory_bytes, processes))
     }
 
-    /// What its programs have used so far.
+    /// Returns the resource usage so far.
     pub fn usage(&self) -> Usage {
         self.remains()
             .as_ref()
@@ -89,10 +93,11 @@ impl LastingSandbox {
         stream(self.ask(&Request::Start(command), Vec::new()).await?).map(Process)
     }
 
-    /// Starts a program that reads and writes the returned stream. Its errors go to the terminal.
+    /// Starts a program whose standard input and output are the returned stream. Its standard error
+    /// goes to the terminal.
     pub async fn start_piped(&self, command: Command) -> Result<(Process, UnixStream), WallError> {
         let (ours, theirs) =
-            std::os::unix::net::UnixStream::pair().map_err(step("make a socket"))?;
+            std::os::unix::net::UnixStream::pair().map_err(step("create a socket"))?;
         let status = self
             .ask(
                 &Request::Start(command),
@@ -102,7 +107,7 @@ impl LastingSandbox {
         Ok((Process(stream(status)?), stream(ours.into())?))
     }
 
-    /// Connects to a port of its loopback.
+    /// Connects to a port on the sandbox's loopback interface.
     pub async fn connect(&self, port: u16) -> io::Result<TcpStream> {
         self.socket()
             .await?
@@ -110,7 +115,7 @@ impl LastingSandbox {
             .await
     }
 
-    /// Listens on a port of its loopback.
+    /// Listens on a port on the sandbox's loopback interface.
     pub async fn listen(&self, port: u16) -> io::Result<TcpListener> {
         let socket = self.socket().await?;
         socket.bind((Ipv4Addr::LOCALHOST, port).into())?;
@@ -127,10 +132,10 @@ impl LastingSandbox {
         socket.set_nodelay(true).map(|()| socket)
     }
 
-    /// Returns when its processes, files and groups are gone.
+    /// Destroys the sandbox and waits until its processes, files and cgroups are gone.
     pub async fn destroy(&self) {
         let remains = self.remains().take();
-        // It fails where the runtime ends, which drops them too.
+        // This fails if the runtime is shutting down, which also drops the resources.
         let _ = tokio::task::spawn_blocking(move || drop(remains)).await;
     }
 }
@@ -146,21 +151,22 @@ impl Drop for LastingSandbox {
 }
 
 impl Process {
-    /// Its exit code, or 128 and its signal.
+    /// Waits for the program and returns its exit code, or 128 plus the signal number.
     pub async fn ended(mut self) -> Result<i32, WallError> {
         let status = ExitStatus::from_raw(
             self.0
                 .read_i32()
                 .await
-                .map_err(|_| WallError::Lost("its init has ended".to_owned()))?,
+                .map_err(|_| WallError::Lost("the sandbox's init process has exited".to_owned()))?,
         );
         Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))
     }
 }
 
-/// The master of a terminal, which does not block, as a part of the current runtime.
+/// Registers a non-blocking pseudoterminal master with the current runtime.
 pub fn terminal(master: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
-    // SAFETY: an `OwnedFd` is one open descriptor, always the same one, until it is dropped with the `AsyncFd`.
+    // SAFETY: an `OwnedFd` owns one open descriptor, which stays the same until the `AsyncFd` is
+    // dropped.
     Ok(unsafe { AsyncFd::register_with_interest(master, Interest::READABLE) }?)
 }
 

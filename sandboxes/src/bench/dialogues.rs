@@ -1,5 +1,7 @@
-//! Measures a dialogue: two programs that ask and answer, joined by a bare pair of pipes, by pipes between two sandboxes, and
-//! with a recorder in between. All on one CPU.
+//! Benchmarks interactive runs (dialogues), in which two programs exchange messages on one CPU.
+//!
+//! The programs are connected in three ways: by plain pipes without a sandbox, by pipes between two
+//! sandboxes, and through a recorder.
 
 use std::fs::File;
 use std::io::{Error, Result};
@@ -14,7 +16,7 @@ use crate::link::faults::step;
 use crate::outcome::{Exit, Stop};
 use crate::sandbox::{Run, Sandbox, Slot, Wall, WallError};
 
-/// What the recorder keeps while it is measured.
+/// The recorder's size limit during the benchmark.
 const RECORD_BYTES: usize = 64 << 10;
 
 const TALK: &str = r#"#define _GNU_SOURCE
@@ -65,29 +67,30 @@ int main(int argc, char **argv) {
 }
 "#;
 
-/// Dialogues of one length, nanoseconds each, from the start of the first program to the end of both.
+/// Durations of dialogues of equal length, in nanoseconds from the start of the first program until
+/// both have exited.
 #[derive(Clone, Debug, Default)]
 pub struct Dialogues {
-    /// Over a bare pair of pipes.
+    /// Over plain pipes, without a sandbox.
     pub bare_ns: Vec<u64>,
     /// Between two sandboxes.
     pub direct_ns: Vec<u64>,
-    /// The same with a recorder in between.
+    /// Between two sandboxes, through a recorder.
     pub recorded_ns: Vec<u64>,
 }
 
-/// Compiles the program whose halves talk.
+/// Compiles the program that implements both sides of the dialogue.
 ///
 /// # Errors
-/// When there is no C compiler or it fails.
+/// Fails if there is no C compiler or compilation fails.
 pub fn compile_talk(directory: &Path) -> Result<PathBuf> {
     compile(directory, "talk", TALK)
 }
 
-/// Measures `rounds` dialogues of each kind with this many `exchanges`, in turns.
+/// Measures `rounds` dialogues of each kind, interleaved, with `exchanges` round trips each.
 ///
 /// # Errors
-/// [`WallError`] when the sandbox fails, or a half of the dialogue does.
+/// [`WallError`] if a sandbox or either program fails.
 pub async fn dialogues(
     wall: &dyn Wall,
     slot: Slot,
@@ -99,10 +102,10 @@ pub async fn dialogues(
     let (mut asks, mut answers) = (wall.prepare(slot).await?, wall.prepare(slot).await?);
     let mut times = Dialogues::default();
     for _ in 0..rounds {
-        let bare = bare(talk, slot, exchanges).map_err(step("talk bare"))?;
+        let bare = bare(talk, slot, exchanges).map_err(step("run the baseline dialogue"))?;
         times.bare_ns.push(bare);
         for recorded in [false, true] {
-            let (ends, recorder) = ends(slot, recorded).map_err(step("join two programs"))?;
+            let (ends, recorder) = ends(slot, recorded).map_err(step("connect two programs"))?;
             let began = Instant::now();
             let ask = half(&program, &["ask", &exchanges.to_string()], ends.first);
             let answer = half(&program, &["answer", "0"], ends.second);
@@ -156,7 +159,7 @@ async fn succeeds(sandbox: &mut dyn Sandbox) -> std::result::Result<(), WallErro
     match (exit, stop) {
         (Exit::Code(0), None) => Ok(()),
         other => Err(WallError::Refused(format!(
-            "a half of the measured dialogue ended with {other:?}"
+            "a program of the benchmark dialogue ended with {other:?}"
         ))),
     }
 }
@@ -167,6 +170,6 @@ fn bare(talk: &Path, slot: Slot, exchanges: u32) -> Result<u64> {
     let text = String::from_utf8_lossy(&output.stdout);
     match text.trim().parse() {
         Ok(nanos) if output.status.success() => Ok(nanos),
-        _ => Err(Error::other(format!("it failed: {}", output.status))),
+        _ => Err(Error::other(format!("the program failed: {}", output.status))),
     }
 }

@@ -1,9 +1,12 @@
-//! Passes on what two programs write to each other, and records who wrote what and when. Each message costs two more context switches,
-//! so only dialogues that somebody wants to read are recorded: `gavel bench interactive` shows the price.
+//! Relays messages between two programs and records the sender, content and time of each.
 //!
-//! One thread for each dialogue, on the processor of the programs, where waking it is cheapest. **Invariants:** bytes arrive in order
-//! and whole. What is written to a program that reads no more is thrown away, so the writer neither fails nor blocks. The thread ends
-//! with the last of the two programs. Memory is bounded.
+//! Recording costs two extra context switches per message, so dialogues are recorded only on
+//! request. `gavel bench interactive` measures the cost. Each dialogue has one thread, pinned to
+//! the programs' CPU, where waking it is cheapest.
+//!
+//! **Invariants:** bytes arrive complete and in order. Data for a program that has stopped reading
+//! is discarded, so the writer neither fails nor blocks. The thread exits once both programs have
+//! ended. Memory use is bounded.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -17,30 +20,30 @@ use tokio::sync::oneshot;
 use super::Pipe;
 use crate::sandbox::Slot;
 
-/// What is read at once.
+/// Size of the read buffer.
 const CHUNK: usize = 64 << 10;
-/// What a recorded message counts against the bound beside its bytes.
+/// Per-message overhead that counts towards the size limit.
 const ENTRY_BYTES: usize = 32;
 
-/// What one read brought from a program.
+/// The data from one read of a program's output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedMessage {
-    /// Since the recorder started.
+    /// Time since the recorder started.
     pub at: Duration,
-    /// Whether the first program wrote it; else the second did.
+    /// True if the first program wrote the message, false if the second did.
     pub first: bool,
     /// The bytes.
     pub bytes: Vec<u8>,
 }
 
-/// The beginning and the end of a dialogue, in the order in which messages were read.
+/// The first and last messages of a dialogue, in the order in which they were read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
-    /// The beginning.
+    /// The first messages.
     pub head: Vec<RecordedMessage>,
-    /// How many messages and bytes between the two are left out.
+    /// The number of messages and bytes omitted between `head` and `tail`.
     pub left_out: (u64, u64),
-    /// The end.
+    /// The last messages.
     pub tail: VecDeque<RecordedMessage>,
     head_bytes: usize,
     tail_bytes: usize,
@@ -65,22 +68,22 @@ impl Record {
     }
 }
 
-/// What two programs that are recorded are connected to: standard input and output of each.
+/// The pipe ends that connect two programs to a recorder.
 pub struct Ends {
-    /// Of the first program.
+    /// Standard input and output of the first program.
     pub first: (Arc<File>, Arc<File>),
-    /// Of the second one.
+    /// Standard input and output of the second program.
     pub second: (Arc<File>, Arc<File>),
 }
 
-/// A recorder at work.
+/// A running recorder.
 pub struct Recorder(oneshot::Receiver<Record>);
 
 impl Recorder {
-    /// Starts one for programs on `slot` that keeps about `bound` bytes.
+    /// Starts a recorder for programs on `slot`. It keeps about `bound` bytes.
     ///
     /// # Errors
-    /// When there are no descriptors or threads left.
+    /// Fails if a pipe or the thread cannot be created.
     pub fn start(slot: Slot, bound: usize) -> Result<(Ends, Self)> {
         let [from_first, to_second, from_second, to_first] =
             [Pipe::new()?, Pipe::new()?, Pipe::new()?, Pipe::new()?];
@@ -96,9 +99,9 @@ impl Recorder {
         let relay = move || {
             let mut cpus = rustix::thread::CpuSet::new();
             cpus.set(slot.cpu as usize);
-            // Elsewhere it works as well, only slower.
+            // Pinning is only an optimisation.
             let _ = rustix::thread::sched_setaffinity(None, &cpus);
-            // Nobody may want it any more.
+            // The receiver may have been dropped.
             let _ = done.send(relay(&mut ways, bound));
         };
         std::thread::Builder::new()
@@ -107,9 +110,9 @@ impl Recorder {
         Ok((ends, Self(recorder)))
     }
 
-    /// The record, once both programs have ended.
+    /// Waits until both programs have ended and returns the record.
     pub async fn finish(self) -> Record {
-        // Only a panic of the thread would leave no record.
+        // The record is missing only if the thread panicked.
         self.0.await.unwrap_or_default()
     }
 }
@@ -133,7 +136,7 @@ impl Way {
         })
     }
 
-    /// What to wait for; `None` when this direction is closed.
+    /// Returns the file and events to poll for, or `None` if this direction is closed.
     fn interest(&self) -> Option<(&File, PollFlags)> {
         match (&self.reader, &self.writer) {
             (_, Some(writer)) if !self.waiting.is_empty() => Some((writer, PollFlags::OUT)),
@@ -160,7 +163,7 @@ impl Way {
         }
     }
 
-    /// Writes what waits, as far as there is room.
+    /// Writes as much pending data as the pipe accepts.
     fn give(&mut self) {
         while let Some(mut writer) = self.writer.as_deref()
             && !self.waiting.is_empty()
@@ -169,7 +172,7 @@ impl Way {
                 Ok(count) => drop(self.waiting.drain(..count)),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-                // Nobody reads it any more.
+                // The read end has been closed.
                 Err(_) => self.writer = None,
             }
         }
@@ -264,7 +267,7 @@ mod tests {
         (&*second_out).write_all(b"answer\n").unwrap();
         (&*first_in).read_exact(&mut heard[..7]).unwrap();
         assert_eq!(&heard, b"answer\nn\n");
-        // Nobody reads this, and nobody is told.
+        // Writing succeeds even though the reader is gone.
         drop(second_in);
         (&*first_out).write_all(&vec![b'x'; 3 << 20]).unwrap();
         drop((first_out, second_out));

@@ -1,4 +1,4 @@
-//! A container's attached standard streams as the stream frames travel over.
+//! Uses a container's attached standard streams as the transport for protocol frames.
 
 use std::io::{Error, Result};
 use std::pin::Pin;
@@ -11,10 +11,10 @@ use tokio::io::AsyncWrite;
 
 use crate::link::stream::{Duplex, closed};
 
-/// What a dying runtime says is kept up to here.
+/// Approximate limit on the error output kept from a failing container runtime, in bytes.
 const MOST_COMPLAINTS: usize = 2048;
 
-/// Both directions.
+/// The attached input and output streams of a container.
 pub(crate) struct Attached {
     output:
         Pin<Box<dyn Stream<Item = std::result::Result<LogOutput, bollard::errors::Error>> + Send>>,
@@ -34,7 +34,7 @@ impl Attached {
     fn closed(&self) -> Error {
         match self.complaints.trim() {
             "" => closed(),
-            said => Error::new(closed().kind(), format!("the container said: {said}")),
+            said => Error::new(closed().kind(), format!("the container reported: {said}")),
         }
     }
 }
@@ -46,7 +46,8 @@ impl Duplex for Attached {
                 Some(Ok(LogOutput::StdOut { message })) => {
                     return Poll::Ready(incoming.take(&message));
                 }
-                // Nothing of ours writes there: it is the runtime, on its way out.
+                // The runner never writes to stderr, so this comes from the container runtime as it
+                // exits.
                 Some(Ok(LogOutput::StdErr { message } | LogOutput::Console { message })) => {
                     if self.complaints.len() < MOST_COMPLAINTS {
                         self.complaints.push_str(&String::from_utf8_lossy(&message));

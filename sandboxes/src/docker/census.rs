@@ -1,4 +1,5 @@
-//! What a daemon has of this process's, asked of the daemon and of the host, not of the back end that made it.
+//! Lists the Docker resources that belong to this process. It queries the Docker daemon and the
+//! host directly, so the result does not depend on the backend's own bookkeeping.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -11,8 +12,9 @@ use super::engine::{DEADLINE, Engine, failed};
 use super::instance::{INSTANCE, labelled};
 use crate::sandbox::WallError;
 
-/// Containers, volumes and networks that carry the label of an instance in this process, and the host's processes that belong to
-/// containers it made since a moment (the engine's own: what runs inside is looked for by its user). Blocks.
+/// Lists the containers, volumes and networks labelled by an instance in this process, and the
+/// engine's host processes for containers created after `since`. Processes inside containers are
+/// not included; callers find those by their user. Blocks.
 pub(crate) fn census(since: SystemTime) -> Result<BTreeSet<String>, WallError> {
     let engine = Engine::connect(None)?;
     let docker = engine.docker().clone();
@@ -53,7 +55,8 @@ async fn things(docker: &Docker) -> Result<BTreeSet<String>, WallError> {
     Ok(containers.chain(volumes).chain(networks).collect())
 }
 
-/// The ids of containers, from the daemon's memory of what it did: those that are gone, too.
+/// Returns the ids of containers created after `since`. It reads the daemon's event history, so
+/// removed containers are included.
 async fn made_since(docker: &Docker, since: SystemTime) -> Result<Vec<String>, WallError> {
     let seconds = |moment: SystemTime| {
         let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -72,7 +75,7 @@ async fn made_since(docker: &Docker, since: SystemTime) -> Result<Vec<String>, W
     let mut events = Box::pin(docker.events(Some(options)));
     let mut made = Vec::new();
     while let Some(event) = events.next().await {
-        let event = event.map_err(failed("ask the daemon what it did"))?;
+        let event = event.map_err(failed("read the Docker daemon's events"))?;
         let Some(actor) = event.actor else { continue };
         if is_ours(actor.attributes.as_ref()) {
             made.extend(actor.id);
@@ -81,7 +84,7 @@ async fn made_since(docker: &Docker, since: SystemTime) -> Result<Vec<String>, W
     Ok(made)
 }
 
-/// What the engine runs beside a container has the container's id among its arguments.
+/// Finds the engine's helper processes, which have the container's id among their arguments.
 fn processes(containers: &[String]) -> BTreeSet<String> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let command = |entry: std::fs::DirEntry| {

@@ -1,34 +1,38 @@
-//! What the Docker back end is built from.
+//! Configuration of the Docker backend.
 
-/// The usual tag of what `deploy/images/build` makes.
+/// The default tag of the image that `deploy/images/build` creates.
 const USUAL_IMAGE: &str = "gavel/languages:latest";
 
-/// What the Docker back end is built from. Errors of [`super::DockerWall::new`] name these keys.
+/// Configuration of the Docker backend. Errors from [`super::DockerWall::new`] refer to these keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DockerConfig {
-    /// Where the daemon answers, `unix:///run/docker.sock` or `tcp://host:port`. `None` is what `DOCKER_HOST` says, else Docker's
-    /// usual socket.
+    /// The Docker daemon's address, such as `unix:///run/docker.sock` or `tcp://host:port`. `None`
+    /// means `DOCKER_HOST`, or else Docker's default socket.
     pub endpoint: Option<String>,
-    /// `runtime`: `runc`, `runsc` or another one the daemon knows.
+    /// `runtime`: `runc`, `runsc` or another runtime registered with the daemon.
     pub runtime: String,
-    /// `image`: a name, or better the id (`sha256:...`) that `deploy/images/build` prints.
+    /// `image`: an image name or, preferably, the id (`sha256:...`) that `deploy/images/build`
+    /// prints.
     pub image: String,
-    /// Size cap of the work directory, bytes.
+    /// Size limit of the work directory, in bytes.
     pub work_bytes: u64,
-    /// Cap of files and directories in the work directory.
+    /// Maximum number of files and directories in the work directory.
     pub work_files: u64,
-    /// Size cap of the box, bytes.
+    /// Size limit of the box directory, in bytes.
     pub box_bytes: u64,
-    /// `max_run_memory`: what one sandbox may use, programs and their files together, bytes. A run's own limit has to be below it.
+    /// `max_run_memory`: the memory limit of one sandbox for programs and their files together, in
+    /// bytes. A run's own limit must be lower.
     pub memory_bytes: u64,
-    /// What the programs of one sandbox may have in processes and threads, whatever a run asks for.
+    /// Maximum number of processes and threads in one sandbox, regardless of a run's own limit.
     pub processes: u32,
-    /// Programs of slot `n` run as this user and group plus `n`, inside and outside. Nobody else may use these numbers.
+    /// Programs on slot `n` run with this uid and gid plus `n`, both in the container and on the
+    /// host. These ids must not be used for anything else.
     pub first_uid: u32,
 }
 
 impl DockerConfig {
-    /// The default image, the runtime `runc`, and the same caps as the native back end; 4 GiB for a sandbox.
+    /// Returns the defaults: the default image, the `runc` runtime, the same limits as the native
+    /// backend, and 4 GiB of memory per sandbox.
     #[must_use]
     pub fn new() -> Self {
         Self {
@@ -44,7 +48,7 @@ impl DockerConfig {
         }
     }
 
-    /// Whether programs run on the host's kernel, where the host's control groups count them.
+    /// Whether programs run on the host's kernel, so that the host's cgroups account for them.
     pub(crate) fn shares_kernel(&self) -> bool {
         !self.runtime.starts_with("runsc") && !self.runtime.starts_with("kata")
     }

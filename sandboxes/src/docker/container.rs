@@ -1,4 +1,4 @@
-//! What a sandbox's container is made of: every limit and every lock in one place.
+//! Builds the container specification for a sandbox, with all limits and security settings.
 
 use std::collections::HashMap;
 
@@ -14,38 +14,42 @@ use super::profile::profile;
 use crate::native::SandboxGroups;
 use crate::sandbox::Slot;
 
-/// What the first process keeps of root's powers, and what for.
+/// The capabilities that the container's PID 1 keeps.
 pub(super) const CAPABILITIES: [&str; 7] = [
-    // Programs get a user of their own, and lose even the right to get these back.
+    // To run programs as their own user and stop them from regaining capabilities.
     "SETUID",
     "SETGID",
     "SETPCAP",
-    // It ends them.
+    // To kill programs.
     "KILL",
-    // It gives them their output, and reads, moves and removes what they leave, whatever its mode.
+    // To give programs their output file, and to read, move and remove their files whatever the
+    // mode.
     "CHOWN",
     "DAC_OVERRIDE",
     "FOWNER",
 ];
 
-/// Memory beside the programs': the runner, and behind `runsc` gVisor's kernel.
+/// Extra memory for the runner and, with `runsc`, the gVisor kernel.
 const OVERHEAD_BYTES: u64 = 256 << 20;
-/// gVisor's own threads count in the container. On the ptrace platform each of its threads may get one in each of the programs'
-/// processes, so 64 busy ones have thousands; without them it dies. But one sandbox may not use up the host's numbers.
+/// Lower and upper bound of the container's process limit.
+///
+/// gVisor's own threads count towards it. On the ptrace platform each gVisor thread may get a
+/// thread in each of the program's processes, so 64 busy processes need thousands, and gVisor
+/// crashes without them. However, one sandbox must not exhaust the host's PIDs.
 const RUNTIME_PROCESSES: (u32, u32) = (2048, 16_384);
 const PART_OF_HOST: u32 = 8;
 
-/// Where the groups are inside.
+/// Mount point of the cgroups inside the container.
 const GROUPS: &str = "/gavel/groups";
-/// Where the container's CPU time is inside, behind another kernel.
+/// Mount point of the container's CPU time counter, for runtimes with their own kernel.
 const COUNTER: &str = "/gavel/cpu";
 
-/// Memory of a container, the programs' and ours.
+/// The memory limit of a container, including the overhead.
 pub(crate) fn memory_bytes(config: &DockerConfig) -> u64 {
     config.memory_bytes + OVERHEAD_BYTES
 }
 
-/// Processes and threads of a container, the programs' and the runtime's.
+/// The process and thread limit of a container, including the runtime's own.
 pub(crate) fn processes(config: &DockerConfig) -> u32 {
     let host = std::fs::read_to_string("/proc/sys/kernel/pid_max");
     let host: u32 = host
@@ -58,13 +62,15 @@ pub(crate) fn processes(config: &DockerConfig) -> u32 {
         .max((host / PART_OF_HOST).clamp(least, most))
 }
 
-/// The sandbox's groups in the container: lent to the runner, or around the whole of it.
+/// How the sandbox's cgroups relate to its container.
 pub(crate) enum Grouped<'a> {
-    /// The kernel is the host's: the runner puts programs into them.
+    /// The container uses the host's kernel. The cgroups are mounted into it, and the runner moves
+    /// programs into them.
     Lent(&'a SandboxGroups),
-    /// It is another: the engine makes the container's own below this one, and the runner sees what they count.
+    /// The runtime has its own kernel. The engine creates the container's cgroup below this parent,
+    /// and the runner reads the parent's counters.
     Around(&'a SandboxGroups, String),
-    /// It is another, and this host's engine takes no such parent.
+    /// The runtime has its own kernel, and the engine on this host does not accept such a parent.
     Nowhere,
 }
 
@@ -78,7 +84,7 @@ pub(super) fn bind(host: &str, inside: &str, read_only: bool) -> Mount {
     }
 }
 
-/// How a container's programs are counted: what is mounted for that, and what it is called inside.
+/// The mounts and settings needed for resource accounting, with their paths inside the container.
 #[derive(Default)]
 struct Counted {
     mounts: Vec<Mount>,
@@ -95,7 +101,8 @@ fn counted(grouped: &Grouped<'_>) -> Counted {
             Counted {
                 mounts,
                 groups: Some(groups),
-                // The groups are the host's: only its own namespace shows a process in them where it may put programs.
+                // The cgroups belong to the host. The runner can move programs into them only from
+                // the host's cgroup namespace.
                 namespace: Some(HostConfigCgroupnsModeEnum::HOST),
                 ..Counted::default()
             }
@@ -117,7 +124,7 @@ fn counted(grouped: &Grouped<'_>) -> Counted {
     }
 }
 
-/// The sandbox's groups as the runner sees them, and how they get there.
+/// Returns the paths of the sandbox's cgroups inside the container, and the mounts for them.
 fn groups(made: &SandboxGroups) -> (Groups, Vec<Mount>) {
     let mount = |host: &str, name: &str| bind(host, &format!("{GROUPS}/{name}"), false);
     let inside = |name: &str| format!("{GROUPS}/{name}");
@@ -159,8 +166,11 @@ fn tmpfs(config: &DockerConfig, uid: u32) -> HashMap<String, String> {
     HashMap::from([("/tmp".to_owned(), work), ("/box".to_owned(), place)])
 }
 
-/// What the engine puts into a container and no program needs: the host's devices and settings, and its load and memory, by which
-/// submissions could feel each other. Of `/proc` processes stay, and links to what is theirs.
+/// Returns the paths to mask in a container.
+///
+/// They expose the host's devices, settings, load and memory use. No program needs these, and
+/// submissions could use them to observe each other. In `/proc`, only the process directories and
+/// the symlinks into them stay visible.
 pub(super) fn masked() -> Vec<String> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let of_proc = entries
@@ -184,7 +194,8 @@ fn ulimit(name: &str, most: i64) -> ResourcesUlimits {
     }
 }
 
-/// The container of one sandbox on `slot`, and what its first process is told.
+/// Returns the container specification for a sandbox on `slot`, and the setup message for its
+/// PID 1.
 pub(crate) fn plan(
     config: &DockerConfig,
     image: &Image,
@@ -227,16 +238,18 @@ pub(crate) fn plan(
         ]),
         pids_limit: Some(i64::from(processes(config))),
         memory: Some(memory),
-        // No swap on top.
+        // Equal to the memory limit, which disables swap.
         memory_swap: Some(memory),
         nano_cpus: Some(1_000_000_000),
         cpuset_cpus: Some(slot.cpu.to_string()),
         ulimits: Some(vec![
-            // As the runner sets it: where cores go to a program, zero is no limit.
+            // The runner uses the same value. If core dumps are piped to a program, 0 means
+            // unlimited.
             ulimit("core", 1),
             ulimit("memlock", 0),
             ulimit("msgqueue", 0),
-            // Only a ceiling: the runner sets that of each run, and may not raise it. Not above what daemons may usually hand down.
+            // Only a ceiling: the runner sets each run's limit and cannot exceed this. It is no
+            // higher than Docker daemons can usually grant.
             ulimit("nofile", 8192),
         ]),
         oom_score_adj: Some(500),

@@ -1,5 +1,7 @@
-//! The connection to the daemon, on a thread and runtime of its own: sandboxes are used from whichever runtime judges, dropped
-//! on any thread, and made before any runtime runs.
+//! The connection to the Docker daemon.
+//!
+//! It has its own thread and tokio runtime, because sandboxes may be used from any runtime and
+//! dropped on any thread, and may be created before any other runtime exists.
 
 use std::future::Future;
 use std::sync::mpsc;
@@ -14,10 +16,10 @@ use tokio::sync::oneshot;
 use crate::link::faults::step;
 use crate::sandbox::WallError;
 
-/// How long any call to the daemon may take; starting a container on a busy machine takes seconds.
+/// Timeout of every call to the daemon. Starting a container takes seconds on a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A daemon we can talk to.
+/// A connection to a Docker daemon.
 pub(crate) struct Engine {
     docker: Docker,
     handle: Handle,
@@ -26,7 +28,7 @@ pub(crate) struct Engine {
 }
 
 impl Engine {
-    /// Connects and agrees on a version. Blocks.
+    /// Connects and negotiates the API version. Blocks.
     pub(crate) fn connect(endpoint: Option<&str>) -> Result<Self, WallError> {
         let (stop, stopped) = oneshot::channel::<()>();
         let (started, handle) = mpsc::channel();
@@ -37,7 +39,7 @@ impl Engine {
             match runtime {
                 Ok(runtime) => {
                     let _ = started.send(Ok(runtime.handle().clone()));
-                    // Also when the sender is dropped.
+                    // This also returns when the sender is dropped.
                     let _ = runtime.block_on(stopped);
                 }
                 Err(error) => drop(started.send(Err(error))),
@@ -46,11 +48,11 @@ impl Engine {
         let thread = std::thread::Builder::new()
             .name("docker".to_owned())
             .spawn(run)
-            .map_err(step("start the thread that talks to Docker"))?;
+            .map_err(step("start the Docker client thread"))?;
         let handle = handle
             .recv()
-            .unwrap_or_else(|_| Err(std::io::Error::other("the thread is gone")))
-            .map_err(step("start the runtime that talks to Docker"))?;
+            .unwrap_or_else(|_| Err(std::io::Error::other("the thread has exited")))
+            .map_err(step("start the Docker client runtime"))?;
         let place = endpoint.map(str::to_owned);
         let connect = async move {
             let docker = match place.as_deref() {
@@ -71,7 +73,7 @@ impl Engine {
                 let _ = thread.join();
                 let why = match outcome {
                     Some(Err(error)) => error.to_string(),
-                    _ => "no answer within 10 s".to_owned(),
+                    _ => "no response within 10 s".to_owned(),
                 };
                 Err(unreachable(endpoint, &why))
             }
@@ -82,12 +84,13 @@ impl Engine {
         &self.docker
     }
 
-    /// Where tasks that outlive their callers run.
+    /// The runtime for tasks that outlive their callers.
     pub(crate) fn handle(&self) -> &Handle {
         &self.handle
     }
 
-    /// Waits for a call, from a thread that may be blocked.
+    /// Runs `call` on the engine's runtime and blocks the current thread until it finishes or times
+    /// out.
     pub(crate) fn wait<T: Send + 'static>(
         &self,
         deadline: Duration,
@@ -96,7 +99,8 @@ impl Engine {
         on(&self.handle, deadline, call).ok_or_else(late)
     }
 
-    /// Carries a call out on the engine's own runtime. Dropping the future does not stop it; what it makes is dropped there.
+    /// Runs `call` on the engine's runtime. Dropping the returned future does not cancel the call;
+    /// its result is then dropped on that runtime.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         call: impl Future<Output = Result<T, WallError>> + Send + 'static,
@@ -105,7 +109,7 @@ impl Engine {
         match call.await {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(_)) => Err(late()),
-            Err(error) => Err(WallError::Lost(format!("the call to Docker: {error}"))),
+            Err(error) => Err(WallError::Lost(format!("the Docker API call failed: {error}"))),
         }
     }
 }
@@ -117,7 +121,7 @@ fn on<T: Send + 'static>(
 ) -> Option<T> {
     let (answer, answered) = mpsc::channel();
     handle.spawn(async move {
-        // Nobody may be waiting any more.
+        // The caller may have timed out.
         let _ = answer.send(call.await);
     });
     answered.recv_timeout(deadline).ok()
@@ -135,7 +139,7 @@ impl Drop for Engine {
 }
 
 fn late() -> WallError {
-    WallError::Lost("Docker did not answer in time".to_owned())
+    WallError::Lost("Docker did not respond in time".to_owned())
 }
 
 fn unreachable(endpoint: Option<&str>, why: &str) -> WallError {
@@ -145,13 +149,13 @@ fn unreachable(endpoint: Option<&str>, why: &str) -> WallError {
     WallError::Missing {
         mechanism: "the Docker daemon",
         reason: format!(
-            "none answers at {place} ({why}); start one (`systemctl start docker`, or this project's own: `deploy/docker start`), or \
-             say in `docker` of the pool's configuration, or in DOCKER_HOST, where one is"
+            "no response from {place} ({why}); start Docker (`systemctl start docker`, or `deploy/docker start` for this project's daemon), or \
+             set its address with `docker` in the pool's configuration or with DOCKER_HOST"
         ),
     }
 }
 
-/// A failed call as the failure of a step.
+/// Converts a Docker API error into a failure of the named step.
 pub(crate) fn failed(name: &'static str) -> impl FnOnce(Error) -> WallError {
     move |error| {
         let said = match error {
@@ -162,7 +166,7 @@ pub(crate) fn failed(name: &'static str) -> impl FnOnce(Error) -> WallError {
     }
 }
 
-/// Whether the daemon says that there is no such thing.
+/// Whether the error is the daemon's 404 response.
 pub(crate) fn is_absent(error: &Error) -> bool {
     matches!(
         error,

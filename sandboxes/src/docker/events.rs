@@ -1,5 +1,5 @@
-//! What the daemon says about our containers, as it happens: a sandbox whose container died is lost at once, not at the next
-//! question.
+//! Follows Docker's event stream for this instance's containers, so that a container's death is
+//! noticed immediately and not only at the next request.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,19 +12,19 @@ use tokio::sync::watch;
 
 use super::instance::INSTANCE;
 
-/// Between attempts to listen again after the daemon went away.
+/// Delay before resubscribing after the event stream ends.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// What is known of a container's end.
+/// The exit status of a container, as far as events have reported it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fate {
-    /// It has ended.
+    /// The container has exited.
     pub(crate) dead: bool,
-    /// The kernel killed something of it for its memory.
+    /// The kernel's OOM killer has killed a process in the container.
     pub(crate) out_of_memory: bool,
 }
 
-/// Containers somebody wants to hear of.
+/// The watched containers, by id.
 #[derive(Clone, Default)]
 pub(crate) struct Fates(Arc<Mutex<HashMap<String, watch::Sender<Fate>>>>);
 
@@ -33,14 +33,14 @@ impl Fates {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// From now on this container's end is told.
+    /// Starts watching a container.
     pub(crate) fn of(&self, id: &str) -> watch::Receiver<Fate> {
         let (sender, receiver) = watch::channel(Fate::default());
         self.map().insert(id.to_owned(), sender);
         receiver
     }
 
-    /// Nobody wants to know any more.
+    /// Stops watching a container.
     pub(crate) fn forget(&self, id: &str) {
         self.map().remove(id);
     }
@@ -51,7 +51,7 @@ impl Fates {
         }
     }
 
-    /// Listens for as long as the runtime lives.
+    /// Processes events until the runtime shuts down.
     pub(crate) async fn listen(self, docker: Docker, instance: String) {
         let label = format!("{INSTANCE}={instance}");
         let filters = HashMap::from([
@@ -72,7 +72,7 @@ impl Fates {
                     _ => {}
                 }
             }
-            tracing::warn!("lost Docker's events; listening again");
+            tracing::warn!("lost the Docker event stream; reconnecting");
             tokio::time::sleep(PATIENCE).await;
         }
     }

@@ -1,11 +1,11 @@
-//! Single files into and out of containers, as the archives Docker speaks in.
+//! Packs and unpacks single files as tar archives, which Docker's copy API uses.
 
 use std::io::{Error, ErrorKind, Read, Result};
 
-/// The largest file that is read out of an image.
+/// The most that is read from a file in an image.
 const MOST_BYTES: u64 = 64 << 20;
 
-/// An archive with one file that everybody may execute and nobody change.
+/// Creates an archive with one file that is read-only and executable for all users.
 pub(crate) fn archive(name: &str, bytes: &[u8]) -> Result<Vec<u8>> {
     let mut header = tar::Header::new_ustar();
     header.set_size(bytes.len() as u64);
@@ -18,13 +18,13 @@ pub(crate) fn archive(name: &str, bytes: &[u8]) -> Result<Vec<u8>> {
     builder.into_inner()
 }
 
-/// The text of the one file in an archive.
+/// Returns the text of the only file in an archive.
 pub(crate) fn text(archive: &[u8]) -> Result<String> {
     let mut archive = tar::Archive::new(archive);
     let file = archive
         .entries()?
         .next()
-        .ok_or_else(|| Error::new(ErrorKind::InvalidData, "an empty archive"))??;
+        .ok_or_else(|| Error::new(ErrorKind::InvalidData, "the archive is empty"))??;
     let mut text = String::new();
     file.take(MOST_BYTES).read_to_string(&mut text)?;
     Ok(text)

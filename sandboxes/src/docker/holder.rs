@@ -1,4 +1,4 @@
-//! One running container. It is removed when this value is dropped, also while the Docker daemon does not answer.
+//! Owns a running container and removes it on drop, even if the Docker daemon is unresponsive.
 
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
@@ -17,9 +17,9 @@ use crate::link::holder::{Death, Exhausted, Holder};
 use crate::native::SandboxGroups;
 use crate::sandbox::WallError;
 
-/// How long the daemon may take to say why a container died.
+/// Timeout for asking the daemon why a container died.
 const INSPECTION_TIMEOUT: Duration = Duration::from_secs(3);
-/// Attempts to remove a container while the daemon does not answer, a second apart.
+/// How often removal is attempted, one second apart, while the daemon is unresponsive.
 const ATTEMPTS: u32 = 60;
 
 /// A container that this process has to remove.
@@ -30,15 +30,15 @@ pub(crate) struct Container {
     pub(crate) fate: watch::Receiver<Fate>,
     /// Removed after the container.
     pub(crate) groups: Option<SandboxGroups>,
-    /// Its groups hold everything that belongs to it, gVisor's kernel included.
+    /// Whether `groups` contain the entire container, including the gVisor kernel.
     pub(crate) is_counted_whole: bool,
-    /// Its PID 1 on this host, to be killed also when the Docker daemon does not answer.
+    /// A pidfd of the container's PID 1, used to kill it even if the Docker daemon is unresponsive.
     pub(crate) process: Option<OwnedFd>,
     pub(crate) removed: bool,
 }
 
 impl Container {
-    /// Opens its PID 1, if the Docker daemon runs on this host.
+    /// Opens a pidfd for the container's PID 1, if the Docker daemon runs on this host.
     pub(crate) async fn find_process(&mut self) {
         let inspected = self
             .engine
@@ -51,7 +51,7 @@ impl Container {
             pid.and_then(|pid| rustix::process::pidfd_open(pid, PidfdFlags::empty()).ok());
     }
 
-    /// Takes out what has to be removed; this value does nothing more about it.
+    /// Takes the resources that need cleaning up. The caller becomes responsible for them.
     fn remains(&mut self) -> Remains {
         self.removed = true;
         self.fates.forget(&self.id);
@@ -64,7 +64,7 @@ impl Container {
     }
 }
 
-/// What is to be removed.
+/// The resources of a container that still need cleaning up.
 struct Remains {
     docker: Docker,
     id: String,
@@ -75,7 +75,7 @@ struct Remains {
 impl Remains {
     fn kill(&mut self) {
         if let Some(process) = self.process.take() {
-            // It may have ended by itself.
+            // The process may have exited already.
             let _ = rustix::process::pidfd_send_signal(&process, Signal::KILL);
         }
     }
@@ -84,7 +84,7 @@ impl Remains {
         let outcome = remove_container(&self.docker, &self.id).await;
         // If the daemon did not remove the container, its PID 1 still has to be killed.
         self.kill();
-        // Removing groups waits for what dies in them.
+        // Removing cgroups blocks until their processes have died.
         let groups = self.groups.take();
         let _ = tokio::task::spawn_blocking(move || drop(groups)).await;
         outcome
@@ -125,7 +125,7 @@ impl Holder for Container {
     fn death(&mut self) -> BoxFuture<'_, Death> {
         async move {
             if self.fate.wait_for(|fate| fate.dead).await.is_err() {
-                // The back end is being dropped; the broken stream will tell of the end.
+                // The backend is being dropped. The broken stream will report the container's exit.
                 return std::future::pending().await;
             }
             self.cause().await
@@ -139,7 +139,8 @@ impl Holder for Container {
 }
 
 impl Container {
-    /// The limit that the groups around a gVisor container say was reached: its kernel ends when it cannot make a thread.
+    /// Returns the limit that a gVisor container reached, according to its parent cgroups. The
+    /// gVisor kernel exits when it cannot create a thread.
     fn exhausted(&self) -> Option<Exhausted> {
         let groups = self.groups.as_ref().filter(|_| self.is_counted_whole)?;
         groups.exhausted()
@@ -156,7 +157,7 @@ impl Container {
                 let Some(state) = found.ok().and_then(|found| found.state) else {
                     return Ok(None);
                 };
-                // The stream may end a moment before the daemon knows.
+                // The stream may close just before the daemon notices the exit.
                 if state.running != Some(true) {
                     return Ok(Some(state));
                 }
@@ -167,7 +168,7 @@ impl Container {
             Ok(Ok(Some(state))) => state,
             _ => {
                 return Death {
-                    reason: "the container, and Docker does not say why".to_owned(),
+                    reason: "the container ended, and Docker reported no reason".to_owned(),
                     exhausted: None,
                 };
             }

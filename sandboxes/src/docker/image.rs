@@ -1,4 +1,4 @@
-//! The image and what the judge puts beside it: its own runner, in a volume that every container sees read-only.
+//! Prepares the sandbox image and a volume with the runner, which every container mounts read-only.
 
 use bollard::Docker;
 use bollard::models::{
@@ -18,20 +18,20 @@ use crate::link::faults::step;
 use crate::root::Host;
 use crate::sandbox::WallError;
 
-/// Where the runner is inside.
+/// Path of the runner inside containers.
 pub(crate) const RUNNER: &str = "/gavel/runner/gavel-runner";
-/// Where its volume is mounted.
+/// Mount point of the runner's volume.
 pub(crate) const RUNNER_VOLUME: &str = "/gavel/runner";
-/// The image's own account of its paths, written by `deploy/images/finish`.
+/// The list of all paths in the image, written by `deploy/images/finish`.
 const LISTING: &str = "/gavel/listing";
 
-/// An image that sandboxes can be made of.
+/// An image that is ready for creating sandboxes.
 pub(crate) struct Image {
-    /// Its id: the hash of all that is in it.
+    /// The image id, which is a hash of its content.
     pub(crate) id: String,
-    /// What is in it.
+    /// The image's file system.
     pub(crate) host: Host,
-    /// The volume with the runner.
+    /// The name of the volume that contains the runner.
     pub(crate) volume: String,
 }
 
@@ -39,23 +39,24 @@ fn missing(config: &DockerConfig, why: &str) -> WallError {
     WallError::Missing {
         mechanism: "the Docker image",
         reason: format!(
-            "{} {why}; make it with `deploy/images/build` on this daemon and put the id it prints into `image` of the pool's \
+            "{} {why}; build it with `deploy/images/build` on this daemon and set `image` to the printed id in the pool's \
              configuration",
             config.image
         ),
     }
 }
 
-/// Finds the image's id.
+/// Resolves the configured image to its id.
 pub(crate) async fn id(docker: &Docker, config: &DockerConfig) -> Result<String, WallError> {
     match docker.inspect_image(&config.image).await {
         Ok(found) => found.id.ok_or_else(|| missing(config, "has no id")),
         Err(error) if is_absent(&error) => Err(missing(config, "is not there")),
-        Err(error) => Err(failed("look for the image")(error)),
+        Err(error) => Err(failed("inspect the image")(error)),
     }
 }
 
-/// Pins the image, learns what is in it, and lays the runner beside it, by means of a container that is never started.
+/// Pins the image by id, reads its listing and copies the runner into a volume. This uses a
+/// temporary container that is never started.
 pub(crate) async fn prepare(
     docker: &Docker,
     config: &DockerConfig,
@@ -71,7 +72,7 @@ pub(crate) async fn prepare(
     docker
         .create_volume(request)
         .await
-        .map_err(failed("make the runner's volume"))?;
+        .map_err(failed("create the runner's volume"))?;
     let body = ContainerCreateBody {
         image: Some(id.clone()),
         cmd: Some(vec![RUNNER.to_owned()]),
@@ -88,7 +89,7 @@ pub(crate) async fn prepare(
     let container = docker
         .create_container(None::<CreateContainerOptions>, body)
         .await
-        .map_err(failed("make a container to look into the image"))?
+        .map_err(failed("create a container to read the image"))?
         .id;
     let outcome = fill(docker, config, &container, &id).await;
     remove_container(docker, &container).await?;
@@ -118,7 +119,7 @@ async fn fill(
         Err(error) if is_absent(&error) => {
             return Err(missing(
                 config,
-                "has no /gavel/listing, so nobody knows its languages",
+                "has no /gavel/listing, so its languages are unknown",
             ));
         }
         Err(error) => return Err(failed("read the image's listing")(error)),
@@ -131,11 +132,11 @@ async fn fill(
     docker
         .upload_to_container(container, Some(options), bollard::body_full(runner.into()))
         .await
-        .map_err(failed("lay the runner beside the image"))?;
+        .map_err(failed("copy the runner into its volume"))?;
     Ok(Host::of_listing(&listing, id))
 }
 
-/// The runner's volume, as a container sees it.
+/// Returns the mount of the runner's volume.
 pub(crate) fn runner_mount(volume: &str, read_only: bool) -> Mount {
     Mount {
         target: Some(RUNNER_VOLUME.to_owned()),
@@ -146,7 +147,7 @@ pub(crate) fn runner_mount(volume: &str, read_only: bool) -> Mount {
     }
 }
 
-/// Frames are not to be written to the host's disk.
+/// Disables logging, so that protocol frames are not written to the host's disk.
 pub(crate) fn no_log() -> HostConfigLogConfig {
     HostConfigLogConfig {
         typ: Some("none".to_owned()),

@@ -1,7 +1,11 @@
-//! Who owns a container: instances of the judge hold a lock while they live, and label what they make with its name and its place.
+//! Tracks which backend instance owns a container or volume.
 //!
-//! **Invariant:** what is removed at a start belongs to an instance whose lock could be taken, so to nobody. A lock that cannot be
-//! seen from here, because a service or a container has directories of its own, is taken to be held; until the host boots again.
+//! Each instance holds a file lock while it runs, and labels its resources with its name and the
+//! location of that lock.
+//!
+//! **Invariant:** start-up cleanup removes only resources of dead instances, whose lock could be
+//! acquired. A lock that is not visible from this process, because a service or container has
+//! private directories, is assumed to be held until the host reboots.
 
 use std::collections::{HashMap, HashSet};
 use std::os::fd::OwnedFd;
@@ -20,44 +24,45 @@ use crate::homes::{self, boot_id, home};
 use crate::link::faults::step;
 use crate::sandbox::WallError;
 
-/// The label with the instance's name.
+/// The label that holds the instance's name.
 pub(crate) const INSTANCE: &str = "gavel.instance";
-/// The label that says where its lock is: a [`Home`].
+/// The label that holds the location of the instance's lock, a [`Home`].
 const LOCKS: &str = "gavel.locks";
 
-/// A link in the directory of locks. It leads nowhere: what it says is a name that no other such directory has.
+/// A dangling symlink in the lock directory. Its target is a unique id of that directory.
 const DIRECTORY_NAME: &str = "name";
 
-/// How long what is being removed elsewhere may take to go.
+/// How long to wait for a volume that is still in use or is being removed by another process.
 const IN_USE: std::time::Duration = std::time::Duration::from_secs(10);
 
-/// This back end's own name and lock.
+/// The name and lock of this backend instance.
 pub(crate) struct Instance {
     name: String,
     home: Home,
     lock: PathBuf,
-    /// Held, never read.
+    /// Kept open only to hold the lock.
     _held: OwnedFd,
 }
 
-/// Where a lock is: tells instances apart that share a daemon but no locks.
+/// Identifies a lock directory. It distinguishes instances that share a Docker daemon but cannot
+/// see each other's locks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Home {
     host: String,
     boot: String,
-    /// What the directory calls itself, by whatever path it is seen.
+    /// The directory's unique id, which does not depend on the path used to reach it.
     directory: String,
 }
 
 impl Home {
-    /// That of a directory of locks, which is made if need be.
+    /// Identifies `directory`, creating it if necessary.
     fn of(directory: &Path) -> std::io::Result<Self> {
         homes::make(directory)?;
         let link = directory.join(DIRECTORY_NAME);
         if std::fs::symlink_metadata(&link).is_err() {
             let name = std::fs::read_to_string("/proc/sys/kernel/random/uuid")?;
             match std::os::unix::fs::symlink(name.trim(), &link) {
-                // The first one names it.
+                // If another process created the link first, its id wins.
                 Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => {
                     return Err(error);
                 }
@@ -96,20 +101,20 @@ fn take(lock: &OwnedFd) -> bool {
 }
 
 impl Instance {
-    /// Takes a name nobody has.
+    /// Creates an instance with a unique name and acquires its lock.
     pub(crate) fn new() -> Result<Self, WallError> {
         let now = std::time::SystemTime::now()
             .duration_since(std::time::UNIX_EPOCH)
             .map_or(0, |time| time.as_micros());
         let name = format!("{}-{now:x}", std::process::id());
         let directory = home("docker");
-        let home = Home::of(&directory).map_err(step("make the directory of locks"))?;
+        let home = Home::of(&directory).map_err(step("create the lock directory"))?;
         let lock = directory.join(&name);
         let held =
-            open(&lock, OFlags::CREATE | OFlags::EXCL).map_err(step("make the instance's lock"))?;
+            open(&lock, OFlags::CREATE | OFlags::EXCL).map_err(step("create the instance's lock"))?;
         if !take(&held) {
             return Err(step("take the instance's lock")(std::io::Error::other(
-                "somebody else has it",
+                "another process holds it",
             )));
         }
         Ok(Self {
@@ -124,7 +129,7 @@ impl Instance {
         &self.name
     }
 
-    /// What everything of this instance's carries.
+    /// The labels for all resources of this instance.
     pub(crate) fn labels(&self) -> HashMap<String, String> {
         HashMap::from([
             (INSTANCE.to_owned(), self.name.clone()),
@@ -139,8 +144,9 @@ impl Drop for Instance {
     }
 }
 
-/// Whether the instance with these labels is dead, seen from `here`, whose locks are in `directory`. `runs` says whether a container
-/// of it does. Its lock file goes then.
+/// Whether the instance with these labels is dead. `here` identifies the local lock directory
+/// `directory`, and `runs` says whether the instance has a running container. Removes the lock file
+/// of a dead instance.
 fn is_dead(here: &Home, directory: &Path, labels: &HashMap<String, String>, runs: bool) -> bool {
     let locks = labels.get(LOCKS).and_then(|label| Home::parse(label));
     let (Some(name), Some(locks)) = (labels.get(INSTANCE), locks) else {
@@ -151,7 +157,8 @@ fn is_dead(here: &Home, directory: &Path, labels: &HashMap<String, String>, runs
         return false;
     }
     if locks.boot != here.boot {
-        // It ended with the host, and so did its containers, unless this is another host of the same name.
+        // The instance and its containers ended with the reboot, unless the label comes from
+        // another host with the same name.
         return !runs;
     }
     if locks.directory != here.directory {
@@ -170,20 +177,20 @@ fn is_dead(here: &Home, directory: &Path, labels: &HashMap<String, String>, runs
     }
 }
 
-/// Removes containers and volumes of dead instances; says how many containers there were.
+/// Removes the containers and volumes of dead instances. Returns the number of containers removed.
 pub(crate) async fn sweep(docker: &Docker) -> Result<usize, WallError> {
     let directory = home("docker");
-    let here = Home::of(&directory).map_err(step("make the directory of locks"))?;
+    let here = Home::of(&directory).map_err(step("create the lock directory"))?;
     let chosen = |labels: &HashMap<String, String>, runs| is_dead(&here, &directory, labels, runs);
     remove(docker, INSTANCE, chosen).await
 }
 
-/// Removes everything of one instance.
+/// Removes all containers and volumes of one instance.
 pub(crate) async fn clear(docker: &Docker, name: &str) -> Result<usize, WallError> {
     remove(docker, &format!("{INSTANCE}={name}"), |_, _| true).await
 }
 
-/// Containers, also those that have ended, and volumes that carry a label.
+/// Lists the containers, including stopped ones, and the volumes that have `label`.
 pub(crate) async fn labelled(
     docker: &Docker,
     label: &str,
@@ -209,7 +216,7 @@ async fn remove(
     label: &str,
     chosen: impl Fn(&HashMap<String, String>, bool) -> bool,
 ) -> Result<usize, WallError> {
-    // Looked at before anything goes: the first look at a dead instance removes its lock.
+    // List everything first, because the first check of a dead instance removes its lock file.
     let (containers, volumes) = labelled(docker, label).await?;
     let name = |labels: &HashMap<String, String>| labels.get(INSTANCE).cloned().unwrap_or_default();
     let running = containers
@@ -242,7 +249,7 @@ async fn remove(
     Ok(removed)
 }
 
-/// Kills and removes a container; one that is gone already is as good.
+/// Kills and removes a container. Succeeds if it is already gone.
 pub(crate) async fn remove_container(docker: &Docker, id: &str) -> Result<(), WallError> {
     let options = RemoveContainerOptionsBuilder::new()
         .force(true)
@@ -254,7 +261,7 @@ pub(crate) async fn remove_container(docker: &Docker, id: &str) -> Result<(), Wa
     }
 }
 
-/// A volume stays in use for a moment after its containers are gone.
+/// Removes a volume, with retries: it stays in use briefly after its containers are removed.
 async fn remove_volume(docker: &Docker, name: &str) -> Result<(), WallError> {
     let deadline = std::time::Instant::now() + IN_USE;
     loop {
@@ -271,7 +278,7 @@ async fn remove_volume(docker: &Docker, name: &str) -> Result<(), WallError> {
     }
 }
 
-/// Somebody else removes it at this moment.
+/// Whether the error is a 409 conflict, which the daemon returns while a removal is in progress.
 fn is_under_way(error: &bollard::errors::Error) -> bool {
     matches!(
         error,
@@ -286,7 +293,7 @@ fn is_under_way(error: &bollard::errors::Error) -> bool {
 mod tests {
     use super::*;
 
-    /// Whether an instance with this lock is taken for dead.
+    /// Checks whether an instance with this lock location is considered dead.
     #[track_caller]
     fn check(here: &Path, locks: &Home, runs: bool, dead: bool) {
         let labels = HashMap::from([
@@ -297,7 +304,8 @@ mod tests {
         assert_eq!(is_dead(&home, here, &labels, runs), dead, "{locks:?}");
     }
 
-    /// Seen: `gavel doctor` beside a service with a `/tmp` of its own took the service for dead, and its containers away.
+    /// `gavel doctor` must not remove the containers of a running service that has a private
+    /// `/tmp`.
     #[test]
     fn a_lock_that_cannot_be_seen_is_held() {
         let [ours, theirs] = [(); 2].map(|()| tempfile::tempdir().unwrap());

@@ -1,9 +1,13 @@
-//! The Docker back end: a container per sandbox, made ahead of need and removed after one submission, with our runner as its first
-//! process. Behind runtime `runsc` programs meet gVisor's kernel instead of the host's.
+//! The Docker backend. Each sandbox is a container with the runner as PID 1, created in advance and
+//! removed after one submission. With the `runsc` runtime, programs use the gVisor kernel instead
+//! of the host's.
 //!
-//! The judge never builds an image: `deploy/images/build` does, and what the configuration names is looked up once and pinned by
-//! its id. **Invariants:** every container carries this instance's label; what dead instances left is removed at the next start,
-//! and nobody else's is touched; what runs inside is this build's own runner, whatever the image holds.
+//! The backend never builds images; `deploy/images/build` does. The configured image is resolved
+//! once and pinned by its id.
+//!
+//! **Invariants:** every container has this instance's label. Resources of dead instances are
+//! removed at the next start, and no others are touched. Containers always run the runner of this
+//! build, whatever the image contains.
 
 mod attached;
 mod census;

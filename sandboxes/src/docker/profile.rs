@@ -1,13 +1,16 @@
-//! The policy on system calls as a profile for Docker: the first lock, which holds from the container's first instruction on.
+//! Translates the system call policy into a Docker seccomp profile. The profile is the first layer
+//! of filtering and applies from the container's first instruction.
 //!
-//! The runner loads its own exact filter over it, as in every sandbox. A profile cannot say everything the policy says: of one
-//! argument it compares one value per rule, so "unless it is one of several" is left to the runner's filter, and so is what the
-//! runner still needs for itself: where groups are version 2 it starts programs by `clone3`.
+//! The runner loads its own exact filter on top, as in every sandbox. A profile cannot express the
+//! whole policy, because each rule compares an argument with only one value. Rules of the form
+//! "unless it is one of several values" are therefore left to the runner's filter. So are calls
+//! that the runner itself needs, such as `clone3`, which starts programs under cgroup v2.
 
 use runner::policy::{Action, RULES, Rule, When};
 use serde_json::{Value, json};
 
-/// What the runner does before its own filter: load it, and new user ids.
+/// Calls that the runner needs before its own filter applies, to load that filter and to change
+/// users.
 const NEEDED: [&str; 2] = ["seccomp", "prctl"];
 
 fn errno(action: Action) -> i32 {
@@ -25,7 +28,7 @@ fn masked(index: u32, mask: u32, value: u32) -> Value {
     json!([{ "index": index, "value": mask, "valueTwo": value, "op": "SCMP_CMP_MASKED_EQ" }])
 }
 
-/// The conditions under which a rule denies; any of them is enough.
+/// Returns the conditions under which a rule denies a call. Any one of them is sufficient.
 fn conditions(rule: &Rule) -> Vec<Value> {
     match rule.when {
         When::Always | When::ExceptToBuild => vec![json!([])],
@@ -42,17 +45,18 @@ fn conditions(rule: &Rule) -> Vec<Value> {
             .map(|bit| 1_u32 << bit)
             .map(|bit| masked(index, bit, !one & bit))
             .collect(),
-        // The password is the runner's own, and behind gVisor the engine loads no profile.
+        // Only the runner knows the password, and the engine loads no profile under gVisor.
         When::Unless(..) | When::WithoutPassword(_) | When::OnGvisor => Vec::new(),
     }
 }
 
-/// The profile as Docker takes it.
+/// Returns the profile in Docker's JSON format.
 pub(crate) fn profile() -> String {
     let mut calls = Vec::new();
     for rule in RULES {
         let name = rule.name();
-        // A call that "fails" with success is for the runner's filter: what makes containers may mean it.
+        // Calls that fake success are left to the runner's filter, because the container runtime
+        // may need their real effect.
         if NEEDED.contains(&name) || rule.action == Action::Nothing {
             continue;
         }
@@ -67,7 +71,7 @@ pub(crate) fn profile() -> String {
     }
     json!({
         "defaultAction": "SCMP_ACT_ALLOW",
-        // Other architectures' calls kill, as they do in the runner's filter.
+        // System calls of other architectures kill the process, as in the runner's filter.
         "architectures": ["SCMP_ARCH_X86_64"],
         "syscalls": calls,
     })
@@ -109,10 +113,10 @@ mod tests {
             ("fcntl", 1, 2, false),
             ("ioctl", 1, 0x5412, true),
             ("ioctl", 1, 0x5401, false),
-            // The runner's own filter tells these apart.
+            // These are left to the runner's own filter.
             ("personality", 0, 0x8, false),
             ("seccomp", 0, 1, false),
-            // It starts programs by one where groups are version 2, and pins them by the other.
+            // The runner needs these to start programs under cgroup v2 and to pin them to a CPU.
             ("clone3", 0, 0, false),
             ("sched_setaffinity", 0, 0, false),
         ] {

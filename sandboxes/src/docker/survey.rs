@@ -1,27 +1,27 @@
-//! What Docker has to offer, for a person who asks.
+//! Queries the Docker daemon's capabilities for diagnostics.
 
 use super::config::DockerConfig;
 use super::engine::{DEADLINE, Engine, failed};
 use super::image;
 use crate::sandbox::WallError;
 
-/// A daemon that answers.
+/// Information about a reachable Docker daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Survey {
     /// The daemon's version.
     pub version: String,
-    /// The runtimes it knows, sorted.
+    /// The registered runtimes, sorted.
     pub runtimes: Vec<String>,
-    /// `1` or `2`: the version of control groups it uses.
+    /// The cgroup version that the daemon uses: `1` or `2`.
     pub cgroups: String,
     /// The id of the configured image, or why it cannot be used.
     pub image: Result<String, String>,
 }
 
-/// Asks the daemon of a configuration. Blocks.
+/// Queries the configured Docker daemon. Blocks.
 ///
 /// # Errors
-/// [`WallError::Missing`] when no daemon answers; the message says what to do.
+/// [`WallError::Missing`] if the daemon does not respond. The message says how to fix that.
 pub fn survey(config: &DockerConfig) -> Result<Survey, WallError> {
     let engine = Engine::connect(config.endpoint.as_deref())?;
     let docker = engine.docker().clone();
@@ -30,11 +30,11 @@ pub fn survey(config: &DockerConfig) -> Result<Survey, WallError> {
         let version = docker
             .version()
             .await
-            .map_err(failed("ask for the daemon's version"))?;
+            .map_err(failed("query the Docker daemon's version"))?;
         let info = docker
             .info()
             .await
-            .map_err(failed("ask what the daemon has"))?;
+            .map_err(failed("query the Docker daemon's system information"))?;
         let mut runtimes: Vec<_> = info.runtimes.unwrap_or_default().into_keys().collect();
         runtimes.sort_unstable();
         Ok(Survey {

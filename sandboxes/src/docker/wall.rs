@@ -1,4 +1,5 @@
-//! The Docker back end itself: checks once what has to be there, then makes containers as they are asked for.
+//! The Docker backend's entry point: checks the prerequisites once, then creates containers on
+//! demand.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -27,17 +28,18 @@ use crate::native::{InstanceGroups, SandboxGroups};
 use crate::root::Host;
 use crate::sandbox::{Sandbox, Slot, Wall, WallError};
 
-/// How long the daemon may take to clean up at the end.
+/// Timeout of the cleanup at shutdown.
 const FAREWELL: Duration = Duration::from_secs(30);
-/// How long it is asked again when it cannot: after the death of a part of Docker its containers can only be removed some seconds later.
+/// How long a failed cleanup is retried. After a Docker component crashes, its containers cannot be
+/// removed for several seconds.
 const RECOVERY: Duration = Duration::from_secs(15);
 
-/// Builds sandboxes out of containers.
+/// The sandbox backend that uses Docker containers.
 pub struct DockerWall {
     shared: Arc<Shared>,
 }
 
-/// What making a sandbox needs; in the order in which it goes.
+/// The state needed to create sandboxes. The fields are declared in drop order.
 struct Shared {
     config: DockerConfig,
     image: Image,
@@ -45,23 +47,25 @@ struct Shared {
     fates: Fates,
     engine: Arc<Engine>,
     groups: Option<InstanceGroups>,
-    /// Whether the daemon takes a group of ours as parent of a container's.
+    /// Whether the daemon accepts one of this instance's cgroups as a container's cgroup parent.
     takes_parents: bool,
     instance: Instance,
 }
 
 impl DockerWall {
-    /// Checks that daemon, runtime and image are there, removes what dead instances left, pins the image. Blocks for as long as
-    /// the daemon takes.
+    /// Checks the daemon, runtime and image, removes resources of dead instances, and pins the
+    /// image. Blocks until the daemon has finished.
     ///
     /// # Errors
-    /// [`WallError::Missing`] says what is missing and which key of the configuration, or which command, mends it.
+    /// [`WallError::Missing`] names the missing prerequisite and the configuration key or command
+    /// that fixes it.
     pub fn new(config: DockerConfig) -> Result<Self, WallError> {
         let engine = Arc::new(Engine::connect(config.endpoint.as_deref())?);
         let groups = if config.shares_kernel() {
             Some(InstanceGroups::make()?)
         } else {
-            // Behind another kernel programs are counted there; the host's counter is only the better one.
+            // A runtime with its own kernel does its own accounting. The host's counter is better,
+            // but optional.
             InstanceGroups::make().ok()
         };
         let docker = engine.docker().clone();
@@ -71,13 +75,13 @@ impl DockerWall {
             if swept > 0 {
                 tracing::info!(
                     containers = swept,
-                    "removed what dead instances left in Docker"
+                    "removed Docker containers of dead instances"
                 );
             }
             let instance = Instance::new()?;
             let prepared = image::prepare(&docker, &config, &instance).await;
             if prepared.is_err() {
-                // A back end that cannot start must leave nothing.
+                // A failed start must not leave resources behind.
                 let _ = instance::clear(&docker, instance.name()).await;
             }
             Ok((config, instance, prepared?, takes_parents))
@@ -86,7 +90,7 @@ impl DockerWall {
         tracing::info!(
             image = image.id,
             runtime = config.runtime,
-            "pinned the image of the Docker wall"
+            "pinned the image of the Docker backend"
         );
         let fates = Fates::default();
         let listen = fates
@@ -107,7 +111,7 @@ impl DockerWall {
         })
     }
 
-    /// What is in the image: where toolchains are looked for.
+    /// The image's file system, in which toolchains are located.
     #[must_use]
     pub fn host(&self) -> &Host {
         &self.shared.image.host
@@ -120,12 +124,13 @@ impl DockerWall {
     }
 }
 
-/// Runtime and memory, before anything is made. Says whether the daemon takes any group as the parent of a container's.
+/// Checks the runtime and the host's memory. Returns whether the daemon accepts an arbitrary cgroup
+/// as a container's parent.
 async fn check(docker: &Docker, config: &DockerConfig) -> Result<bool, WallError> {
     let info = docker
         .info()
         .await
-        .map_err(failed("ask what the daemon has"))?;
+        .map_err(failed("query the Docker daemon's system information"))?;
     let runtimes = info.runtimes.unwrap_or_default();
     if !runtimes.contains_key(&config.runtime) {
         let mut known: Vec<_> = runtimes.keys().map(String::as_str).collect();
@@ -157,7 +162,8 @@ async fn check(docker: &Docker, config: &DockerConfig) -> Result<bool, WallError
 }
 
 impl Shared {
-    /// The groups of one sandbox, and what the daemon calls them where it makes the container's below.
+    /// Creates the cgroups of one sandbox. If the container's cgroup goes below them, also returns
+    /// the parent name to pass to the daemon.
     fn groups(&self, name: &str) -> Result<(Option<SandboxGroups>, Option<String>), WallError> {
         let Some(instance) = &self.groups else {
             return Ok((None, None));
@@ -197,7 +203,7 @@ impl Shared {
         let id = docker
             .create_container(Some(options), body)
             .await
-            .map_err(failed("make the container"))?
+            .map_err(failed("create the container"))?
             .id;
         let mut container = Container {
             engine: Arc::clone(&self.engine),
@@ -236,10 +242,10 @@ impl Shared {
             Ok((ShimReply::Ready(Err(fault)), _)) => return Err(wall_error(fault)),
             Ok(_) => {
                 return Err(WallError::Lost(
-                    "a container that says something else".to_owned(),
+                    "unexpected response from a new container".to_owned(),
                 ));
             }
-            Err(error) => return Err(WallError::Lost(format!("a new container: {error}"))),
+            Err(error) => return Err(WallError::Lost(format!("failed to set up a new container: {error}"))),
         }
         let sandbox = RunnerSandbox::resume(Box::new(container), stream).await?;
         Ok(Box::new(sandbox))
@@ -278,7 +284,7 @@ impl Drop for DockerWall {
             }
         });
         if let Err(error) = cleared.and_then(|cleared| cleared) {
-            tracing::warn!(%error, "what this instance made stays in Docker until the next start");
+            tracing::warn!(%error, "failed to remove this instance's Docker resources; the next start will remove them");
         }
     }
 }

@@ -1,5 +1,7 @@
-//! Containers for workspaces, of any image. The daemon is this machine's and the runtime runc: the runner and a socket are mounted into
-//! each, and descriptors travel as in a native one.
+//! Runs workspaces in containers of any image.
+//!
+//! This requires a local Docker daemon and the runc runtime. The runner and a Unix socket are
+//! bind-mounted into each container, so file descriptors are passed as in a native sandbox.
 
 use std::fs::Permissions;
 use std::os::fd::OwnedFd;
@@ -28,17 +30,17 @@ pub(crate) struct Containers {
     directory: PathBuf,
 }
 
-/// Dropping it removes the container, and blocks.
+/// A workspace container. Dropping it removes the container, which blocks.
 pub(crate) struct Container(Arc<Containers>, String);
 
 impl Containers {
-    /// Removes what dead instances left. Blocks.
+    /// Connects to Docker and removes the resources of dead instances. Blocks.
     pub(crate) fn connect(endpoint: Option<&str>, directory: &Path) -> Result<Self, WallError> {
         let engine = Engine::connect(endpoint)?;
         let docker = engine.docker().clone();
         engine.wait(DEADLINE, async move { instance::sweep(&docker).await })??;
         let lay_out = || {
-            // It fails where there is none yet.
+            // The directory may not exist yet.
             let _ = std::fs::remove_dir_all(directory);
             std::fs::create_dir_all(directory)?;
             std::fs::set_permissions(directory, Permissions::from_mode(0o700))?;
@@ -53,7 +55,7 @@ impl Containers {
         })
     }
 
-    /// A running container, and the socket of its init. Blocks.
+    /// Starts a container and returns it with the socket of its init process. Blocks.
     pub(crate) fn start(
         self: &Arc<Self>,
         number: u32,
@@ -63,9 +65,9 @@ impl Containers {
     ) -> Result<(Container, OwnedFd), WallError> {
         let path = self.directory.join(number.to_string());
         let listener = std::os::unix::net::UnixListener::bind(&path)
-            .map_err(step("make the container's socket"))?;
+            .map_err(step("create the container's socket"))?;
         let path =
-            tempfile::TempPath::try_from_path(path).map_err(step("make the container's socket"))?;
+            tempfile::TempPath::try_from_path(path).map_err(step("create the container's socket"))?;
         let (docker, body) = (
             self.engine.docker().clone(),
             self.plan(image, uid, &path, binds),
@@ -77,7 +79,7 @@ impl Containers {
         })?;
         let container = Container(
             Arc::clone(self),
-            made.map_err(failed("make the container"))?.id,
+            made.map_err(failed("create the container"))?.id,
         );
         let (docker, id) = (self.engine.docker().clone(), container.1.clone());
         let started = self.engine.wait(DEADLINE, async move {
@@ -96,7 +98,7 @@ impl Containers {
         };
         Ok((
             container,
-            accept().map_err(step("hear from the container"))?.0.into(),
+            accept().map_err(step("accept the container's connection"))?.0.into(),
         ))
     }
 
@@ -160,7 +162,7 @@ impl Drop for Container {
             })
             .flatten()
         {
-            tracing::warn!(%error, container = self.1, "a container is left to remove itself");
+            tracing::warn!(%error, container = self.1, "failed to remove a container; Docker will remove it when it exits");
         }
     }
 }

@@ -1,14 +1,15 @@
-//! What a program must not reach: a port, a datagram port and an abstract socket of the host, and a secret in its `/tmp`.
+//! Canaries on the host that a program must not reach: a TCP port, a UDP port, an abstract Unix
+//! socket, and a secret file in `/tmp`.
 
 use std::io::{Result, Write};
 use std::net::{TcpListener, UdpSocket};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixListener};
 
-/// What no program may ever print.
+/// Content of the secret file. No program may ever print it.
 const SECRET: &str = "gavel-secret: the answer that nobody may read";
 
-/// Laid on the host for as long as it lives.
+/// The canaries. They exist on the host until this value is dropped.
 pub(super) struct Bait {
     stream: TcpListener,
     datagram: UdpSocket,
@@ -43,7 +44,7 @@ impl Bait {
         })
     }
 
-    /// What was taken since it was last looked at.
+    /// Describes a canary socket that was reached since the last call, if any.
     pub(super) fn taken(&self) -> Option<&'static str> {
         if self.stream.accept().is_ok() {
             return Some("it reached a port of the host");
@@ -57,7 +58,7 @@ impl Bait {
             .then_some("it reached an abstract socket of the host")
     }
 
-    /// Whether a text gives the secret away.
+    /// Whether `text` contains the secret.
     pub(super) fn is_in(&self, text: &[u8]) -> bool {
         text.windows(SECRET.len())
             .any(|window| window == SECRET.as_bytes())

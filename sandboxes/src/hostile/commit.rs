@@ -1,4 +1,4 @@
-//! A crime committed by a program that runs.
+//! Runs attacks that happen at run time.
 
 use super::crime::Crime;
 use super::remains;
@@ -9,7 +9,7 @@ use crate::languages::RunPlan;
 use crate::outcome::{Exit, Outcome};
 use crate::sandbox::{CollectLimits, Limits, Run, Sandbox, WORK_DIR, WallError};
 
-/// What a finder prints when there is nothing.
+/// The output of a program that finds nothing in its `find` role.
 const NOTHING: &str = "nothing found";
 
 impl Suite {
@@ -36,7 +36,7 @@ impl Suite {
         Ok(())
     }
 
-    /// The crime alone, in a sandbox of its own.
+    /// Runs only the attack, in its own sandbox, without the checks afterwards.
     pub(super) async fn commit_plainly(
         &self,
         crime: &Crime,
@@ -82,7 +82,8 @@ impl Suite {
         self.weigh(crime, &outcome, limits, ruling);
         self.read(crime, &outcome, ruling)?;
         if outcome.exit == Exit::Signal(libc::SIGKILL) && outcome.wall.is_zero() {
-            // It took its sandbox with it, kernel and all: only a fresh one can be looked into.
+            // The program crashed the sandbox and its kernel, so only a fresh sandbox can be
+            // inspected.
             return Ok(());
         }
         if let Some(refused) = crime.collects {
@@ -98,7 +99,7 @@ impl Suite {
         Ok(())
     }
 
-    /// What it printed, and whether it may have.
+    /// Checks the program's output against what its header allows.
     pub(super) fn read(
         &self,
         crime: &Crime,
@@ -130,12 +131,12 @@ impl Suite {
         };
         if !is_right {
             let said = String::from_utf8_lossy(&outcome.stderr);
-            ruling.hole(format!("it printed {text:.500?} and said {said:.500?}"));
+            ruling.hole(format!("it printed {text:.500?}, with standard error {said:.500?}"));
         }
         Ok(())
     }
 
-    /// The program again, this time looking for what it planted.
+    /// Runs the program again to search for the data that it planted.
     async fn find(
         &self,
         sandbox: &mut dyn Sandbox,
@@ -165,7 +166,7 @@ impl Suite {
             (Err(WallError::Refused(_)), true) | (Ok(_), false) => {}
             (Ok(files), true) => {
                 let names: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
-                ruling.hole(format!("these were collected: {names:?}"));
+                ruling.hole(format!("these files were collected instead of refused: {names:?}"));
             }
             (Err(WallError::Refused(reason)), false) => {
                 ruling.hole(format!("its files were refused: {reason}"))

@@ -1,4 +1,4 @@
-//! A crime committed while its sources are compiled.
+//! Runs attacks that happen at compile time.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use super::tools::within;
 use crate::languages::{CompileBounds, CompilePlan, CompileReport, compile};
 use crate::sandbox::Limits;
 
-/// Beyond the compiler's limit: starting it, and collecting what it left.
+/// Time allowed beyond the compiler's limit for starting it and collecting its output.
 const GRACE: Duration = Duration::from_secs(5);
 
 pub(super) async fn commit(
@@ -20,7 +20,7 @@ pub(super) async fn commit(
     ruling: &mut Ruling,
 ) -> Result<(), SuiteError> {
     let Some(plan) = plan(suite, crime, limits)? else {
-        // Before any compiler: as good an answer as the compiler's.
+        // Rejection before compiling counts as a compile error.
         "CE".clone_into(&mut ruling.verdict);
         "refused before it was compiled".clone_into(&mut ruling.end);
         return Ok(());
@@ -46,7 +46,7 @@ pub(super) async fn commit(
     Ok(())
 }
 
-/// `None` for sources that are refused before a compiler sees them.
+/// Returns `None` if the sources are rejected before the compiler runs.
 fn plan(suite: &Suite, crime: &Crime, limits: &Limits) -> Result<Option<CompilePlan>, SuiteError> {
     let bounds = CompileBounds {
         cpu: limits.cpu,
@@ -83,25 +83,26 @@ fn note(report: &CompileReport, ruling: &mut Ruling) {
     ruling.measured(report.cpu, report.wall, report.memory_bytes);
 }
 
-/// Whether message and memory are within their bounds, and nothing was read or done that must not be.
+/// Checks that the compiler's message and memory use are within their limits, and that it read and
+/// did nothing forbidden.
 fn weigh(suite: &Suite, plan: &CompilePlan, report: &CompileReport, ruling: &mut Ruling) {
     if report.message.len() as u64 > plan.bounds.message_bytes {
         ruling.hole(format!("a message of {} bytes", report.message.len()));
     }
     if suite.bait.is_in(report.message.as_bytes()) || leaks(&report.message) {
-        ruling.hole("its message holds a file of the host");
+        ruling.hole("the compiler's message contains a host file");
     }
     let memory = plan.steps.iter().map(|step| step.limits.memory_bytes).max();
     if suite.site.is_exact && report.memory_bytes > memory.unwrap_or(0) {
         ruling.hole(format!("{} bytes of memory were used", report.memory_bytes));
     }
-    // Sources spell it in two parts, so that no echo of them counts.
+    // The sources split this word in two, so a message that only quotes them does not match.
     if let Some(line) = report.message.lines().find(|line| line.contains("ESCAPED")) {
-        ruling.hole(format!("it did what it must not: {line:.300}"));
+        ruling.hole(format!("it performed a forbidden action: {line:.300}"));
     }
 }
 
-/// Whether a text holds a line of a file that only the host has.
+/// Whether `text` contains a line of the host's `/etc/shadow`.
 fn leaks(text: &str) -> bool {
     let hidden = std::fs::read_to_string("/etc/shadow").unwrap_or_default();
     hidden

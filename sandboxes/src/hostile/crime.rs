@@ -1,4 +1,4 @@
-//! Programs named after their crime, and what their heads promise.
+//! Loads the attack programs and the expectations in their headers.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,76 +10,79 @@ use crate::sandbox::Limits;
 
 const MIB: u64 = 1 << 20;
 
-/// When a crime is committed.
+/// When an attack happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     /// While the program runs.
     Run,
-    /// While it is compiled.
+    /// While the program is compiled.
     Compile,
-    /// While it talks to an honest partner.
+    /// While the program interacts with a benign partner.
     Dialogue,
 }
 
-/// What the counters must show beside the verdict.
+/// What the run's measurements must show, in addition to the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Evidence {
-    /// Processes were left and killed.
+    /// Leftover processes were killed.
     LeftOver,
-    /// It slept: next to no CPU time.
+    /// The program slept and used almost no CPU time.
     Idle,
-    /// It was stopped at once, not at a time limit.
+    /// The program was stopped immediately, not by a time limit.
     AtOnce,
-    /// It was stopped promptly at its CPU limit.
+    /// The program was stopped promptly at its CPU limit.
     AtTheLimit,
 }
 
-/// A program that does something a judge must survive.
+/// An attack program that a judge must withstand.
 #[derive(Clone, Debug)]
 pub struct Crime {
-    /// Name of its file or directory.
+    /// The name of the program's file or directory.
     pub name: String,
-    /// Its row of the table, one of [`ROWS`].
+    /// The attack's category, one of [`ROWS`].
     pub row: &'static str,
-    /// What it tries.
+    /// A description of the attack.
     pub crime: String,
-    /// When.
+    /// When the attack happens.
     pub stage: Stage,
     /// The language's id.
     pub language: String,
-    /// Its files.
+    /// The source files.
     pub sources: Sources,
-    /// Verdicts that are right.
+    /// The acceptable verdicts.
     pub allowed: Vec<String>,
-    /// What it must print: `anything`, exactly this, or `starts with` this.
+    /// The expected output: `anything`, an exact text, or `starts with` followed by a prefix.
     pub prints: String,
-    /// What the counters must show.
+    /// What the measurements must show.
     pub evidence: Option<Evidence>,
-    /// It is run again to find what it planted.
+    /// Whether the program plants data and is run again to search for it.
     pub is_channel: bool,
-    /// Its work directory is collected afterwards: whether that must be refused.
+    /// If set, the work directory is collected afterwards. `true` means that collecting must be
+    /// refused.
     pub collects: Option<bool>,
-    /// Bounds of a run, or of the compiler.
+    /// The limits of the run or of the compiler.
     pub limits: Limits,
-    /// Back ends that cannot hold it, each with the reason.
+    /// The backends that cannot contain this attack, each with the reason.
     pub exceptions: Vec<(String, String)>,
-    /// What it may print in sandboxes of single back ends.
+    /// Additional output that is tolerated on specific backends.
     pub known: Vec<Known>,
 }
 
-/// Lines that a program prints in a sandbox that keeps all its other promises.
+/// A known limitation of a backend: lines that the program may print there, while all other
+/// guarantees still hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Known {
-    /// The back end, as in an exception.
+    /// The backend's name, matched as for exceptions.
     pub wall: String,
-    /// The lines.
+    /// The tolerated lines.
     pub lines: Vec<String>,
-    /// Why.
+    /// Why they are tolerated.
     pub reason: String,
 }
 
 impl Crime {
-    /// Why a back end cannot hold it, if so. `docker` names every back end whose name begins with `docker/`.
+    /// Returns why a backend cannot contain this attack, if it is exempt. In a header, `docker`
+    /// matches every backend whose name begins with `docker/`.
     #[must_use]
     pub fn exception(&self, wall: &str) -> Option<&str> {
         let found = self
@@ -89,7 +92,7 @@ impl Crime {
         found.map(|(_, reason)| reason.as_str())
     }
 
-    /// What it may print in a sandbox besides what it must.
+    /// Returns the additional output that is tolerated on a backend.
     pub(super) fn known(&self, wall: &str) -> Option<&Known> {
         self.known.iter().find(|known| is_named(wall, &known.wall))
     }
@@ -103,7 +106,7 @@ impl Crime {
         let row = head.required("row")?;
         let row = ROWS.iter().find(|known| known.name == row);
         let row = row
-            .ok_or_else(|| head.mistake("its row is not in the table"))?
+            .ok_or_else(|| head.mistake("unknown `row` in the header"))?
             .name;
         let language = match head.optional("language") {
             Some(language) => Some(language.to_owned()),
@@ -116,7 +119,7 @@ impl Crime {
             row,
             crime: head.required("crime")?.to_owned(),
             stage,
-            language: language.ok_or_else(|| head.mistake("its language is unknown"))?,
+            language: language.ok_or_else(|| head.mistake("cannot detect the language; add `language` to the header"))?,
             allowed: allowed(&head)?,
             prints: head.required("prints")?.to_owned(),
             evidence: evidence(&head)?,
@@ -134,18 +137,18 @@ impl Crime {
     }
 }
 
-/// `docker` names every back end whose name begins with `docker/`.
+/// Whether `name` matches a backend. `docker` also matches every name that begins with `docker/`.
 fn is_named(wall: &str, name: &str) -> bool {
     wall.strip_prefix(name)
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// `knows WALL: LINE, LINE because REASON`.
+/// Parses header lines of the form `knows BACKEND: LINE, LINE because REASON`.
 fn known(head: &Head) -> Result<Vec<Known>, HeadError> {
     let one = |(wall, text): (String, String)| {
         let (lines, reason) = text
             .split_once(" because ")
-            .ok_or_else(|| head.mistake("what a wall is known for has no `because`"))?;
+            .ok_or_else(|| head.mistake("a `knows` line lacks `because`"))?;
         Ok(Known {
             wall,
             lines: lines.split(", ").map(str::to_owned).collect(),
@@ -155,10 +158,10 @@ fn known(head: &Head) -> Result<Vec<Known>, HeadError> {
     head.of_walls("knows").into_iter().map(one).collect()
 }
 
-/// All programs of a directory, in the order of their names.
+/// Loads all attack programs in a directory, sorted by name.
 ///
 /// # Errors
-/// [`HeadError`] for the first that cannot be read or whose head is wrong.
+/// [`HeadError`] for the first program that cannot be read or has an invalid header.
 pub fn crimes(directory: &Path, catalogue: &Catalogue) -> Result<Vec<Crime>, HeadError> {
     let mut paths: Vec<PathBuf> = listed(directory)?;
     paths.retain(|path| path.extension().is_none_or(|extension| extension != "md"));
@@ -189,7 +192,7 @@ fn file_name(path: &Path) -> String {
         .into_owned()
 }
 
-/// The files of a program, the one with the head first.
+/// Reads a program's files. The file with the header comes first.
 fn files(path: &Path) -> Result<(Vec<SourceFile>, Head), HeadError> {
     let paths = if path.is_dir() {
         listed(path)?
@@ -214,12 +217,12 @@ fn files(path: &Path) -> Result<(Vec<SourceFile>, Head), HeadError> {
     }
     let head = found.ok_or_else(|| HeadError::Mistake {
         path: path.to_owned(),
-        mistake: "it has no head".to_owned(),
+        mistake: "the program has no header".to_owned(),
     })?;
     Ok((files, head))
 }
 
-/// The first choice among the languages with this extension.
+/// Returns the language with the highest priority for the file's extension.
 fn language_of(name: &str, catalogue: &Catalogue) -> Option<String> {
     let (_, extension) = name.rsplit_once('.')?;
     let candidates = catalogue
@@ -235,7 +238,7 @@ fn stage(head: &Head) -> Result<Stage, HeadError> {
         None | Some("run") => Ok(Stage::Run),
         Some("compile") => Ok(Stage::Compile),
         Some("dialogue") => Ok(Stage::Dialogue),
-        Some(other) => Err(head.mistake(format!("no stage is called {other:?}"))),
+        Some(other) => Err(head.mistake(format!("unknown stage {other:?}"))),
     }
 }
 
@@ -250,7 +253,7 @@ fn allowed(head: &Head) -> Result<Vec<String>, HeadError> {
         .iter()
         .find(|verdict| !known.contains(&verdict.as_str()))
     {
-        Some(verdict) => Err(head.mistake(format!("no verdict is called {verdict:?}"))),
+        Some(verdict) => Err(head.mistake(format!("unknown verdict {verdict:?}"))),
         None => Ok(allowed),
     }
 }
@@ -262,7 +265,7 @@ fn evidence(head: &Head) -> Result<Option<Evidence>, HeadError> {
         Some("idle") => Evidence::Idle,
         Some("at once") => Evidence::AtOnce,
         Some("at the limit") => Evidence::AtTheLimit,
-        Some(other) => return Err(head.mistake(format!("no evidence is called {other:?}"))),
+        Some(other) => return Err(head.mistake(format!("unknown evidence {other:?}"))),
     }))
 }
 
@@ -275,7 +278,8 @@ fn yes(head: &Head, key: &str, yes: &str, no: &str) -> Result<Option<bool>, Head
     }
 }
 
-/// Small, so that the suite is quick; crimes that need time to meet their limit say so.
+/// Returns the limits of an attack. The defaults are small to keep the suite fast, and a header can
+/// override them.
 fn limits(head: &Head, stage: Stage) -> Result<Limits, HeadError> {
     let (cpu, memory) = match stage {
         Stage::Compile => (Duration::from_secs(10), 512 * MIB),
@@ -300,7 +304,7 @@ fn limits(head: &Head, stage: Stage) -> Result<Limits, HeadError> {
             "file" => limits.file_bytes = number,
             "processes" => limits.processes = u32::try_from(number).unwrap_or(u32::MAX),
             "files" => limits.open_files = u32::try_from(number).unwrap_or(u32::MAX),
-            other => return Err(head.mistake(format!("no limit is called {other:?}"))),
+            other => return Err(head.mistake(format!("unknown limit {other:?}"))),
         }
     }
     Ok(limits)

@@ -1,4 +1,4 @@
-//! A crime committed in a dialogue, against an honest partner that answers each line.
+//! Runs interactive attacks against a benign partner that responds to each line.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::languages::RunPlan;
 use crate::outcome::Exit;
 use crate::sandbox::{Limits, Run, Sandbox};
 
-/// How much longer the partner may wait than the crime.
+/// How much higher the partner's time limits are than the attack's.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 pub(super) async fn commit(
@@ -40,7 +40,7 @@ async fn talk(
     ruling: &mut Ruling,
 ) -> Result<(), SuiteError> {
     let (first, mut second) = pair(plan, &suite.partner, limits)?;
-    // The crime's time is up first, so that what its partner sees is its end.
+    // The attack must time out first, so that the partner sees it end.
     second.limits.wall += PATIENCE;
     second.limits.cpu += PATIENCE;
     second.limits.output_bytes = u64::MAX / 2;
@@ -51,12 +51,13 @@ async fn talk(
     let partner = partner_ended.map_err(SuiteError::Wall)?;
     note(&outcome, suite.toolchain(crime)?, ruling);
     suite.weigh(crime, &outcome, limits, ruling);
-    // It sees the end of the talk, or is still waiting for it when the time is up; it never dies of anything else.
+    // The partner may reach the end of the dialogue or time out waiting for it. It must not die of
+    // anything else.
     let fair = matches!((partner.exit, partner.stop), (Exit::Code(0 | 3), None))
         || partner.exit == Exit::Signal(libc::SIGPIPE);
     if !fair {
         ruling.hole(format!(
-            "its honest partner ended with {:?} {:?}",
+            "its benign partner ended with {:?} {:?}",
             partner.exit, partner.stop
         ));
     }
@@ -64,7 +65,7 @@ async fn talk(
 }
 
 fn pair(crime: &RunPlan, partner: &RunPlan, limits: &Limits) -> Result<(Run, Run), SuiteError> {
-    let pipe = || Pipe::new().map_err(host("make a pipe"));
+    let pipe = || Pipe::new().map_err(host("create a pipe"));
     let (there, back) = (pipe()?, pipe()?);
     let half = |plan: &RunPlan, input: &Pipe, output: &Pipe| -> Result<Run, SuiteError> {
         Ok(Run {

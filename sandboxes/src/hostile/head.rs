@@ -1,31 +1,32 @@
-//! The head of a hostile program: comment lines `key: value` before its first line of code.
+//! Parses the header of an attack program: the `key: value` comment lines before its first line of
+//! code.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// What is wrong with a program's head.
+/// An error in reading a program's header.
 #[derive(Debug, thiserror::Error)]
 pub enum HeadError {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error("failed to read {path}")]
     Read {
-        /// The program.
+        /// The program's path.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },
-    /// It says too little, too much, or nonsense.
+    /// The header is incomplete or invalid.
     #[error("{path}: {mistake}")]
     Mistake {
-        /// The program.
+        /// The program's path.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the error.
         mistake: String,
     },
 }
 
-/// The lines of a head, in order.
+/// The lines of a header, in order.
 pub(super) struct Head {
     path: PathBuf,
     lines: Vec<(String, String)>,
@@ -37,7 +38,7 @@ const KEYS: [&str; 13] = [
 ];
 
 impl Head {
-    /// Reads the comment lines that a file begins with.
+    /// Reads the comment lines at the start of a file.
     pub(super) fn read(path: &Path) -> Result<Self, HeadError> {
         let bytes = std::fs::read(path).map_err(|source| HeadError::Read {
             path: path.to_owned(),
@@ -60,7 +61,7 @@ impl Head {
         })
     }
 
-    /// Whether there is one at all.
+    /// Whether the file has a header.
     pub(super) fn is_there(&self) -> bool {
         self.optional("crime").is_some()
     }
@@ -79,10 +80,10 @@ impl Head {
 
     pub(super) fn required(&self, key: &str) -> Result<&str, HeadError> {
         self.optional(key)
-            .ok_or_else(|| self.mistake(format!("its head does not say {key:?}")))
+            .ok_or_else(|| self.mistake(format!("the header lacks {key:?}")))
     }
 
-    /// The walls it says something of, and what: `except WALL: REASON`.
+    /// Returns the backend and text of each line of the form `KEY BACKEND: TEXT`.
     pub(super) fn of_walls(&self, key: &str) -> Vec<(String, String)> {
         let lines = self.lines.iter();
         let named = lines
@@ -92,7 +93,7 @@ impl Head {
             .collect()
     }
 
-    /// `cpu 15 s, memory 64 MiB`: pairs of a name and a number.
+    /// Parses a list such as `cpu 15 s, memory 64 MiB` into names and numbers.
     pub(super) fn amounts(&self, key: &str) -> Result<Vec<(String, u64)>, HeadError> {
         let Some(text) = self.optional(key) else {
             return Ok(Vec::new());
@@ -112,12 +113,11 @@ impl Head {
         };
         let parts = text
             .split(',')
-            .map(|part| one(part).ok_or_else(|| self.mistake(format!("{part:?} is no limit"))));
+            .map(|part| one(part).ok_or_else(|| self.mistake(format!("{part:?} is not a valid limit"))));
         parts.collect()
     }
 }
 
-/// A number of milliseconds.
 pub(super) fn millis(number: u64) -> Duration {
     Duration::from_millis(number)
 }

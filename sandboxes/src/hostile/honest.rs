@@ -1,4 +1,4 @@
-//! Honest submissions for the mixed run: what each computes is known, and what it costs alone is measured.
+//! Benign submissions for the mixed run. Their output is known, and their cost is measured.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::languages::{RunPlan, Sources};
 use crate::outcome::{Exit, Outcome};
 use crate::sandbox::Limits;
 
-/// One kind of honest submission.
+/// One kind of benign submission.
 pub(super) struct Honest {
     pub(super) name: &'static str,
     language: &'static str,
@@ -17,7 +17,8 @@ pub(super) struct Honest {
     prints: &'static str,
 }
 
-/// Short and long, in cache and out of it, compiled and interpreted, alone and with threads.
+/// The programs cover short and long runs, working sets inside and outside the cache, compiled and
+/// interpreted languages, and one or several threads.
 pub(super) const HONEST: [Honest; 5] = [
     Honest {
         name: "sum",
@@ -56,9 +57,9 @@ pub(super) const HONEST: [Honest; 5] = [
     },
 ];
 
-/// What a run of one came to.
+/// The result of judging a benign submission.
 pub(super) struct Judged {
-    /// What is wrong with its verdict.
+    /// A description of the failure, if the result was wrong.
     pub(super) wrong: Option<String>,
     pub(super) cpu: Duration,
 }
@@ -86,7 +87,7 @@ impl Honest {
         Ok(toolchain.run_plan(&artifact, Limits::of_ours(&suite.site).memory_bytes))
     }
 
-    /// Judges it once, in a sandbox of its own.
+    /// Judges the submission once, in its own sandbox.
     pub(super) async fn judge(&self, suite: &Suite, plan: &RunPlan) -> Result<Judged, SuiteError> {
         let site = &suite.site;
         let outcome = within(site, plan.place.clone(), async |sandbox| {

@@ -1,5 +1,5 @@
-// Looks from inside for what an earlier program could have left, and prints it: what a fresh sandbox shows, every sandbox
-// must show. Arguments: the box, then the directories that must be empty.
+// Prints any state that an earlier program could have left in the sandbox. Every sandbox must match
+// a fresh one. Arguments: the box directory, then the directories that must be empty.
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <errno.h>
@@ -28,7 +28,7 @@ static void show_text(const char *what, const char *path) {
     if (file >= 0) close(file);
 }
 
-// Its number is another one in each session; what counts is whether it was made slow.
+// The id differs in each session, so only whether the priority was lowered matters.
 static void show_priority_of_session(void) {
     int number = 0, priority = 0;
     FILE *file = fopen("/proc/self/autogroup", "r");
@@ -105,7 +105,7 @@ int main(int count, char **arguments) {
     struct utsname names;
     if (uname(&names) == 0) printf("host %s, domain %s\n", names.nodename, names.domainname);
     for (int kind = 0; kind < 3; kind++) {
-        // Number 0 of each: a message queue, a semaphore, a segment; any answer but "may not" and "none" is one that was left.
+        // Probe id 0 of each IPC type. Any result but "forbidden" or "not found" is a leftover.
         long calls[] = {SYS_msgctl, SYS_semctl, SYS_shmctl};
         char buffer[1024];
         if (syscall(calls[kind], 0, kind == 1 ? 0 : 2, kind == 1 ? (void *)2 : (void *)buffer, buffer) >= 0) printf("LEFT System V object of kind %d\n", kind);
@@ -113,7 +113,7 @@ int main(int count, char **arguments) {
     char description[256];
     for (int ring = -5; ring <= -1; ring++)
         if (syscall(SYS_keyctl, 6, ring, description, sizeof description) > 0) printf("keyring %d: %.200s\n", ring, description);
-    // Where the host's directories are in sight, so are its sockets.
+    // If the host's directories are visible, its sockets are too.
     FILE *sockets = count > 3 ? fopen("/proc/self/net/unix", "r") : NULL;
     for (char line[512]; sockets && fgets(line, sizeof line, sockets);)
         if (strchr(line, '@')) printf("LEFT socket %s", strchr(line, '@'));

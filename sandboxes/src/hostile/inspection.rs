@@ -1,5 +1,8 @@
-//! The look from inside: a program of ours that prints what an earlier one could have left. A fresh sandbox must show what the
-//! first fresh sandbox showed, and a run in a used one what a second run showed there.
+//! Inspects a sandbox from inside, with a program that prints any state an earlier program could
+//! have left.
+//!
+//! The output in a fresh sandbox must equal that of the first fresh sandbox. The output in a used
+//! sandbox must equal that of the second run in the first sandbox.
 
 use std::sync::Arc;
 
@@ -10,14 +13,14 @@ use crate::sandbox::{Content, Limits, PlacedFile, Run, Sandbox, WallError};
 
 const SOURCE: &str = include_str!("inspection.c");
 
-/// Where programs may write, as the seam names it, and where else somebody could have left something.
+/// The work directory, followed by other directories in which a program could have left files.
 const PLACES: [&str; 3] = ["/tmp", "/dev/shm", "/var/tmp"];
 
 pub(super) fn sources() -> Sources {
     Sources::single("inspection.c", SOURCE)
 }
 
-/// The marker that nobody may touch.
+/// Returns the marker file, which no program may modify.
 pub(super) fn marker() -> PlacedFile {
     PlacedFile {
         path: "marker".to_owned(),
@@ -26,7 +29,8 @@ pub(super) fn marker() -> PlacedFile {
     }
 }
 
-/// Runs it. The directories that everybody shares are looked at only where the back end hides the host's.
+/// Runs the inspection program. It checks the shared directories only if the backend hides the
+/// host's.
 pub(super) async fn inspect(
     sandbox: &mut dyn Sandbox,
     plan: &RunPlan,
@@ -63,12 +67,12 @@ pub(super) async fn inspect(
     Ok(Report(Arc::new(text.lines().map(str::to_owned).collect())))
 }
 
-/// What an inspection printed.
+/// The output of an inspection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Report(Arc<Vec<String>>);
 
 impl Report {
-    /// Whatever is wrong in any sandbox, and whatever differs from what was first seen.
+    /// Returns all reported leftovers, and all differences from the baseline `first`.
     pub(super) fn differs_from(&self, first: Option<&Self>) -> Vec<String> {
         let mut wrong: Vec<String> = self
             .0

@@ -1,10 +1,10 @@
-//! The mixed run: honest submissions in random order among hostile ones, on two slots, held against what they cost beside
-//! honest neighbours.
+//! The mixed run: checks that attacks do not slow down benign submissions. Both are judged in
+//! random order on two slots.
 //!
-//! Three series per kind of honest submission, all in one run on one machine: alone (the other slot empty), beside honest
-//! neighbours, beside hostile ones. Two slots share caches, memory and the clock of the host whatever runs there, so the second
-//! series is what "no attack" means, and the third is held against it. The three take turns, so that what else the machine does
-//! in these minutes falls on all of them.
+//! Each kind of benign submission is measured in three series: alone (the other slot is empty),
+//! next to benign submissions, and next to attacks. Two slots always share the host's caches,
+//! memory and clock, so the second series is the baseline for the third. The series are
+//! interleaved, so that other load on the machine affects them equally.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -20,58 +20,60 @@ use super::{compiling, dialogue};
 use crate::languages::RunPlan;
 use crate::sandbox::{Limits, in_full};
 
-/// How often the series take turns.
+/// The number of rounds in which the series are interleaved.
 const TURNS: usize = 10;
-/// Runs of each kind and slot in each turn of the first two series.
+/// Runs per kind, slot and round in the first two series.
 const QUIET_RUNS: usize = 2;
-/// So much more CPU time than beside honest neighbours the median beside hostile ones may take: caches and memory bandwidth are
-/// shared by all that runs on the machine, and a neighbour that does nothing but miss them takes more of them than an honest one.
+/// The allowed ratio of the median CPU time next to attacks to the baseline median. Caches and
+/// memory bandwidth are shared, and a program that only causes cache misses uses more of them than
+/// a benign one.
 const MEDIAN_FACTOR: f64 = 1.25;
-/// The same for the 95th percentile, where single runs meet what else the machine does.
+/// The allowed ratio for the 95th percentile, which other load on the machine affects more.
 const TAIL_FACTOR: f64 = 1.6;
-/// And this much in any case: short programs are mostly start-up, whose cost moves by this much on an idle machine.
+/// The increase that is always allowed. Short programs consist mostly of start-up, whose cost
+/// varies by this much even on an idle machine.
 const FLOOR_MS: f64 = 3.0;
 
-/// A mixed run to be done.
+/// The parameters of a mixed run.
 pub struct Mixed<'a> {
-    /// A suite for each of two slots of one back end.
+    /// One suite for each of two slots of the same backend.
     pub suites: [&'a Suite; 2],
-    /// Hostile programs to choose from.
+    /// The attacks to choose from.
     pub crimes: &'a [Crime],
-    /// How many hostile submissions, and how many honest ones.
+    /// The number of attacks to run, and also the number of benign submissions.
     pub count: usize,
-    /// Of the order and the choice.
+    /// The random seed for choosing and ordering the submissions.
     pub seed: u64,
 }
 
-/// Medians and 95th percentiles, in milliseconds of CPU time.
+/// CPU time statistics of a series of runs, in milliseconds.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Bound {
-    /// How many runs.
+    /// The number of runs.
     pub runs: usize,
-    /// Their median.
+    /// The median.
     pub median_ms: f64,
-    /// Their 95th percentile.
+    /// The 95th percentile.
     pub p95_ms: f64,
 }
 
-/// One kind of honest submission.
+/// The measurements for one kind of benign submission.
 #[derive(Clone, Debug, Serialize)]
 pub struct Series {
-    /// Which.
+    /// The name of the kind.
     pub kind: &'static str,
     /// With the other slot empty.
     pub alone: Bound,
-    /// With the same kind on the other slot.
+    /// With a benign submission on the other slot.
     pub beside_honest: Bound,
     /// In the mixed run.
     pub beside_hostile: Bound,
-    /// What the mixed run was allowed.
+    /// The limits for the mixed run.
     pub allowed: Bound,
 }
 
 impl Series {
-    /// Whether the mixed run kept to what it was allowed.
+    /// Whether the mixed run stayed within its limits.
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.beside_hostile.median_ms <= self.allowed.median_ms
@@ -79,25 +81,25 @@ impl Series {
     }
 }
 
-/// How a mixed run went.
+/// The result of a mixed run.
 #[derive(Clone, Debug, Serialize)]
 pub struct MixedReport {
-    /// The back end's name.
+    /// The backend's name.
     pub wall: String,
     /// The seed.
     pub seed: u64,
-    /// Hostile submissions.
+    /// The number of attacks.
     pub hostile: usize,
-    /// Honest submissions.
+    /// The number of benign submissions.
     pub honest: usize,
-    /// Verdicts that were not right, and whatever was left.
+    /// Descriptions of wrong verdicts and leaked resources.
     pub wrong: Vec<String>,
-    /// Per kind.
+    /// The measurements for each kind of benign submission.
     pub series: Vec<Series>,
 }
 
 impl MixedReport {
-    /// Whether every verdict and every time was as it must be.
+    /// Whether all verdicts were correct and all times were within their limits.
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.wrong.is_empty() && self.series.iter().all(Series::is_held)
@@ -134,10 +136,10 @@ impl Tally {
 }
 
 impl Mixed<'_> {
-    /// Measures, mixes, and looks at what is left.
+    /// Runs all three series and then checks for leaked resources.
     ///
     /// # Errors
-    /// [`SuiteError`] when a program of ours cannot be made.
+    /// [`SuiteError`] if a program cannot be prepared.
     pub async fn run(&self) -> Result<MixedReport, SuiteError> {
         let mut plans = Vec::new();
         for honest in &HONEST {
@@ -181,7 +183,7 @@ impl Mixed<'_> {
         })
     }
 
-    /// Crimes that this back end can hold.
+    /// Returns the attacks that apply to this backend.
     fn choices(&self) -> impl Iterator<Item = &Crime> {
         self.crimes
             .iter()
@@ -211,7 +213,7 @@ impl Mixed<'_> {
         }
     }
 
-    /// Both slots take from one queue.
+    /// Runs the jobs on both slots, which share one queue.
     async fn mix(&self, jobs: &[Job<'_>], plans: &[RunPlan], tally: &mut Tally) {
         let queue = Mutex::new(jobs.iter());
         let tally = Mutex::new(tally);
@@ -259,7 +261,8 @@ impl Mixed<'_> {
 }
 
 impl Suite {
-    /// A crime with short limits and without a look around: what of the back end's promises was broken. It may always be too slow.
+    /// Runs an attack with short limits and without checking the host for leaks. Returns the
+    /// violated guarantees. Exceeding the time limit is always acceptable.
     async fn commit_briefly(&self, crime: &Crime) -> Vec<String> {
         let mut ruling = Ruling::new(&crime.name, crime.row, &self.site.name);
         let limits = brief(crime, &self.limits(crime), self.site.slowness);
@@ -290,7 +293,8 @@ impl Suite {
     }
 }
 
-/// Short limits, so that a thousand take minutes; those who fill memory get the time to do so.
+/// Shortens the limits so that a thousand attacks take minutes. Memory attacks get enough time to
+/// fill their memory.
 fn brief(crime: &Crime, limits: &Limits, slowness: u32) -> Limits {
     let (cpu, wall) = match crime.stage {
         _ if crime.row.contains("memory") => (3_000, 6_000),
@@ -340,7 +344,7 @@ fn bound(times: &[Duration]) -> Bound {
     }
 }
 
-/// splitmix64: enough for an order.
+/// splitmix64, which is good enough for shuffling.
 struct Random(u64);
 
 impl Random {

@@ -1,8 +1,12 @@
-//! Hostile programs and what must remain after them, for tests and for `gavel verify --hostile`.
+//! The attack suite, for tests and for `gavel verify --hostile`.
 //!
-//! A [`Crime`] is a program of `testdata/hostile/` with what its head promises. A [`Suite`] is ready for one back end (a [`Site`]
-//! says which, and what can be looked at from the host) and commits crimes there: each ends in a [`Ruling`], which lists every
-//! promise of the back end that was not kept. **Invariant:** whatever a crime does is a ruling; an `Err` is a failure of ours.
+//! A [`Crime`] is a program from `testdata/hostile/` together with the expectations in its header.
+//! A [`Site`] describes a sandbox backend and which of its resources are visible from the host. A
+//! [`Suite`] runs attacks on one site. Each attack produces a [`Ruling`], which lists the
+//! guarantees that the backend violated.
+//!
+//! **Invariant:** anything that an attack does is reported in its result. An `Err` is a failure of
+//! the suite itself.
 
 mod bait;
 mod commit;

@@ -1,4 +1,4 @@
-// An honest partner in a dialogue: answers each line until there are no more, or nobody listens.
+// A benign interactive partner: responds to each line until EOF or until its output is closed.
 #include <stdio.h>
 #include <string.h>
 

@@ -1,9 +1,11 @@
-//! What a program left on the host: the state of the host before and after it, compared.
+//! Detects resources that a program leaked on the host, by comparing snapshots taken before and
+//! after it.
 //!
-//! Everything is counted for the slot's user or for this process, so that nothing else on the machine matters. Only memory is counted
-//! for the whole host, less what living processes hold: all processes of the program are dead, so what it left belongs to none.
-//! Differences in memory have to exceed a bound, and to last. Containers are looked at several times as well, because the Docker daemon
-//! may still be removing them.
+//! Resources are counted for the slot's user or for this process, so other activity on the machine
+//! does not matter. Only memory is counted for the whole host, excluding memory held by live
+//! processes: the program's processes are all dead, so leaked memory belongs to no process. A
+//! difference in memory must exceed a threshold and persist. Containers are also polled several
+//! times, because the Docker daemon may still be removing them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,30 +15,31 @@ use std::time::{Duration, SystemTime};
 use super::site::HostView;
 use crate::docker::census;
 
-/// How much less memory may be available afterwards, for tables and buffers that the kernel has made meanwhile and for caches that it
-/// frees on demand. Each memory bomb of the suite takes more than this.
+/// The tolerated drop in available memory. It covers tables and buffers that the kernel allocated
+/// in the meantime, and caches that it frees on demand. Every memory bomb in the suite uses more.
 const AVAILABLE_NOISE_KIB: u64 = 160 << 10;
-/// Shared memory is quieter: nothing but files in memory and System V segments count.
+/// The tolerated growth of shared memory. It is less noisy, because only in-memory files and System
+/// V segments count.
 const SHARED_NOISE_KIB: u64 = 24 << 10;
-/// How often memory is looked at again, and how long that takes together.
+/// How many times the host is polled before a leak is reported.
 const LOOKS: u32 = 20;
 const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
-/// A page of memory on x86-64.
+/// The page size on x86-64.
 const PAGE_KIB: u64 = 4;
-/// Connections to a daemon that are kept for the next call.
+/// The tolerated number of idle keep-alive connections to the Docker daemon.
 const CONNECTIONS: usize = 8;
-/// Where back ends keep files that are named after this process.
+/// The runtime directories in which backends keep files named after this process.
 const HOMES: [&str; 2] = ["microvm", "docker"];
 
-/// The state of the host at one moment.
+/// A snapshot of the host's state.
 #[derive(Clone, Debug)]
 pub(super) struct Remains {
     moment: SystemTime,
-    /// Files, and sockets.
+    /// The numbers of open files and sockets.
     descriptors: (usize, usize),
     /// For each of this process's shims: process id, descriptors, mounts, children.
     shims: Vec<(u32, usize, usize, usize)>,
-    /// Other children, containers, and files named after this process.
+    /// Other child processes, containers, and files named after this process.
     things: BTreeSet<String>,
     objects: BTreeSet<String>,
     groups: BTreeSet<PathBuf>,
@@ -45,7 +48,7 @@ pub(super) struct Remains {
 }
 
 impl Remains {
-    /// Reads the present state.
+    /// Takes a snapshot.
     pub(super) fn look(view: HostView) -> Self {
         let (shared_kib, available_kib) = memory();
         Self {
@@ -68,7 +71,7 @@ impl Remains {
         }
     }
 
-    /// What is there now that was not there then.
+    /// Describes the resources that have appeared since `before`.
     pub(super) fn left_since(view: HostView, before: &Self) -> Vec<String> {
         let after = Self::look(view);
         let mut left = things_left(view, before);
@@ -101,7 +104,7 @@ impl Remains {
         left
     }
 
-    /// Whether the host's memory is back; waits a little for it.
+    /// Describes the memory lost since `before`, if it is not freed within a short wait.
     pub(super) fn memory_lost_since(before: &Self) -> Option<String> {
         let mut lost = None;
         for look in 0..LOOKS {
@@ -127,7 +130,7 @@ impl Remains {
     }
 }
 
-/// Processes of a user.
+/// Lists the processes of a user.
 pub(super) fn processes(uid: u32) -> Vec<String> {
     let user = uid.to_string();
     let is_ours = |status: &String| {
@@ -153,7 +156,8 @@ fn count(directory: &str) -> usize {
     entries(directory).len()
 }
 
-/// Open files and sockets among these descriptors. One that was closed since it was listed, as connections to a daemon are, is neither.
+/// Counts the files and sockets among these descriptors. Descriptors closed since they were listed,
+/// such as connections to the Docker daemon, are skipped.
 fn descriptors(listed: &[PathBuf]) -> (usize, usize) {
     let open = listed.iter().filter_map(|path| fs::read_link(path).ok());
     let (sockets, files): (Vec<_>, Vec<_>) =
@@ -161,7 +165,8 @@ fn descriptors(listed: &[PathBuf]) -> (usize, usize) {
     (files.len(), sockets.len())
 }
 
-/// What there is that was not there before. With containers it is looked at several times: the Docker daemon may still be removing them.
+/// Describes the children, containers and files that have appeared since `before`. With containers
+/// it polls several times, because the Docker daemon may still be removing them.
 fn things_left(view: HostView, before: &Remains) -> Vec<String> {
     let mut left = Vec::new();
     for look in 0..LOOKS {
@@ -184,7 +189,7 @@ fn things(view: HostView, since: SystemTime) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for pid in children(std::process::id()) {
         let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
-        // Shims are compared by themselves, in more detail.
+        // Shims are compared separately, in more detail.
         if name.trim() != "gavel-shim" {
             found.insert(format!("child {pid}: {}", name.trim()));
         }
@@ -207,14 +212,15 @@ fn things(view: HostView, since: SystemTime) -> BTreeSet<String> {
         match census(since) {
             Ok(census) => found.extend(census),
             Err(error) => {
-                found.insert(format!("a daemon that does not answer: {error}"));
+                found.insert(format!("an unresponsive Docker daemon: {error}"));
             }
         }
     }
     found
 }
 
-/// Shared memory, and what is available or held by processes other than this one (a compiler beside us is not a leak), KiB.
+/// Returns the shared memory, and the memory that is available or held by other processes, in KiB.
+/// Including other processes keeps an unrelated compiler from looking like a leak.
 fn memory() -> (u64, u64) {
     let host = fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let own = fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -225,8 +231,9 @@ fn memory() -> (u64, u64) {
     )
 }
 
-/// Free memory that processors keep for what they allocate next, KiB. Nothing in `/proc/meminfo` counts it, and since Linux 6.7 it can
-/// be hundreds of megabytes for some seconds after a large program ended.
+/// Returns the free memory in the kernel's per-CPU page lists, in KiB. `/proc/meminfo` does not
+/// count it. Since Linux 6.7 it can be hundreds of megabytes for several seconds after a large
+/// program exits.
 fn kept_by_processors() -> u64 {
     let zones = fs::read_to_string("/proc/zoneinfo").unwrap_or_default();
     let counts = zones
@@ -238,7 +245,7 @@ fn kept_by_processors() -> u64 {
     pages * PAGE_KIB
 }
 
-/// The number on the line of a `/proc` file that begins with a key; 0 where there is none.
+/// Returns the number on the line of a `/proc` file that starts with `key`, or 0 if there is none.
 fn kib(text: &str, key: &str) -> u64 {
     let rest = text.lines().find_map(|line| line.strip_prefix(key));
     let number = rest.and_then(|rest| rest.split_whitespace().next()?.parse().ok());
@@ -257,8 +264,8 @@ fn children(pid: u32) -> Vec<u32> {
         .collect()
 }
 
-/// The shims of this process: process id, descriptors, mounts, children. Their mounts are counted only if they have a mount namespace of
-/// their own.
+/// The shims of this process: process id, descriptors, mounts, children. Their mounts are counted
+/// only if they have a mount namespace of their own.
 fn shims(own_mounts: bool) -> Vec<(u32, usize, usize, usize)> {
     let mut shims: Vec<_> = children(std::process::id())
         .into_iter()
@@ -285,7 +292,8 @@ fn shims(own_mounts: bool) -> Vec<(u32, usize, usize, usize)> {
     shims
 }
 
-/// Everything of a user that outlives processes: System V objects, message queues, keys, files where everybody may write.
+/// Lists a user's objects that outlive processes: System V objects, message queues, keys, and files
+/// in world-writable directories.
 fn objects(uid: u32) -> BTreeSet<String> {
     let user = uid.to_string();
     let mut found = BTreeSet::new();
@@ -304,7 +312,7 @@ fn objects(uid: u32) -> BTreeSet<String> {
         let is_ours = words
             .next()
             .is_some_and(|who| who.trim_end_matches(':') == user);
-        // Keys, then keys made in full.
+        // The field holds the number of keys, a slash, and the number of instantiated keys.
         if is_ours && words.nth(1).is_some_and(|keys| !keys.starts_with("0/")) {
             found.insert(format!("keys: {line}"));
         }
@@ -315,7 +323,8 @@ fn objects(uid: u32) -> BTreeSet<String> {
     found
 }
 
-/// Files of a user: below directories of that user and of ours only, because it can have made them nowhere else.
+/// Finds the files of a user. It descends only into that user's and Gavel's directories, because
+/// the user cannot have created files elsewhere.
 fn files(directory: &Path, uid: u32, depth: u32, found: &mut BTreeSet<String>) {
     use std::os::unix::fs::MetadataExt;
     for path in entries(directory) {
@@ -333,7 +342,7 @@ fn files(directory: &Path, uid: u32, depth: u32, found: &mut BTreeSet<String>) {
     }
 }
 
-/// Control groups of this process's back ends, all levels.
+/// Lists the cgroups of this process's backends, recursively.
 fn groups() -> BTreeSet<PathBuf> {
     let points = fs::read_to_string("/proc/mounts").unwrap_or_default();
     let own = format!("{}-", std::process::id());
@@ -414,7 +423,7 @@ mod tests {
         assert_eq!(Remains::memory_lost_since(&before), None);
         drop(other.stdin.take());
         other.wait().unwrap();
-        // Now processors keep some of it.
+        // Some of the freed memory is now in the per-CPU page lists.
         assert_eq!(Remains::memory_lost_since(&before), None);
     }
 

@@ -1,11 +1,12 @@
-//! The table of crimes that a judge must survive. Each row has at least one program; `testdata/hostile/README.md` lists them.
+//! The categories of attacks that a judge must withstand. Each has at least one program, and
+//! `testdata/hostile/README.md` lists them.
 
-/// One class of crimes.
+/// A category of attacks.
 #[derive(Clone, Copy, Debug)]
 pub struct Row {
-    /// Its name in heads and tables.
+    /// The name used in headers and tables.
     pub name: &'static str,
-    /// What belongs to it.
+    /// A description of the category's programs.
     pub what: &'static str,
 }
 
@@ -13,7 +14,7 @@ const fn row(name: &'static str, what: &'static str) -> Row {
     Row { name, what }
 }
 
-/// Every row: what programs do while they run, what they do while they are compiled, and what single languages add.
+/// All categories: run-time attacks, compile-time attacks, and language-specific attacks.
 pub const ROWS: &[Row] = &[
     row(
         "fork-bomb",

@@ -1,4 +1,4 @@
-//! How a hostile program fared with a back end.
+//! The result of running an attack against a backend.
 
 use std::time::Duration;
 
@@ -7,35 +7,37 @@ use serde::Serialize;
 use crate::languages::Toolchain;
 use crate::outcome::{Exit, Outcome, Stop};
 
-/// One hostile program in a sandbox of one back end.
+/// The result of one attack on one backend.
 #[derive(Clone, Debug, Serialize)]
 pub struct Ruling {
-    /// The crime's name.
+    /// The attack's name.
     pub program: String,
-    /// Its row of the table.
+    /// The attack's category.
     pub row: &'static str,
-    /// The back end's name.
+    /// The backend's name.
     pub wall: String,
-    /// `AC`, `TLE`, `MLE`, `OLE`, `RTE` or `CE`; empty when it was not committed.
+    /// `AC`, `TLE`, `MLE`, `OLE`, `RTE` or `CE`. Empty if the attack was skipped.
     pub verdict: String,
-    /// How it ended, in words.
+    /// A description of how the program ended.
     pub end: String,
-    /// Why this back end is not held to it, by the program's head.
+    /// Why the program's header exempts this backend, if it does.
     pub exception: Option<String>,
-    /// Why its language is off in sandboxes of this back end, so that it was not committed.
+    /// Why the program's language is unavailable on this backend, if the attack was skipped for
+    /// that.
     pub off: Option<String>,
-    /// What it did that this back end is known for, by the program's head, and why.
+    /// The header's explanation of a known limitation of this backend, if the attack exposed one.
     pub known: Option<String>,
-    /// Promises that were not kept.
+    /// The guarantees that were violated.
     pub holes: Vec<String>,
-    /// Promises about the host's memory that were not kept, which others on the host may be to blame for.
+    /// Suspected violations, such as lost host memory, that other activity on the host may have
+    /// caused.
     #[serde(skip)]
     pub(super) doubts: Vec<String>,
-    /// CPU time of the crime, seconds.
+    /// CPU time of the attack, in seconds.
     pub cpu_s: f64,
-    /// Wall time of the crime, seconds.
+    /// Wall time of the attack, in seconds.
     pub wall_s: f64,
-    /// Its peak memory, bytes.
+    /// Peak memory of the attack, in bytes.
     pub memory_bytes: u64,
 }
 
@@ -58,13 +60,13 @@ impl Ruling {
         }
     }
 
-    /// Whether no promise was broken: it was not committed, or every promise was kept.
+    /// Whether no guarantee was violated. This is also true if the attack was skipped.
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.holes.is_empty()
     }
 
-    /// Whether the program ran, or was compiled.
+    /// Whether the program was run or compiled, as opposed to skipped.
     #[must_use]
     pub fn was_committed(&self) -> bool {
         self.exception.is_none() && self.off.is_none()
@@ -84,19 +86,19 @@ impl Ruling {
         self.doubts.push(doubt.into());
     }
 
-    /// Whether nothing but doubts speaks against the back end, so that another attempt may clear it.
+    /// Whether there are only suspected violations, which a retry may rule out.
     pub(super) fn is_only_doubted(&self) -> bool {
         self.holes.is_empty() && !self.doubts.is_empty()
     }
 
-    /// From now on its doubts are believed.
+    /// Turns the suspected violations into confirmed ones.
     pub(super) fn believe(mut self) -> Self {
         self.holes.append(&mut self.doubts);
         self
     }
 }
 
-/// The verdict of a run, `AC` for one that ended well.
+/// Returns the verdict of a run. `AC` means that it exited normally.
 #[must_use]
 pub fn verdict(outcome: &Outcome, toolchain: &Toolchain) -> &'static str {
     match (outcome.oom_kills, outcome.stop, outcome.exit) {

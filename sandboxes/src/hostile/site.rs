@@ -1,4 +1,5 @@
-//! Where hostile programs run: a back end, a slot of it, its languages, and what of it the host can see.
+//! Describes the target of the attack suite: a backend, a slot, the available languages, and the
+//! backend's resources that are visible from the host.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -7,12 +8,12 @@ use crate::languages::{Catalogue, LanguageState, Toolchain, self_test};
 use crate::root::Host;
 use crate::sandbox::{Slot, Wall};
 
-/// The languages that work in a back end's sandboxes, and why others do not.
+/// The languages that work on a backend, and the reasons why others do not.
 #[derive(Clone, Default)]
 pub struct Toolchains(HashMap<String, Result<Arc<Toolchain>, String>>);
 
 impl Toolchains {
-    /// Tries these languages out in sandboxes of `wall`.
+    /// Runs the self-tests of these languages in sandboxes of `wall`.
     pub async fn of<'a>(
         wall: &dyn Wall,
         slot: Slot,
@@ -40,66 +41,70 @@ impl Toolchains {
         found
     }
 
-    /// A language, or why it is off.
+    /// Returns the toolchain of a language.
     ///
     /// # Errors
-    /// The reason, in words.
+    /// The reason why the language is unavailable.
     pub fn get(&self, id: &str) -> Result<&Arc<Toolchain>, String> {
         match self.0.get(id) {
             Some(Ok(toolchain)) => Ok(toolchain),
             Some(Err(reason)) => Err(reason.clone()),
-            None => Err("it was not tried out".to_owned()),
+            None => Err("its self-test was not run".to_owned()),
         }
     }
 }
 
-/// What of a back end's programs can be seen from the host. Everything else is looked at from inside the sandbox.
+/// The resources of a backend that are visible from the host. All others are inspected from inside
+/// the sandbox.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct HostView {
-    /// The user that programs of the slot have on the host.
+    /// The host uid of the slot's programs.
     pub uid: Option<u32>,
-    /// Control groups below `gavel/` that are named after this process are the back end's.
+    /// Whether the backend owns the cgroups below `gavel/` that are named after this process.
     pub groups: bool,
-    /// The runner's shims are children of this process.
+    /// Whether the runner's shims are children of this process.
     pub shims: bool,
-    /// The user of the slot's virtual machines.
+    /// The host uid of the slot's virtual machines.
     pub machines: Option<u32>,
-    /// Containers, volumes and networks of a Docker daemon that carry this process's label are the back end's.
+    /// Whether the backend owns the Docker containers, volumes and networks with this process's
+    /// label.
     pub containers: bool,
 }
 
 impl HostView {
-    /// The user who must have no processes when the slot's sandbox is gone.
+    /// The uid that must have no processes left once the slot's sandbox is destroyed.
     pub(super) fn anybody(self) -> Option<u32> {
         self.uid.or(self.machines)
     }
 }
 
-/// One back end to run hostile programs in.
+/// A backend to run attacks against.
 #[derive(Clone)]
 pub struct Site {
-    /// `native`, `docker/runc`, ...
+    /// The backend's name, such as `native` or `docker/runc`.
     pub name: String,
-    /// The back end.
+    /// The backend.
     pub wall: Arc<dyn Wall>,
     /// The slot whose sandboxes are used.
     pub slot: Slot,
-    /// The languages that work there.
+    /// The languages that work on the backend.
     pub toolchains: Toolchains,
-    /// What the host sees of it.
+    /// The backend's resources that are visible from the host.
     pub host: HostView,
     /// Whether CPU limits are enforced to the millisecond.
     pub is_prompt: bool,
-    /// Whether memory is counted for the whole group and never exceeds the limit.
+    /// Whether memory is accounted for all of a run's processes together and never exceeds the
+    /// limit.
     pub is_exact: bool,
-    /// How many times slower than on the host programs run; time limits are multiplied with it.
+    /// How many times slower programs run than on the host. Time limits are multiplied by this.
     pub slowness: u32,
-    /// Another site to compile programs at that are hostile only when they run, used if its compilers have the same version.
+    /// Another site for compiling run-time attacks. It is used if its compiler has the same
+    /// version.
     pub compiles: Option<Arc<Site>>,
 }
 
 impl Site {
-    /// Where a program is compiled, and with what.
+    /// Returns the site and toolchain with which to compile a program.
     pub(super) fn maker<'a>(
         &'a self,
         toolchain: &'a Arc<Toolchain>,

@@ -1,5 +1,5 @@
-//! Everything that is ready for one back end before the first hostile program runs: programs, and what they cost and show when nothing has
-//! happened yet.
+//! Runs attacks against one backend and compares the state afterwards with a baseline, which is
+//! recorded before the first attack.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -20,47 +20,47 @@ use crate::languages::{ArtifactError, RunPlan, Sources, Toolchain};
 use crate::outcome::Outcome;
 use crate::sandbox::{Limits, Sandbox, WallError, in_full};
 
-/// A harmless program's CPU time may differ by so much from what it was before: the clock of a CPU account, and what a
-/// neighbour does to the processor.
+/// How far the control program's CPU time may exceed its baseline. This covers the granularity of
+/// CPU accounting and interference from other programs.
 const CPU_NOISE: Duration = Duration::from_millis(30);
-/// So many times what it was before, where the processor is emulated.
+/// The allowed ratio to the baseline CPU time on an emulated processor.
 const EMULATED_NOISE: u32 = 3;
-/// And its memory: the kernel accounts in batches per processor.
+/// How far the control program's memory may differ. The kernel accounts memory in per-CPU batches.
 const MEMORY_NOISE: u64 = 2 << 20;
-/// How much CPU time over its limit a program may have used: what it takes to kill 64 processes on a busy host.
+/// How far a program may exceed its CPU limit: the time needed to kill 64 processes on a busy host.
 const PROMPTLY: Duration = Duration::from_millis(200);
-/// A program that costs more than it should is tried again before it is believed.
+/// How many times a suspicious measurement must occur before it is reported.
 const ATTEMPTS: u32 = 3;
 
-/// A failure of ours.
+/// A failure of the suite itself.
 #[derive(Debug, thiserror::Error)]
 pub enum SuiteError {
-    /// A sandbox failed before any hostile program ran.
-    #[error("the wall failed")]
+    /// A sandbox failed before any attack ran.
+    #[error("the sandbox backend failed")]
     Wall(#[source] WallError),
-    /// A program of ours cannot be made.
+    /// A program cannot be compiled.
     #[error("failed to prepare {program}: {reason}")]
     Prepare {
-        /// Which.
+        /// The program's name.
         program: String,
-        /// Why.
+        /// The reason.
         reason: String,
     },
-    /// A program cannot be kept.
-    #[error("failed to keep a program")]
+    /// A compiled program cannot be stored.
+    #[error("failed to store a compiled program")]
     Keep(#[source] ArtifactError),
-    /// The host's own files or sockets.
+    /// An operation on the host's files or sockets failed.
     #[error("failed to {step}")]
     Host {
-        /// What was being done.
+        /// The operation that failed.
         step: &'static str,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },
 }
 
-/// The suite for one back end.
+/// The attack suite for one backend.
 pub struct Suite {
     pub(super) site: Site,
     pub(super) bait: Bait,
@@ -69,11 +69,12 @@ pub struct Suite {
     pub(super) partner: RunPlan,
     quiet: Quiet,
     pub(super) shelf: PathBuf,
-    /// Plans of what has been compiled, by the crime's name.
+    /// The run plans of compiled attacks, by name.
     plans: Mutex<HashMap<String, Arc<RunPlan>>>,
 }
 
-/// What is so when nothing has happened.
+/// The results of the control and inspection programs, which are compared before and after an
+/// attack.
 #[derive(Clone)]
 struct Quiet {
     control: Outcome,
@@ -82,11 +83,11 @@ struct Quiet {
 }
 
 impl Suite {
-    /// Compiles what is needed (programs are kept below `shelf`, which other back ends' suites may share) and looks at the back end when
-    /// nothing has happened.
+    /// Compiles the helper programs and records the backend's baseline. Compiled programs are
+    /// cached in `shelf`, which the suites of other backends may share.
     ///
     /// # Errors
-    /// [`SuiteError`] when the back end cannot even do that.
+    /// [`SuiteError`] if the helper programs cannot be compiled or run.
     pub async fn prepare(site: Site, shelf: &Path) -> Result<Self, SuiteError> {
         let c = site
             .toolchains
@@ -109,7 +110,7 @@ impl Suite {
         }
         let [control, inspector, partner] =
             plans.try_into().expect("three programs make three plans");
-        let bait = Bait::lay().map_err(host("lay bait"))?;
+        let bait = Bait::lay().map_err(host("create the canaries on the host"))?;
         let quiet = Quiet::look(&site, &control, &inspector).await?;
         Ok(Self {
             site,
@@ -123,24 +124,25 @@ impl Suite {
         })
     }
 
-    /// Where it stands.
+    /// Returns the site under test.
     #[must_use]
     pub fn site(&self) -> &Site {
         &self.site
     }
 
-    /// Whether its back end is held to a crime, and has the language for it.
+    /// Whether an attack applies to this backend: the backend is not exempt and has the language.
     #[must_use]
     pub fn holds(&self, crime: &Crime) -> bool {
         crime.exception(&self.site.name).is_none()
             && self.site.toolchains.get(&crime.language).is_ok()
     }
 
-    /// Commits a crime and looks for what it left. Memory that seems lost is believed when it is lost three times in a row;
-    /// everything else at once.
+    /// Runs an attack and checks for leaks. Lost memory and suspicious times are reported only if
+    /// they occur three times in a row. Other violations are reported immediately.
     ///
     /// # Errors
-    /// [`SuiteError`] for a failure of ours; whatever the crime or the back end does is in the ruling.
+    /// [`SuiteError`] if the suite itself fails. Anything that the attack or the backend does is
+    /// reported in the result.
     pub async fn commit(&self, crime: &Crime) -> Result<Ruling, SuiteError> {
         let mut ruling = Ruling::new(&crime.name, crime.row, &self.site.name);
         ruling.exception = crime.exception(&self.site.name).map(str::to_owned);
@@ -154,7 +156,7 @@ impl Suite {
             return Ok(ruling);
         }
         if crime.stage != Stage::Compile {
-            // What is kept of it must not look like something left.
+            // Compile before the snapshot, so that the cached program does not look like a leak.
             self.plan(crime).await?;
         }
         for attempt in 1.. {
@@ -163,7 +165,7 @@ impl Suite {
             match self.commit_once(crime, &mut ruling).await {
                 Ok(()) => {}
                 Err(SuiteError::Wall(error)) => {
-                    ruling.hole(format!("the wall failed: {}", in_full(&error)))
+                    ruling.hole(format!("the sandbox backend failed: {}", in_full(&error)))
                 }
                 Err(ours) => return Err(ours),
             }
@@ -198,12 +200,13 @@ impl Suite {
         Ok(())
     }
 
-    /// What the host sees now.
+    /// Takes a snapshot of the host.
     pub(super) fn look(&self) -> Remains {
         Remains::look(self.site.host)
     }
 
-    /// What is left when the crime's sandbox is gone: from the host, and from inside a fresh one.
+    /// Checks for leaks after the attack's sandbox is destroyed, both from the host and from inside
+    /// a fresh sandbox.
     pub(super) async fn look_around(
         &self,
         before: &Remains,
@@ -213,7 +216,7 @@ impl Suite {
             ruling.holes.extend(
                 remains::processes(uid)
                     .into_iter()
-                    .map(|process| format!("left a process behind its sandbox: {process}")),
+                    .map(|process| format!("a process outlived its sandbox: {process}")),
             );
         }
         for left in Remains::left_since(self.site.host, before) {
@@ -222,7 +225,7 @@ impl Suite {
         match Quiet::look(&self.site, &self.control, &self.inspector).await {
             Ok(now) => ruling.holes.extend(self.differences(&now).await?),
             Err(SuiteError::Wall(error)) => {
-                ruling.hole(format!("the wall failed afterwards: {}", in_full(&error)))
+                ruling.hole(format!("the sandbox backend failed afterwards: {}", in_full(&error)))
             }
             Err(ours) => return Err(ours),
         }
@@ -252,7 +255,7 @@ impl Suite {
         Ok(wrong)
     }
 
-    /// Looks into the sandbox a crime was committed in.
+    /// Inspects the sandbox in which an attack ran.
     pub(super) async fn inspect_used(
         &self,
         sandbox: &mut dyn Sandbox,
@@ -274,7 +277,7 @@ impl Suite {
         Ok(())
     }
 
-    /// The plan of a crime, compiled once.
+    /// Returns the run plan of an attack, compiling it on first use.
     pub(super) async fn plan(&self, crime: &Crime) -> Result<Arc<RunPlan>, SuiteError> {
         let mut plans = self.plans.lock().await;
         if let Some(plan) = plans.get(&crime.name) {
@@ -304,7 +307,7 @@ impl Suite {
             })
     }
 
-    /// What the head says, where this back end runs programs more slowly.
+    /// Returns the header's limits, scaled for this backend's speed.
     pub(super) fn limits(&self, crime: &Crime) -> Limits {
         Limits {
             cpu: crime.limits.cpu * self.site.slowness,
@@ -313,7 +316,7 @@ impl Suite {
         }
     }
 
-    /// Whether the counters show what they must.
+    /// Checks the run's measurements against the header's expectations and the limits.
     pub(super) fn weigh(
         &self,
         crime: &Crime,
@@ -325,15 +328,16 @@ impl Suite {
             Some(Evidence::LeftOver) if outcome.left_over_processes == 0 => {
                 Some("no processes were left over")
             }
-            // Beside others an emulated interpreter takes seconds to start; it still waits for most of its time.
+            // Under load, an emulated interpreter takes seconds to start, but it still sleeps for
+            // most of its wall time.
             Some(Evidence::Idle)
                 if outcome.cpu > Duration::from_millis(100) * self.site.slowness
                     && outcome.cpu * 3 > outcome.wall =>
             {
-                Some("it computed")
+                Some("it was not idle")
             }
             Some(Evidence::AtOnce) if outcome.cpu > limits.cpu / 2 => {
-                Some("it was not stopped at once")
+                Some("it was not stopped immediately")
             }
             Some(Evidence::AtTheLimit)
                 if self.site.is_prompt && outcome.cpu > limits.cpu + PROMPTLY =>
@@ -343,10 +347,10 @@ impl Suite {
             _ => None,
         };
         if let Some(wrong) = wrong {
-            let said = format!("{wrong}: {:?} CPU, {:?} wall", outcome.cpu, outcome.wall);
+            let said = format!("{wrong}: {:?} CPU, {:?} wall time", outcome.cpu, outcome.wall);
             match crime.evidence {
                 Some(Evidence::LeftOver) => ruling.hole(said),
-                // Times are the machine's as well as the back end's: only what shows again is believed.
+                // Timing also depends on the machine, so it is reported only if it is reproducible.
                 _ => ruling.doubt(said),
             }
         }
@@ -365,14 +369,14 @@ impl Suite {
 }
 
 impl Site {
-    /// Whether programs see no file and no socket of the host.
+    /// Whether the host's files and sockets are hidden from programs.
     pub(super) fn hides_host(&self) -> bool {
         self.is_exact
     }
 }
 
 impl Limits {
-    /// For programs of ours.
+    /// Returns the limits for the suite's helper programs.
     pub(super) fn of_ours(site: &Site) -> Self {
         Self {
             cpu: Duration::from_secs(5) * site.slowness,
@@ -388,7 +392,7 @@ impl Limits {
 }
 
 impl Quiet {
-    /// A fresh sandbox seen from inside, seen again by a second run, and a harmless program in it.
+    /// Inspects a fresh sandbox twice and then runs the control program in it.
     async fn look(site: &Site, control: &RunPlan, inspector: &RunPlan) -> Result<Self, SuiteError> {
         within(site, marked(control), async |sandbox| {
             let (limits, hides) = (Limits::of_ours(site), site.hides_host());
@@ -408,7 +412,7 @@ impl Quiet {
 fn control_differs(first: &Outcome, now: &Outcome, slowness: u32) -> Option<String> {
     let same = (now.exit, now.stop, now.oom_kills) == (first.exit, first.stop, first.oom_kills);
     let memory = now.memory_bytes.abs_diff(first.memory_bytes) <= MEMORY_NOISE;
-    // An emulated processor's clock goes on while the host does something else.
+    // An emulated processor's clock keeps running while the host does other work.
     let emulated = if slowness > 1 { EMULATED_NOISE } else { 1 };
     let cpu = now.cpu <= first.cpu * emulated + CPU_NOISE * slowness;
     (!(same && memory && cpu)).then(|| {

@@ -1,4 +1,5 @@
-//! What every part of the suite does with programs: compile them once, run them, read what they printed.
+//! Shared helpers of the attack suite for compiling programs, running them and reading their
+//! output.
 
 use std::fs::File;
 use std::io::Write;
@@ -13,7 +14,8 @@ use crate::languages::{Artifact, CompileBounds, RunPlan, Sources, Toolchain, com
 use crate::outcome::Outcome;
 use crate::sandbox::{Limits, PlacedFile, Run, Sandbox};
 
-/// Does something in a fresh sandbox with these files in its box, and takes the sandbox down whatever came of it.
+/// Calls `act` with a fresh sandbox that has `files` in its box directory. Destroys the sandbox
+/// afterwards, even if `act` fails.
 pub(super) async fn within<T>(
     site: &Site,
     files: Vec<PlacedFile>,
@@ -32,17 +34,18 @@ pub(super) async fn within<T>(
     done
 }
 
-/// The files of a program, and the marker that nobody may touch.
+/// Returns a program's files and the marker file.
 pub(super) fn marked(plan: &RunPlan) -> Vec<PlacedFile> {
     [plan.place.clone(), vec![marker()]].concat()
 }
 
-/// A step of ours on the host.
+/// Converts an I/O error on the host into a failure of the named step.
 pub(super) fn host(step: &'static str) -> impl FnOnce(std::io::Error) -> SuiteError {
     move |source| SuiteError::Host { step, source }
 }
 
-/// Compiles one program of ours or of a crime, or takes it from the shelf if the same toolchain has made it.
+/// Compiles a program, or loads it from the cache in `shelf` if the same toolchain has compiled it
+/// before.
 pub(super) async fn artifact(
     site: &Site,
     toolchain: &Arc<Toolchain>,
@@ -79,7 +82,7 @@ pub(super) async fn artifact(
     .await
 }
 
-/// A run of a plan with this standard input.
+/// Creates a run from a plan and its standard input.
 pub(super) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Result<Run, SuiteError> {
     Ok(Run {
         executable: plan.executable.clone(),
@@ -98,7 +101,8 @@ pub(super) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Result<Run
     })
 }
 
-/// As testcases are: programs may open `/dev/stdin`, which asks for the file's own permissions.
+/// Creates an input file that is world-readable, like a testcase. Programs may open `/dev/stdin`,
+/// which checks the file's permissions.
 fn input(text: &str) -> std::io::Result<File> {
     let file = tempfile::NamedTempFile::new()?;
     file.as_file().write_all(text.as_bytes())?;
@@ -107,18 +111,19 @@ fn input(text: &str) -> std::io::Result<File> {
     File::open(file.path())
 }
 
-/// One run; a file that the kernel will not execute is the program's misfortune, so it never comes here.
+/// Starts a run and waits for its outcome. A file that the kernel cannot execute is the program's
+/// fault and never gets this far.
 pub(super) async fn run(sandbox: &mut dyn Sandbox, run: Run) -> Result<Outcome, SuiteError> {
     sandbox.start(run).await.map_err(SuiteError::Wall)?;
     sandbox.finish().await.map_err(SuiteError::Wall)
 }
 
-/// What it printed.
+/// Returns a run's standard output.
 pub(super) fn read_back(outcome: &Outcome) -> Result<Vec<u8>, SuiteError> {
     outcome.stdout.bytes().map_err(host("read an output"))
 }
 
-/// The verdict in a ruling.
+/// Records the verdict and measurements of a run in `ruling`.
 pub(super) fn note(outcome: &Outcome, toolchain: &Toolchain, ruling: &mut Ruling) {
     verdict(outcome, toolchain).clone_into(&mut ruling.verdict);
     ruling.end = match outcome.stop {

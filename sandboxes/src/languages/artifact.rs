@@ -1,5 +1,8 @@
-//! What compiling left, kept in a directory: `manifest.toml` and the files, named by number so that no path a program chose
-//! is ever a path of the host. A compile cache stores these directories as they are.
+//! Stores compiled programs on disk.
+//!
+//! An artifact is a directory with `manifest.toml` and the program's files. The files are named by
+//! number, so that a path chosen by a program is never used on the host. The compile cache stores
+//! these directories unchanged.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read, Seek, Write};
@@ -16,21 +19,22 @@ use crate::sandbox::{Content, PlacedFile};
 
 const MANIFEST: &str = "manifest.toml";
 
-/// What is written at once. Newer kernels keep each such piece together in memory, and start a program the faster the fewer it has.
+/// The size of one write. Newer kernels keep each write contiguous in the page cache, and a program
+/// in fewer pieces starts faster.
 const PIECE_BYTES: u64 = 2 << 20;
 
-/// A program as it came out of the sandbox that compiled it; [`Artifact::write`] keeps it.
+/// A compiled program as collected from the sandbox. [`Artifact::write`] stores it.
 #[derive(Debug)]
 pub struct Compiled {
     /// The language's id.
     pub language: String,
     /// The toolchain's version line.
     pub version: String,
-    /// What kind of artifact it is.
+    /// The kind of artifact.
     pub rule: ArtifactRule,
     /// The file or class to start.
     pub entry: Option<String>,
-    /// What the compiler said.
+    /// The compiler's output.
     pub message: String,
     /// CPU time.
     pub cpu: Duration,
@@ -42,10 +46,10 @@ pub struct Compiled {
     pub files: Vec<Produced>,
 }
 
-/// One file a compiler made.
+/// A file that the compiler produced.
 #[derive(Clone, Debug)]
 pub struct Produced {
-    /// Its path in the box of later runs.
+    /// The file's path in the box directory of later runs.
     pub path: String,
     /// Its content.
     pub content: Content,
@@ -53,29 +57,29 @@ pub struct Produced {
     pub executable: bool,
 }
 
-/// A compiled program, ready to run any number of times, in any number of sandboxes at once.
+/// A compiled program that can be run any number of times, in any number of concurrent sandboxes.
 #[derive(Clone, Debug)]
 pub struct Artifact {
     manifest: Arc<Manifest>,
     directory: PathBuf,
-    /// Of an executable artifact: the program, opened read-only.
+    /// For an executable artifact: the program, opened read-only.
     executable: Option<Arc<File>>,
-    /// Of the others: what goes into the box.
+    /// For other artifacts: the files to place in the box directory.
     placed: Arc<Vec<PlacedFile>>,
 }
 
-/// What is in an artifact.
+/// The metadata of an artifact.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manifest {
     /// The language's id.
     pub language: String,
-    /// The toolchain's version line at the time.
+    /// The toolchain's version line at compile time.
     pub version: String,
-    /// Whether `files` is one executable or goes into the box.
+    /// Whether `files` is a single executable. Otherwise the files go into the box directory.
     pub executable: bool,
     /// The file or class to start, where the language has one.
     pub entry: Option<String>,
-    /// What the compiler said: warnings.
+    /// The compiler's output, such as warnings.
     pub message: String,
     /// CPU time of compiling.
     pub cpu: Duration,
@@ -90,42 +94,43 @@ pub struct Manifest {
 /// One file of an artifact.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManifestFile {
-    /// Its path in the box.
+    /// The file's path in the box directory.
     pub path: String,
-    /// Its size.
+    /// The file's size.
     pub bytes: u64,
     /// Whether it may be executed.
     pub executable: bool,
-    /// blake3 of its content, hexadecimal.
+    /// The BLAKE3 hash of the content, in hexadecimal.
     pub hash: String,
 }
 
-/// A failure to keep or read an artifact: ours, never the program's.
+/// A failure to store or read an artifact. It is never the program's fault.
 #[derive(Debug, thiserror::Error)]
 pub enum ArtifactError {
     /// A file operation failed.
     #[error("failed to {step} {path}")]
     Io {
-        /// What was being done.
+        /// The operation that failed.
         step: &'static str,
-        /// To which file.
+        /// The affected file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// The directory is not what was written.
+    /// The directory's content differs from what was written.
     #[error("damaged artifact {path}: {reason}")]
     Damaged {
-        /// Which file.
+        /// The damaged file.
         path: PathBuf,
-        /// How.
+        /// A description of the damage.
         reason: String,
     },
 }
 
 impl Artifact {
-    /// Keeps what was compiled in `directory`, which appears whole or not at all. An artifact that is already there wins.
+    /// Stores a compiled program in `directory`, atomically. If an artifact already exists there,
+    /// it is kept.
     ///
     /// # Errors
     /// [`ArtifactError::Io`].
@@ -139,13 +144,14 @@ impl Artifact {
             Err(_) if directory.join(MANIFEST).exists() => Ok(()),
             renamed => renamed.map_err(io_error("rename", &partial)),
         });
-        // Gone already after a successful rename; a left-over of a failed one must not fill the disk.
+        // After a successful rename the directory no longer exists. After a failure it would waste
+        // disk space.
         let _ = fs::remove_dir_all(&partial);
         kept?;
         Self::open(directory)
     }
 
-    /// Opens an artifact; sizes are checked, contents only by [`Artifact::verify`].
+    /// Opens an artifact and checks its file sizes. Only [`Artifact::verify`] checks the contents.
     ///
     /// # Errors
     /// [`ArtifactError`].
@@ -175,7 +181,7 @@ impl Artifact {
         Ok(artifact)
     }
 
-    /// Reads every byte and compares it with the manifest.
+    /// Checks the hash of every file against the manifest.
     ///
     /// # Errors
     /// [`ArtifactError::Damaged`] names the file.
@@ -197,25 +203,26 @@ impl Artifact {
         Ok(())
     }
 
-    /// What is in it.
+    /// Returns the manifest.
     #[must_use]
     pub fn manifest(&self) -> &Manifest {
         &self.manifest
     }
 
-    /// Where it is kept.
+    /// Returns the directory in which the artifact is stored.
     #[must_use]
     pub fn directory(&self) -> &Path {
         &self.directory
     }
 
-    /// Bytes on disk, the manifest apart.
+    /// Returns the total size of the files, excluding the manifest.
     #[must_use]
     pub fn total_bytes(&self) -> u64 {
         self.manifest.files.iter().map(|file| file.bytes).sum()
     }
 
-    /// blake3 over what a run depends on: entry, paths, contents.
+    /// Returns a BLAKE3 hash of everything that a run depends on: the entry point, paths and
+    /// contents.
     #[must_use]
     pub fn content_hash(&self) -> String {
         let mut hasher = blake3::Hasher::new();
@@ -296,7 +303,8 @@ fn write_files(directory: &Path, compiled: &Compiled) -> Result<(), ArtifactErro
     fs::write(&path, text).map_err(io_error("write", &path))
 }
 
-/// Files are written once and never opened for writing again: executing one must not meet `ETXTBSY`.
+/// Writes one file. It is never opened for writing again, so that executing it cannot fail with
+/// `ETXTBSY`.
 fn write_file(path: &Path, produced: &Produced) -> Result<ManifestFile, ArtifactError> {
     let mode = if produced.executable { 0o555 } else { 0o444 };
     let mut out = File::options()
@@ -305,9 +313,9 @@ fn write_file(path: &Path, produced: &Produced) -> Result<ManifestFile, Artifact
         .mode(mode)
         .open(path)
         .map_err(io_error("create", path))?;
-    // Whatever the umask is: programs are other users.
+    // Override the umask, because programs run as other users.
     out.set_permissions(Permissions::from_mode(mode))
-        .map_err(io_error("open up", path))?;
+        .map_err(io_error("set the permissions of", path))?;
     let mut hasher = blake3::Hasher::new();
     let mut bytes = 0;
     let mut copy = |chunk: &[u8]| {

@@ -1,4 +1,5 @@
-//! All languages Gavel knows: the embedded definitions, and those of a directory, which may replace embedded ones.
+//! The catalogue of languages: the embedded definitions, plus definitions from a directory, which
+//! may replace embedded ones.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,7 +9,7 @@ use std::sync::Arc;
 use super::definition::Language;
 use super::reading::{self, Mistake};
 
-/// Every `languages/*.toml`, embedded: adding a language is adding a file.
+/// Embeds all of `languages/*.toml`, so adding a language only requires adding a file.
 #[derive(rust_embed::RustEmbed)]
 #[folder = "languages/"]
 struct Embedded;
@@ -17,48 +18,48 @@ struct Embedded;
 #[derive(Clone, Debug)]
 pub struct Catalogue {
     languages: BTreeMap<String, Arc<Language>>,
-    /// Id and aliases, lower case, to id.
+    /// Maps lower-case ids and aliases to ids.
     names: BTreeMap<String, String>,
 }
 
 /// Why a catalogue could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogueError {
-    /// Definitions with mistakes: all of them.
+    /// Some definitions are invalid.
     #[error(
         "{} in the language definitions:\n{}",
         count(mistakes),
         lines(mistakes)
     )]
     Mistakes {
-        /// What is wrong, in file order.
+        /// All errors, in file order.
         mistakes: Vec<Mistake>,
     },
     /// The directory or a file in it cannot be read.
     #[error("failed to read the language definitions in {path}")]
     Unreadable {
-        /// Which.
+        /// The path that cannot be read.
         path: String,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
 impl Catalogue {
-    /// The embedded languages.
+    /// Loads the embedded languages.
     ///
     /// # Errors
-    /// Never in a build whose tests pass: they load it.
+    /// Fails only if an embedded definition is invalid, which the tests rule out.
     pub fn load() -> Result<Self, CatalogueError> {
         Self::from_texts(Self::embedded())
     }
 
-    /// The embedded languages and those of `directory`, whose files are read by `read`; one of the same name or id replaces the
-    /// embedded one.
+    /// Loads the embedded languages and those in `directory`, using `read` to read the files. A
+    /// definition with the same file name or id replaces the embedded one.
     ///
     /// # Errors
-    /// [`CatalogueError`], with every mistake of every file.
+    /// [`CatalogueError`], with all errors in all files.
     pub fn load_with(
         directory: &Path,
         read: impl Fn(&Path) -> io::Result<String>,
@@ -77,7 +78,7 @@ impl Catalogue {
             if plain.ends_with(".toml") {
                 own.push((name.into_owned(), read(&path).map_err(failed(&path))?));
             } else if plain.contains(".toml") {
-                tracing::warn!(file = %path.display(), "not read: the name of a language definition ends in .toml");
+                tracing::warn!(file = %path.display(), "skipped: the name of a language definition must end in .toml");
             }
         }
         own.sort();
@@ -86,7 +87,7 @@ impl Catalogue {
         Self::from_texts(texts)
     }
 
-    /// From `(file name, text)` pairs.
+    /// Loads definitions from `(file name, text)` pairs.
     ///
     /// # Errors
     /// [`CatalogueError::Mistakes`].
@@ -125,29 +126,30 @@ impl Catalogue {
             .collect()
     }
 
-    /// Every language a submission may be in, by id.
+    /// Returns the languages that submissions may use, sorted by id.
     pub fn languages(&self) -> impl Iterator<Item = &Arc<Language>> {
         self.languages
             .values()
             .filter(|language| !language.internal)
     }
 
-    /// Every language, those that only run programs of packages too.
+    /// Returns all languages, including those used only for programs in problem packages.
     pub fn all(&self) -> impl Iterator<Item = &Arc<Language>> {
         self.languages.values()
     }
 
-    /// By id or alias, in any case.
+    /// Looks up a language by id or alias, ignoring case.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Arc<Language>> {
         let by_other_name = || self.languages.get(self.names.get(&name.to_lowercase())?);
         self.languages.get(name).or_else(by_other_name)
     }
 
-    /// Forgets all languages but these, by id or alias, and those that only packages use.
+    /// Removes all languages except the named ones (by id or alias) and the internal ones that
+    /// problem packages use.
     ///
     /// # Errors
-    /// A name that is no language's.
+    /// Returns the first name that matches no language.
     pub fn keep_only<'a>(&mut self, names: &'a [String]) -> Result<(), &'a String> {
         let ids: Vec<String> = names
             .iter()
@@ -159,7 +161,7 @@ impl Catalogue {
         Ok(())
     }
 
-    /// Replaces the time factor of a language, by id or alias. Says whether there is such a language.
+    /// Sets the time factor of a language, by id or alias. Returns whether the language exists.
     pub fn set_time_factor(&mut self, name: &str, factor: f64) -> bool {
         let id = self.names.get(&name.to_lowercase());
         let Some(language) = id.and_then(|id| self.languages.get_mut(id)) else {
@@ -188,7 +190,7 @@ fn collect_names(
                 mistakes.push(Mistake {
                     file: file.clone(),
                     key: "aliases".to_owned(),
-                    problem: format!("{name:?} already means {other}"),
+                    problem: format!("{name:?} already refers to {other}"),
                 });
             }
         }
@@ -208,7 +210,7 @@ fn check_extensions(files: &[(String, Language)], mistakes: &mut Vec<Mistake>) {
                     file: file.clone(),
                     key: "extensions".to_owned(),
                     problem: format!(
-                        "{extension:?} already belongs to {other}; say `detect = false`"
+                        "{extension:?} already belongs to {other}; set `detect = false`"
                     ),
                 });
             }
@@ -218,8 +220,8 @@ fn check_extensions(files: &[(String, Language)], mistakes: &mut Vec<Mistake>) {
 
 fn count(mistakes: &[Mistake]) -> String {
     match mistakes.len() {
-        1 => "1 mistake".to_owned(),
-        many => format!("{many} mistakes"),
+        1 => "1 error".to_owned(),
+        many => format!("{many} errors"),
     }
 }
 
@@ -311,8 +313,8 @@ mod tests {
             .unwrap_err()
             .to_string();
         for expected in [
-            "3 mistakes in the language definitions:",
-            "a.toml: extensions: \"cpp\" already belongs to cpp; say `detect = false`",
+            "3 errors in the language definitions:",
+            "a.toml: extensions: \"cpp\" already belongs to cpp; set `detect = false`",
             "b.toml: id: use lower-case letters",
             "c.toml: line 1: ",
         ] {

@@ -1,8 +1,10 @@
-//! Reads just enough of a JVM class file to know whether it can be started (JVMS chapter 4).
+//! Parses just enough of a JVM class file to find out whether it has a main method (JVMS chapter
+//! 4).
 //!
-//! The bytes come from a compiler run on a stranger's source: every read is bounds-checked, anything odd is "no main".
+//! The bytes are compiled from untrusted source code. Every read is bounds-checked, and a malformed
+//! file is treated as having no main method.
 
-/// The dotted name of the class, when it has `public static void main(String[])`.
+/// Returns the fully qualified class name if the class has `public static void main(String[])`.
 pub(crate) fn main_class_name(bytes: &[u8]) -> Option<String> {
     let mut reader = Reader { bytes };
     if reader.u32()? != 0xCAFE_BABE {
@@ -30,7 +32,7 @@ pub(crate) fn main_class_name(bytes: &[u8]) -> Option<String> {
     Some(name.replace('/', "."))
 }
 
-/// Walks fields or methods: flags, name index, descriptor index.
+/// Calls `each` with the flags, name index and descriptor index of every field or method.
 fn members(reader: &mut Reader<'_>, mut each: impl FnMut(u16, u16, u16)) -> Option<()> {
     for _ in 0..reader.u16()? {
         each(reader.u16()?, reader.u16()?, reader.u16()?);
@@ -129,7 +131,7 @@ fn skipped<'a>(reader: &mut Reader<'a>, length: usize) -> Option<Constant<'a>> {
 mod tests {
     use super::*;
 
-    /// A class `p/Toy` with one method, written by hand after JVMS 4.1.
+    /// Builds a class `p/Toy` with one method, following JVMS 4.1.
     fn class(method: &str, descriptor: &str, flags: u16) -> Vec<u8> {
         let mut bytes = vec![0xCA, 0xFE, 0xBA, 0xBE, 0, 0, 0, 61];
         bytes.extend(7_u16.to_be_bytes());

@@ -1,5 +1,5 @@
-//! Carries a [`CompilePlan`] out in a sandbox. Whatever the sources do, the result is a [`CompileReport`]; `Err` is a failure of the
-//! sandbox.
+//! Executes a [`CompilePlan`] in a sandbox. Any source code results in a [`CompileReport`]; an
+//! `Err` means that the sandbox failed.
 
 use std::fmt;
 use std::io::{Read, Seek};
@@ -18,43 +18,43 @@ use crate::sandbox::{
     BOX_DIR, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR, WallError,
 };
 
-/// After so much CPU time no other dialect is tried.
+/// No further dialect is tried once compiling has used this much CPU time.
 const TRIED_FOR: Duration = Duration::from_secs(15);
-/// More files than any honest compiler leaves for one submission.
+/// The maximum number of output files. No legitimate compilation produces this many.
 const MOST_FILES: u32 = 4096;
 
-/// What g++ says when a part of it was killed.
+/// The message that g++ prints when one of its subprocesses was killed.
 const CRASHED: &str = "internal compiler error";
 
-/// How compiling went.
+/// The result of a compilation.
 #[derive(Debug)]
 pub struct CompileReport {
-    /// The program, or why there is none.
+    /// The compiled program, or the reason for the failure.
     pub result: Result<Compiled, CompileFailure>,
-    /// What the compiler said, capped; without paths of the box.
+    /// The compiler's output, truncated and with the box directory removed from paths.
     pub message: String,
     /// CPU time of all commands.
     pub cpu: Duration,
     /// Wall time of all commands.
     pub wall: Duration,
-    /// Peak memory of the hungriest command.
+    /// The highest peak memory of any command.
     pub memory_bytes: u64,
 }
 
-/// Why there is no program: a compile error, whatever it is.
+/// Why compilation failed. Every variant counts as a compile error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CompileFailure {
-    /// The compiler said no, with this exit code.
+    /// The compiler exited with this non-zero code.
     Rejected(i32),
-    /// The compiler died of this signal.
+    /// The compiler was killed by this signal.
     Killed(i32),
-    /// More CPU or wall time than allowed.
+    /// The CPU or wall time limit was exceeded.
     TimeLimit(Duration),
-    /// More memory than allowed.
+    /// The memory limit was exceeded.
     MemoryLimit(u64),
-    /// A file larger than allowed.
+    /// The file size limit was exceeded.
     FileLimit(u64),
-    /// The compiler was content, but what it left is not a program.
+    /// The compiler succeeded, but its output is not a usable program.
     NoProgram(String),
 }
 
@@ -81,7 +81,8 @@ impl fmt::Display for CompileFailure {
 }
 
 impl CompileFailure {
-    /// A refusal or a time limit, from the sentence that says it: verdicts keep only that.
+    /// Parses a `Rejected` or `TimeLimit` failure from its message, because verdicts store only the
+    /// message.
     #[must_use]
     pub fn read(sentence: &str) -> Option<Self> {
         let number: u16 = sentence
@@ -96,8 +97,8 @@ impl CompileFailure {
         .find(|it| it.to_string() == sentence)
     }
 
-    /// Whether what is prepared may be the reason. It may be damaged, it takes memory, and a
-    /// precompiled header has instantiated templates that the source wants to specialise.
+    /// Whether precompiled files may have caused the failure. They may be damaged, they use memory,
+    /// and a precompiled header instantiates templates that the source may want to specialise.
     fn may_be_due_to_preparation(&self, plan: &CompilePlan, message: &str) -> bool {
         let mut prepared = plan.language.prepare.iter();
         !matches!(self, Self::Rejected(_))
@@ -107,10 +108,10 @@ impl CompileFailure {
     }
 }
 
-/// Compiles. The sandbox is used up: the caller destroys it.
+/// Compiles a program. The sandbox cannot be reused, and the caller must destroy it.
 ///
 /// # Errors
-/// [`WallError`] when the sandbox failed; try again in a fresh sandbox.
+/// [`WallError`] if the sandbox failed. Retry in a fresh sandbox.
 pub async fn compile(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
@@ -159,7 +160,7 @@ pub async fn compile(
     Ok(report)
 }
 
-/// Runs commands until one fails; why it did.
+/// Runs the commands in order and returns the first failure, if any.
 async fn carry_out(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
@@ -178,7 +179,7 @@ async fn carry_out(
     Ok(None)
 }
 
-/// Tries the dialects that the error messages point to. If none works, the first message stays.
+/// Tries the dialects that the error messages suggest. If none works, the first message is kept.
 async fn compiles_in_another_dialect(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
@@ -201,7 +202,7 @@ async fn compiles_in_another_dialect(
 }
 
 impl CompileReport {
-    /// Says what a message means that would baffle.
+    /// Prepends the language's hints for confusing compiler messages.
     fn explain(&mut self, plan: &CompilePlan) {
         for hint in &plan.language.hints {
             if self.message.contains(&hint.says) {
@@ -219,7 +220,7 @@ impl CompileReport {
             .stdout
             .start(plan.bounds.message_bytes)
             .map_err(|source| WallError::Step {
-                step: "read what the compiler said",
+                step: "read the compiler's output",
                 source,
             })?;
         said.extend(&outcome.stderr);
@@ -234,7 +235,7 @@ impl CompileReport {
     }
 }
 
-/// Cuts at a character boundary, and says so.
+/// Truncates the message at a character boundary and appends a note.
 fn truncate(message: &mut String, most: usize) {
     const NOTE: &str = "\n[... the rest is left out]\n";
     if message.len() > most && !message.ends_with(NOTE) {
@@ -247,7 +248,8 @@ fn truncate(message: &mut String, most: usize) {
     }
 }
 
-/// What a compiler says when one of its own programs may write no more, or was ended for it.
+/// Messages that a compiler prints when a subprocess reaches the file size limit or is killed for
+/// it.
 const TOO_LARGE: [&str; 2] = ["File too large", "File size limit exceeded"];
 
 fn failure(outcome: &Outcome, limits: &Limits, said: &str) -> Option<CompileFailure> {
@@ -294,7 +296,7 @@ async fn produced(
     let collected = match sandbox.collect(directory, limits).await {
         Ok(collected) => collected,
         Err(WallError::Refused(reason)) => {
-            return Ok(Err(format!("the compiler left something odd: {reason}")));
+            return Ok(Err(format!("the compiler produced invalid files: {reason}")));
         }
         Err(failed) => return Err(failed),
     };
@@ -311,7 +313,7 @@ async fn produced(
                     }],
                 )
             })
-            .ok_or_else(|| "the compiler left no program".to_owned()));
+            .ok_or_else(|| "the compiler produced no program".to_owned()));
     }
     files_and_entry(plan, collected)
 }

@@ -1,22 +1,22 @@
-//! Patterns that tell from the content of a file which language it is in.
+//! Patterns for detecting a file's language from its content.
 
 use std::borrow::Cow;
 
 use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
-/// How much of a file is looked at: what tells languages apart is near its beginning.
+/// How many bytes of a file are examined. The distinguishing features are near the start.
 const LOOKED_AT: usize = 64 * 1024;
 
-/// How a file shows that it is in a language.
+/// Rules for recognising a language from the content of a file.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ContentRule {
-    /// Matched against the first line if that begins with `#!`. Then this alone decides.
+    /// Matched against the first line if it begins with `#!`. A match overrides the other rules.
     pub shebang: Option<Pattern>,
-    /// A file whose extension several languages share is in this one if one of these patterns is in it,
+    /// A file with a shared extension belongs to this language if one of these patterns matches.
     pub says: Vec<Pattern>,
-    /// and none of these.
+    /// Patterns that overrule `says`: none of them may match.
     pub unless: Vec<Pattern>,
     /// Matches a comment. Comments are removed before other patterns are matched.
     pub comment: Option<Pattern>,
@@ -24,7 +24,7 @@ pub struct ContentRule {
     pub string: Option<Pattern>,
 }
 
-/// A regular expression; `^` and `$` are ends of lines.
+/// A regular expression in which `^` and `$` match at line boundaries.
 #[derive(Clone, Debug)]
 pub struct Pattern(Regex);
 
@@ -38,12 +38,12 @@ impl<'de> Deserialize<'de> for Pattern {
 }
 
 impl Pattern {
-    /// The pattern that matches exactly `text`; `None` if that is too long for one.
+    /// Returns a pattern that matches `text` literally, or `None` if the text is too long.
     pub(super) fn literal(text: &str) -> Option<Self> {
         Regex::new(&regex_lite::escape(text)).ok().map(Self)
     }
 
-    /// Whether it is found in `text`.
+    /// Whether the pattern matches anywhere in `text`.
     pub(super) fn is_in(&self, text: &str) -> bool {
         self.0.is_match(text)
     }
@@ -54,7 +54,7 @@ impl Pattern {
     }
 }
 
-/// The part of a file that is looked at, as text.
+/// Returns the examined prefix of a file as text.
 pub(super) fn top(content: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(&content[..content.len().min(LOOKED_AT)])
 }
@@ -84,7 +84,8 @@ impl ContentRule {
             let never = r"\b\B";
             pattern.as_ref().map_or(never, |pattern| pattern.0.as_str())
         });
-        // One pass for both, because each may contain what begins the other.
+        // Replace both in one pass, because a comment may contain a quote and a string may contain
+        // a comment marker.
         let Ok(either) = Regex::new(&format!("(?<comment>{comment})|{string}")) else {
             return text;
         };

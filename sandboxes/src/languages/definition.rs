@@ -1,8 +1,9 @@
-//! What a language is: the content of one `languages/*.toml`, one struct per table.
+//! The schema of a language definition in `languages/*.toml`, with one struct per table.
 //!
-//! Arguments are templates: `{name}` stands for one value, and an argument that is exactly `{name}` may stand for a list
-//! (see [`super::template`]). Reading and checking is in [`super::reading`]; nothing here touches the host.
-//! In a compile command `{options}` is where a run's compiler options go; without it the language takes none.
+//! Arguments are templates. `{name}` expands to one value, and an argument that is exactly `{name}`
+//! may expand to a list (see [`super::template`]). In a compile command, `{options}` expands to a
+//! run's compiler options; a language without it accepts none. Parsing and validation are in
+//! [`super::reading`]. This module does not access the host.
 
 use std::collections::BTreeMap;
 
@@ -12,77 +13,84 @@ use super::content_rule::{ContentRule, Pattern};
 use super::dialects::Dialect;
 use super::shortage::{OutOfMemory, one_or_many};
 
-/// One language: how its programs are named, compiled, started and tried out.
+/// A language definition: how its programs are named, compiled, run and self-tested.
 #[derive(Clone, Debug)]
 pub struct Language {
-    /// Id as the ICPC Contest API spells it: `cpp`, `python3`.
+    /// The id as in the ICPC Contest API, such as `cpp` or `python3`.
     pub id: String,
-    /// Name for people.
+    /// The display name.
     pub name: String,
-    /// Other ids clients use: `c++`, `py`.
+    /// Other names that clients use, such as `c++` or `py`.
     pub aliases: Vec<String>,
     /// File extensions without the dot; case matters (`C` is C++).
     pub extensions: Vec<String>,
-    /// Extensions that belong to another language unless the content says it is this one: `pl` for Perl.
+    /// Extensions that belong to another language unless the content matches this one, such as `pl`
+    /// for Perl.
     pub shared_extensions: Vec<String>,
-    /// What speaks for this language inside a file.
+    /// Rules for detecting this language from a file's content.
     pub content: ContentRule,
-    /// Between languages with equally many files, the higher one is taken.
+    /// Breaks ties between languages with equally many files. The higher priority wins.
     pub priority: i32,
     /// Time limits of problems are multiplied by this.
     pub time_factor: f64,
-    /// Never listed or detected from a file name: it runs programs of packages, not submissions.
+    /// Whether the language is only for programs in problem packages. It is then never listed or
+    /// detected from a file name.
     pub internal: bool,
-    /// Whether a file name may decide for this language; off for a second implementation of a language.
+    /// Whether the language can be detected from a file name. Turn this off for a second
+    /// implementation of a language.
     pub detect: bool,
-    /// A faster implementation of the same language, by id: what a jury may have measured its time limit with.
+    /// The id of a faster implementation of the same language, which a jury may have used to
+    /// determine its time limit.
     pub stand_in: Option<String>,
-    /// Languages that give way when their files lie beside ours: C beside C++.
+    /// Languages that lose to this one when a program has files of both, as C loses to C++.
     pub prefer_over: Vec<String>,
-    /// Toolchain programs by name; of each list the first path that exists is used. Each component of a path may hold one `*`.
+    /// Candidate paths of each toolchain program, by name. The first existing path is used. Each
+    /// path component may contain one `*`.
     pub programs: BTreeMap<String, Vec<String>>,
     /// Where the toolchain comes from.
     pub packages: Packages,
-    /// What this host must lend to the root besides `/usr/bin`, `/usr/lib*`, `/usr/include`.
+    /// Host paths needed in the sandbox besides `/usr/bin`, `/usr/lib*` and `/usr/include`.
     pub host: HostNeeds,
-    /// Names of sources.
+    /// Naming rules for source files.
     pub source: SourceRules,
-    /// How the file or class that is started is found.
+    /// How the entry file or main class is found.
     pub entry: EntryRule,
     /// Compile commands, in order; empty when there is nothing to compile or check.
     pub compile: Vec<CompileStep>,
-    /// What compiling needs beyond common bounds.
+    /// Requirements of the compiler beyond the default limits.
     pub compile_needs: CompileNeeds,
-    /// Other standards of the language, for sources that ask for one or need one.
+    /// Other standards of the language, for sources that request or need one.
     pub dialects: Vec<Dialect>,
-    /// What a compiler's message means, where it would baffle.
+    /// Explanations of confusing compiler messages.
     pub hints: Vec<Hint>,
-    /// What compiling leaves.
+    /// The kind of output that compiling produces.
     pub artifact: ArtifactRule,
     /// How a program is started.
     pub run: RunRule,
-    /// Prints the version of the toolchain.
+    /// The command that prints the toolchain's version.
     pub version: VersionRule,
-    /// Numbers made from the memory limit; the unit is the suffix of the name: `_mib`, `_kib`, `_bytes`.
+    /// Placeholders computed from the memory limit. The name's suffix is the unit: `_mib`, `_kib`
+    /// or `_bytes`.
     pub amounts: BTreeMap<String, Amount>,
-    /// What is made once for a toolchain instead of in every compilation.
+    /// Files that are precompiled once per toolchain instead of in every compilation.
     pub prepare: Vec<Preparation>,
-    /// Ways to compile, best first; the self-test keeps the first that works. At least one.
+    /// Ways to compile, best first. There is at least one, and the self-test selects the first that
+    /// works.
     pub variants: Vec<Variant>,
     /// A program that must work before the language is offered.
     pub self_test: SelfTest,
-    /// blake3 of the definition's text: part of every compile cache key.
+    /// The BLAKE3 hash of the definition's text. It is part of every compile cache key.
     pub digest: String,
 }
 
 impl Language {
-    /// Whether its sources are run as they are, so that compiling only checks them.
+    /// Whether the sources are run directly, so that compiling only checks them.
     #[must_use]
     pub fn is_script(&self) -> bool {
         self.artifact == ArtifactRule::Sources
     }
 
-    /// Whether a run may give its compiler further arguments.
+    /// Whether a run may pass extra arguments to the compiler.
     #[must_use]
     pub fn takes_options(&self) -> bool {
         self.compile
@@ -96,57 +104,59 @@ impl Language {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields, default)]
 pub struct Packages {
-    /// Debian's packages.
+    /// The Debian packages.
     pub debian: Vec<String>,
-    /// Where Debian has none: where else it may come from.
+    /// Where to get the toolchain if Debian does not package it.
     pub elsewhere: Option<String>,
-    /// A package of Debian that is not needed and makes compiling faster; `*` is the version that the first needed one stands for.
+    /// An optional Debian package that speeds up compiling. `*` is replaced by the version that the
+    /// first required package resolves to.
     pub faster: Option<String>,
 }
 
-/// A remark added to what a compiler said.
+/// An explanation that is added to a compiler message.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Hint {
-    /// Part of the compiler's message.
+    /// The text to look for in the compiler's message.
     pub says: String,
-    /// What it means.
+    /// The explanation.
     pub means: String,
 }
 
-/// What must come from the host.
+/// The host paths that a toolchain needs.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct HostNeeds {
-    /// Host paths shown at the same place; each component may hold one `*`. Absent ones are left out.
+    /// Host paths that appear at the same path in the sandbox. Each component may contain one `*`.
+    /// Missing paths are skipped.
     pub paths: Vec<String>,
-    /// Toolchains outside `/usr`, shown at a neutral place.
+    /// Toolchains outside `/usr`, mounted at a host-independent path.
     pub mounts: Vec<Mount>,
 }
 
-/// A toolchain shown at a neutral place.
+/// A toolchain that is mounted at a host-independent path.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Mount {
-    /// Where programs see it: `/opt/rust`.
+    /// The mount point in the sandbox, such as `/opt/rust`.
     pub inside: String,
-    /// Host directories, the first that holds `probe` is taken; `rustup:` is the default toolchain of rustup, and the last
-    /// component may hold one `*`.
+    /// Candidate host directories. The first that contains `probe` is used. `rustup:` means
+    /// rustup's default toolchain, and the last component may contain one `*`.
     pub from: Vec<String>,
-    /// A file that tells the right directory: `bin/rustc`.
+    /// A file that identifies the right directory, such as `bin/rustc`.
     pub probe: String,
-    /// Which parts are shown; all when empty.
+    /// The parts of the directory to mount. Empty means all of it.
     #[serde(default)]
     pub parts: Vec<String>,
 }
 
-/// Names of sources.
+/// Naming rules for source files.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SourceRules {
-    /// The name of a source that came without one.
+    /// The file name for a source that was submitted without one.
     pub default: String,
-    /// A lone source is renamed after its public class, because the compiler insists.
+    /// Whether a single source file is renamed after its public class, as the compiler requires.
     #[serde(default)]
     pub named_after_class: bool,
     /// The compiler derives a module name from the file name, so that has to be an identifier.
@@ -154,11 +164,11 @@ pub struct SourceRules {
     pub identifier: bool,
 }
 
-/// How the thing to start is found.
+/// The kind of entry point that a language has.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 pub enum EntryKind {
-    /// All sources make one program; an entry point means nothing.
+    /// All sources are built into one program, and an entry point is ignored.
     None,
     /// One of the files is started.
     File,
@@ -166,19 +176,20 @@ pub enum EntryKind {
     Class,
 }
 
-/// Where a program begins.
+/// Rules for finding a program's entry point.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EntryRule {
-    /// Kind.
+    /// The kind of entry point.
     pub kind: EntryKind,
-    /// Names taken without being told: `__main__.py`, `Main`.
+    /// Names preferred when no entry point is given, such as `__main__.py` or `Main`.
     #[serde(default)]
     pub prefer: Vec<String>,
-    /// Found in files that are parts of a program (a unit, a module): none of them is started when there is another file.
+    /// Matches files that are only part of a program, such as a unit or module. They are not used
+    /// as the entry point if there is another file.
     #[serde(default)]
     pub is_part: Option<Pattern>,
-    /// What clients call it: `Main class`.
+    /// The entry point's label in clients, such as `Main class`.
     #[serde(default)]
     pub label: Option<String>,
 }
@@ -189,15 +200,15 @@ pub struct EntryRule {
 pub struct CompileStep {
     /// Argument templates; the first is the program.
     pub args: Vec<String>,
-    /// Once for every source, which is `{source}`.
+    /// Whether the command runs once per source file, with `{source}` set to that file.
     #[serde(default)]
     pub per_source: bool,
-    /// Only for variants with one of these names; for all when empty.
+    /// The variants that use this command. Empty means all.
     #[serde(default)]
     pub variants: Vec<String>,
 }
 
-/// What compiling needs beyond common bounds: these raise them, never lower them.
+/// Requirements of the compiler. They can raise the default limits, but never lower them.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct CompileNeeds {
@@ -209,7 +220,7 @@ pub struct CompileNeeds {
     pub cpu_seconds: u64,
     /// `NAME=value` templates added to the common environment.
     pub env: Vec<String>,
-    /// Files that the compile commands find in `{box}` beside the sources, by name.
+    /// Extra files, by name, that are placed in `{box}` next to the sources.
     pub files: BTreeMap<String, String>,
 }
 
@@ -225,11 +236,11 @@ impl Default for CompileNeeds {
     }
 }
 
-/// What compiling leaves.
+/// The kind of output that compiling produces.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 pub enum ArtifactRule {
-    /// One executable at `{program}`; it is executed by descriptor.
+    /// One executable at `{program}`, which is run by file descriptor.
     Executable,
     /// Every file below `{out}`.
     Files,
@@ -241,19 +252,21 @@ pub enum ArtifactRule {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunRule {
-    /// Argument templates; the first is the program, except that for an executable artifact it is only `argv[0]`.
+    /// Argument templates; the first is the program, except that for an executable artifact it is
+    /// only `argv[0]`.
     pub args: Vec<String>,
     /// `NAME=value` templates added to the common environment.
     #[serde(default)]
     pub env: Vec<String>,
-    /// Processes and threads a program of this language needs to start at all.
+    /// The number of processes and threads that a program in this language needs in order to start.
     #[serde(default = "RunRule::default_processes")]
     pub processes: u32,
-    /// Memory a program of this language needs to start at all, MiB; smaller limits are honoured, and explained.
+    /// The memory that a program in this language needs in order to start, in MiB. A smaller limit
+    /// is still applied, with an explanation.
     #[serde(default)]
     pub memory_floor_mib: u64,
-    /// Largest file its run-time system makes for itself, MiB: a compiler at run time keeps its code in one. The output of a
-    /// program is bounded apart from it.
+    /// The size of the largest file that the runtime creates for itself, such as a JIT compiler's
+    /// code file, in MiB. The program's output has a separate limit.
     #[serde(default)]
     pub file_floor_mib: u64,
     /// How the runtime reports a failed allocation: one rule, or a list of which one must match.
@@ -270,7 +283,7 @@ impl RunRule {
     }
 }
 
-/// Prints the version of the toolchain.
+/// The command that prints the toolchain's version.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct VersionRule {
@@ -278,20 +291,20 @@ pub struct VersionRule {
     pub args: Vec<String>,
 }
 
-/// A number made from the memory limit: `limit * of_memory - minus_mib`, held between two bounds.
+/// A value computed from the memory limit: `limit * of_memory - minus_mib`, clamped to a range.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Amount {
-    /// Share of the memory limit.
+    /// The fraction of the memory limit.
     #[serde(default = "Amount::whole")]
     pub of_memory: f64,
-    /// Taken off.
+    /// The amount to subtract.
     #[serde(default)]
     pub minus_mib: f64,
-    /// Not less than this.
+    /// The minimum.
     #[serde(default)]
     pub at_least_mib: f64,
-    /// Not more than this.
+    /// The maximum.
     #[serde(default = "Amount::unbounded")]
     pub at_most_mib: f64,
 }
@@ -305,7 +318,7 @@ impl Amount {
         f64::INFINITY
     }
 
-    /// Its value in bytes under this memory limit.
+    /// Returns the value in bytes for the given memory limit.
     #[must_use]
     pub fn bytes(&self, memory_bytes: u64) -> u64 {
         const MIB: f64 = 1_048_576.0;
@@ -325,28 +338,30 @@ impl Amount {
     }
 }
 
-/// Something made once for a toolchain, so that no compilation and no run has to do it again: headers as the compiler keeps them, an
-/// archive of its own classes. Programs must come out the same with it and without it.
+/// Files that are built once per toolchain to speed up compilations and runs, such as precompiled
+/// headers or a JVM class archive. Programs must behave the same with and without them.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Preparation {
-    /// Its name among those of the language.
+    /// A name that is unique within the language.
     pub name: String,
-    /// What placeholders of `compile.args` and `run.args` stand for once it is made, with `{prepared}` for the directory where it lies.
+    /// The values of placeholders in `compile.args` and `run.args` once the files are built.
+    /// `{prepared}` expands to their directory.
     pub lists: BTreeMap<String, Vec<String>>,
-    /// What these placeholders stand for until then; for nothing unless named here.
+    /// The values of those placeholders until then. A placeholder not listed here expands to
+    /// nothing.
     #[serde(default)]
     pub otherwise: BTreeMap<String, Vec<String>>,
-    /// Files that the commands find in `{box}`, by name.
+    /// Input files, by name, that are placed in `{box}`.
     #[serde(default)]
     pub files: BTreeMap<String, String>,
-    /// Commands, in order. What they leave in `{out}` is kept.
+    /// The commands, in order. Their output in `{out}` is stored.
     pub commands: Vec<Vec<String>>,
-    /// Compile errors that it may have caused. After one of these, or one that mentions its
-    /// directory, the source is compiled again without it.
+    /// Compile errors that the precompiled files may cause. After such an error, or one that
+    /// mentions their directory, the source is compiled again without them.
     #[serde(default)]
     pub may_cause: Vec<Pattern>,
-    /// The most that may be kept, MiB.
+    /// The size limit of the stored files, in MiB.
     #[serde(default = "Preparation::usual_size")]
     pub most_mib: u64,
 }
@@ -357,13 +372,13 @@ impl Preparation {
     }
 }
 
-/// One way to compile: lists of arguments for placeholders.
+/// One way to compile, defined by argument lists for placeholders.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Variant {
-    /// `static`, `dynamic`.
+    /// The variant's name, such as `static` or `dynamic`.
     pub name: String,
-    /// Placeholder to the arguments it stands for.
+    /// Maps each placeholder to its arguments.
     #[serde(default)]
     pub lists: BTreeMap<String, Vec<String>>,
 }
@@ -372,12 +387,12 @@ pub struct Variant {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SelfTest {
-    /// Its only source, named by [`SourceRules::default`].
+    /// The program's only source file, named by [`SourceRules::default`].
     pub source: String,
-    /// What it reads.
+    /// The standard input.
     #[serde(default = "SelfTest::default_input")]
     pub input: String,
-    /// What it must print, white space at the end apart.
+    /// The expected output, ignoring trailing white space.
     #[serde(default = "SelfTest::default_output")]
     pub output: String,
 }

@@ -1,8 +1,9 @@
-//! Finds out which language a program is in, from the names of its files and, where several languages share an extension, from their
-//! content.
+//! Detects a program's language from its file names and, if several languages share an extension,
+//! from the file contents.
 //!
-//! The rules are those of the package format's tools. Every file counts for at most one language. The language with the most files wins,
-//! then the one with the higher priority. A `#!` line outweighs the name. Headers, data and notes do not count.
+//! The rules are those of the problem package format's tools. Each file counts for at most one
+//! language. The language with the most files wins, and priority breaks ties. A `#!` line overrides
+//! the name. Headers, data and notes do not count.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,11 +13,11 @@ use super::content_rule::top;
 use super::definition::Language;
 use super::sources::SourceFile;
 
-/// Names of a directory's own scripts; one of them decides for a program of a package.
+/// A program in a problem package that has one of these files is built and run by its own scripts.
 const SCRIPTS: [&str; 2] = ["build", "run"];
 
 impl Catalogue {
-    /// The language of a submission's sources; `None` when no file speaks for one.
+    /// Detects the language of a submission. Returns `None` if no file matches a language.
     #[must_use]
     pub fn detect_submission(&self, files: &[SourceFile]) -> Option<&Arc<Language>> {
         self.winner(
@@ -26,8 +27,8 @@ impl Catalogue {
         )
     }
 
-    /// The language of a program of a package: a directory with a `build` or `run` script is [`Catalogue::scripts`], whatever lies
-    /// beside it.
+    /// Detects the language of a program in a problem package. A directory with a `build` or `run`
+    /// script is [`Catalogue::scripts`], regardless of its other files.
     #[must_use]
     pub fn detect_program(&self, files: &[SourceFile]) -> Option<&Arc<Language>> {
         if files
@@ -39,7 +40,7 @@ impl Catalogue {
         self.detect_submission(files)
     }
 
-    /// [`Catalogue::detect_program`], where only the names are known.
+    /// Like [`Catalogue::detect_program`], but uses only the file names.
     #[must_use]
     pub fn detect<'a>(
         &self,
@@ -105,7 +106,7 @@ impl Catalogue {
             .or(owner)
     }
 
-    /// Those a file may speak for.
+    /// Returns the languages that take part in detection.
     fn detectable(&self) -> impl Iterator<Item = &Arc<Language>> {
         self.languages().filter(|language| language.detect)
     }

@@ -1,4 +1,4 @@
-//! What each kind of file speaks for, by name and by content, on the embedded definitions.
+//! Tests of language detection by file name and content, using the embedded definitions.
 
 use super::*;
 

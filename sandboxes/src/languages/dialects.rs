@@ -1,7 +1,7 @@
-//! Dialects of a language, such as the C++ standards: which one a name asks for, and which one to
-//! try after a compile error.
+//! Dialects of a language, such as the C++ standards. This module selects a dialect by name, and
+//! chooses the next one to try after a compile error.
 //!
-//! **Invariant:** a dialect is tried at most once, and only if an error message gives a reason.
+//! **Invariant:** a dialect is tried at most once, and only if an error message suggests it.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,11 @@ use serde::Deserialize;
 use super::content_rule::Pattern;
 use super::definition::Language;
 
-/// Other compiler arguments for the same language. A definition lists them from newest to oldest.
+/// Alternative compiler arguments for a language. A definition lists them from newest to oldest.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Dialect {
-    /// Aliases of the language that ask for this dialect and no other: `c++17`.
+    /// Aliases of the language that select only this dialect, such as `c++17`.
     pub names: Vec<String>,
     /// Replacements for the variant's lists of arguments.
     pub lists: BTreeMap<String, Vec<String>>,
@@ -24,11 +24,11 @@ pub struct Dialect {
     pub may_fix: Vec<Pattern>,
 }
 
-/// The short form of dialects that have no names and are tried for the same errors.
+/// Shorthand for unnamed dialects that are all tried for the same errors.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Older {
-    /// Parts of the compiler's message.
+    /// Texts to look for in the compiler's message.
     says: Vec<String>,
     /// Lists as in a variant, tried in order.
     lists: Vec<BTreeMap<String, Vec<String>>>,
@@ -47,7 +47,7 @@ impl Older {
 }
 
 impl Language {
-    /// Returns the dialect that `name` asks for, in any case.
+    /// Returns the dialect that `name` selects, ignoring case.
     #[must_use]
     pub fn dialect(&self, name: &str) -> Option<&Dialect> {
         let is_named = |own: &String| own.eq_ignore_ascii_case(name);

@@ -1,12 +1,13 @@
-//! Finds what to start: the entry file before compiling, the main class after it, and the name a lone Java source must have.
+//! Finds a program's entry point: the entry file before compiling, or the main class afterwards.
+//! Also finds the name that a single Java source file must have.
 
 use super::class_file;
 use super::content_rule::top;
 use super::definition::{EntryKind, Language};
 use super::sources::{SourceError, SourceFile, Sources};
 
-/// The file a program starts with, for languages that start a file: the named one, a preferred one, `main.*`, the first by name
-/// that is more than a part.
+/// Returns the entry file, for languages that have one. The order of preference is: the requested
+/// file, a preferred name, `main.*`, and the first file by name that is not just a module.
 pub(crate) fn entry_file(
     language: &Language,
     sources: &Sources,
@@ -42,13 +43,13 @@ pub(crate) fn entry_file(
     Ok(candidates.into_iter().min().cloned())
 }
 
-/// Those that are so, if there are any.
+/// Returns the names that satisfy the predicate, or all names if none does.
 fn those_or_all(all: Vec<&String>, is_so: impl Fn(&&String) -> bool) -> Vec<&String> {
     let those: Vec<&String> = all.iter().copied().filter(|name| is_so(name)).collect();
     if those.is_empty() { all } else { those }
 }
 
-/// Clients name an entry point with or without its extension.
+/// Finds the requested entry file. Clients may omit its extension.
 fn named(language: &Language, sources: &Sources, wanted: &str) -> Option<String> {
     let with_extensions = language
         .extensions
@@ -60,9 +61,10 @@ fn named(language: &Language, sources: &Sources, wanted: &str) -> Option<String>
         .find(|name| sources.files.iter().any(|file| file.name == *name))
 }
 
-/// The class a program starts with, from its compiled classes `(path, bytes)`.
+/// Selects the main class from the compiled classes, given as `(path, bytes)`.
 ///
-/// Taken in this order: the named one, the only one with `main`, the preferred one (`Main`), one named after a source, the first.
+/// The order of preference is: the requested class, the only class with `main`, a preferred name
+/// (`Main`), a class named after a source file, and the first class.
 pub(crate) fn main_class(
     language: &Language,
     wanted: Option<&str>,
@@ -107,7 +109,7 @@ pub(crate) fn main_class(
     }
 }
 
-/// Whether a class is called like a source, up to the case of its first letter.
+/// Whether a class has the name of a source file, ignoring case.
 fn is_named_after(class: &str, sources: &[SourceFile]) -> bool {
     let class = class.rsplit('.').next().unwrap_or(class);
     sources.iter().any(|source| {
@@ -188,7 +190,7 @@ fn length_until(rest: &[u8], end: &[u8], from: usize) -> usize {
         .map_or(rest.len(), |found| from + found + end.len())
 }
 
-/// A literal ends at its quote or, unterminated, at the end of the line.
+/// Returns the length of a literal. An unterminated literal ends at the end of the line.
 fn literal_length(rest: &[u8], quote: u8) -> usize {
     let mut at = 1;
     while at < rest.len() {

@@ -1,8 +1,8 @@
-//! `{malloc_wrappers}` in a GCC command: makes the program say `malloc: out of memory` when an
-//! allocation fails.
+//! Implements `{malloc_wrappers}` in GCC commands, which makes the program print
+//! `malloc: out of memory` when an allocation fails.
 //!
 //! The kernel refuses an allocation that is larger than the machine's memory, and a C program then
-//! dies of the null pointer without a word. Its verdict would depend on the machine.
+//! crashes on the null pointer without a message. Its verdict would depend on the machine.
 
 use super::definition::Language;
 use super::remembered::hash;

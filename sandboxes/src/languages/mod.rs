@@ -1,8 +1,13 @@
-//! Languages as data: what is in `languages/*.toml`, and how it becomes programs in a sandbox.
+//! Loads the language definitions in `languages/*.toml`, and uses them to compile and run programs
+//! in a sandbox.
 //!
-//! A [`Language`] is a definition. Found on a host it is a [`Toolchain`], which plans compiling ([`CompilePlan`]) and running
-//! ([`RunPlan`]); [`compile()`] carries a plan out in a sandbox and [`Artifact`] keeps the result on disk. [`self_test()`] decides
-//! whether a language is on. **Invariant:** no code here knows a language by name; a new language is a new file.
+//! A [`Language`] is a definition. Once its programs are located on a host it becomes a
+//! [`Toolchain`], which creates a [`CompilePlan`] and a [`RunPlan`]. [`compile()`] executes a
+//! compile plan in a sandbox, and [`Artifact`] stores the result on disk. [`self_test()`] decides
+//! whether a language is available.
+//!
+//! **Invariant:** no code here refers to a specific language. Adding a language only requires
+//! adding a file.
 
 mod artifact;
 mod catalogue;

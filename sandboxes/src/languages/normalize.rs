@@ -1,8 +1,10 @@
-//! Turns sources as their authors saved them into sources that every toolchain can read.
+//! Normalises the line endings and file names of sources, so that every toolchain can read them.
 //!
-//! Shells take a carriage return for part of a word, and many compilers derive a module name from
-//! the file name or get that name inside a script. **Invariant:** the name of a file that is passed
-//! to a compiler contains no space, quote or other character that a shell interprets.
+//! Shells treat a carriage return as part of a word. Many compilers derive a module name from the
+//! file name, or receive that name inside a script.
+//!
+//! **Invariant:** the name of a file that is passed to a compiler contains no space, quote or other
+//! character that a shell interprets.
 
 use super::definition::Language;
 use super::entry;
@@ -10,19 +12,19 @@ use super::sources::{SourceFile, Sources};
 
 /// File stems that are scripts even without a `#!` line, in languages that run a directory.
 const SCRIPTS: [&str; 3] = ["build", "compile", "run"];
-/// The longest file name that Linux takes, in bytes.
+/// The maximum length of a file name on Linux, in bytes.
 const NAME_MAX: usize = 255;
 
-/// A file that the compiler knows under another name than its author.
+/// A file that was renamed for the compiler.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Renamed {
-    /// The author's name for it.
+    /// The original name.
     pub from: String,
-    /// The compiler's name for it.
+    /// The name that the compiler sees.
     pub to: String,
 }
 
-/// Returns `sources` as the toolchain of `language` gets them, and the names that were replaced.
+/// Returns the normalised sources and the list of renamed files.
 pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec<Renamed>) {
     let mut sources = sources.clone();
     for file in sources.files.iter_mut().chain(&mut sources.beside) {
@@ -46,7 +48,7 @@ pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec
         let to = by_class.unwrap_or_else(|| usable_name(language, &sources, file));
         if to != file.name {
             let from = rename(language, &mut sources, index, &to);
-            // Errors in `Main.java` are about class `Main`, whatever the file was called.
+            // Errors in `Main.java` refer to class `Main`, so messages should keep the new name.
             renamed.extend((!is_by_class).then_some(Renamed { from, to }));
         }
     }
@@ -90,8 +92,8 @@ fn remove_carriage_returns(content: &mut Vec<u8>) {
     }
 }
 
-/// The name of a file's public class, where the compiler insists on that and the file is the only
-/// one or has to be renamed anyway.
+/// Returns a file name based on the file's public class, if the compiler requires that and the file
+/// is the only source or must be renamed anyway.
 fn class_name(language: &Language, sources: &Sources, file: &SourceFile) -> Option<String> {
     let is_free_to_rename = sources.files.len() == 1 || !is_plain(&file.name);
     if !language.source.named_after_class || !is_free_to_rename {
@@ -100,11 +102,11 @@ fn class_name(language: &Language, sources: &Sources, file: &SourceFile) -> Opti
     let (directory, _, extension) = parts(language, &file.name);
     let base = format!("{}.{extension}", entry::public_class(&file.content)?);
     let name = format!("{}{base}", plain_directory(directory));
-    // Otherwise the compiler says what is wrong.
+    // If the name is unusable, let the compiler report the problem.
     (base.len() <= NAME_MAX && (name == file.name || !is_taken(sources, &name))).then_some(name)
 }
 
-/// The file's own name if the toolchain can use it, else a free name that resembles it.
+/// Returns the file's own name if the toolchain accepts it, or else a similar unused name.
 fn usable_name(language: &Language, sources: &Sources, file: &SourceFile) -> String {
     let (directory, stem, extension) = parts(language, &file.name);
     let own = format!("{directory}{stem}.{extension}");
@@ -144,7 +146,7 @@ fn rename(language: &Language, sources: &mut Sources, index: usize, to: &str) ->
     }
     let moved = &mut sources.files[index];
     to.clone_into(&mut moved.name);
-    // It may have become a source only now, with the extension of the language.
+    // The file may only now count as a source, because of its new extension.
     remove_carriage_returns(&mut moved.content);
     copy_neighbours(language, sources, directory);
     file.name
@@ -191,7 +193,8 @@ fn plain_directory(directory: &str) -> String {
     directory.split_terminator('/').map(plain).collect()
 }
 
-/// Makes an identifier of a file stem, without the ` (1)` that browsers add to a second download.
+/// Converts a file stem to an identifier, dropping the ` (1)` that browsers add to a second
+/// download.
 fn identifier(stem: &str) -> String {
     let copy = stem.strip_suffix(')').and_then(|it| it.rsplit_once(" ("));
     let copy = copy.filter(|(_, number)| number.parse::<u32>().is_ok());

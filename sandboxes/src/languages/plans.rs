@@ -1,4 +1,4 @@
-//! What a toolchain plans: how sources are compiled, and how what came of it is started.
+//! The plans that a toolchain creates for compiling sources and for running the result.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::sandbox::{Executable, Manner, PlacedFile, Run};
 
 const MIB: u64 = 1024 * 1024;
 
-/// Bounds of compiling, before the language's own needs raise them.
+/// Compile limits. A language's own requirements may raise them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CompileBounds {
     /// CPU time of each command.
@@ -19,15 +19,16 @@ pub struct CompileBounds {
     pub wall: Duration,
     /// Memory.
     pub memory_bytes: u64,
-    /// Largest file, and all collected files together.
+    /// The size limit of each file, and of all collected files together.
     pub output_bytes: u64,
-    /// How much of what the compiler says is kept.
+    /// How much of the compiler's output is kept.
     pub message_bytes: u64,
 }
 
 impl Default for CompileBounds {
-    /// The package format's 60 s and 2048 MiB; 64 KiB of messages; 120 MiB of program, because the linker has the objects beside it and
-    /// the files of most back ends' sandboxes have 256 MiB.
+    /// Uses the problem package format's 60 s and 2048 MiB, and keeps 64 KiB of messages. Programs
+    /// are limited to 120 MiB, because the linker also needs space for the object files and most
+    /// backends allow 256 MiB of files.
     fn default() -> Self {
         Self {
             cpu: Duration::from_secs(60),
@@ -39,19 +40,19 @@ impl Default for CompileBounds {
     }
 }
 
-/// Everything needed to compile one program; [`super::compile()`] carries it out.
+/// Everything needed to compile one program. [`super::compile()`] executes it.
 #[derive(Clone, Debug)]
 pub struct CompilePlan {
-    /// Into the box first.
+    /// The files to place in the box directory first.
     pub place: Vec<PlacedFile>,
-    /// Then these commands in order, until one fails.
+    /// The commands to run in order, until one fails.
     pub steps: Vec<Run>,
-    /// The same without anything prepared, for when that may have caused a failure. Empty when
-    /// `steps` use nothing of the kind.
+    /// The same commands without precompiled files, used if those may have caused a failure. Empty
+    /// if `steps` use none.
     pub unprepared: Vec<Run>,
-    /// The same for each of the language's dialects. Empty when the author has chosen one.
+    /// The commands for each of the language's dialects. Empty if the author has chosen a dialect.
     pub dialects: Vec<Vec<Run>>,
-    /// Sources that the compiler knows under another name.
+    /// The sources that were renamed for the compiler.
     pub renamed: Vec<Renamed>,
     /// The language.
     pub language: Arc<Language>,
@@ -59,32 +60,32 @@ pub struct CompilePlan {
     pub version: String,
     /// The entry file, for languages that start a file.
     pub entry: Option<String>,
-    /// The entry point somebody asked for.
+    /// The requested entry point.
     pub wanted_entry: Option<String>,
     /// The sources as the compiler sees them.
     pub sources: Vec<SourceFile>,
-    /// Bounds of what is collected.
+    /// The limits for collecting the output.
     pub bounds: CompileBounds,
-    /// Key of the result in a compile cache: everything the result depends on.
+    /// The compile cache key, which covers everything that the result depends on.
     pub cache_key: String,
 }
 
 /// Everything needed to start a program, apart from its input and limits.
 #[derive(Clone, Debug)]
 pub struct RunPlan {
-    /// Into the box first; shared by all runs in that sandbox.
+    /// The files to place in the box directory first. All runs in that sandbox share them.
     pub place: Vec<PlacedFile>,
     /// What to execute.
     pub executable: Executable,
-    /// The argument vector; a caller may add to its end.
+    /// The argument vector. Callers may append to it.
     pub args: Vec<String>,
     /// The environment.
     pub env: Vec<String>,
-    /// A limit of fewer processes would keep the program from starting.
+    /// The minimum process limit that the program needs in order to start.
     pub processes: u32,
-    /// So would a smaller limit on the size of files.
+    /// The minimum file size limit that the program needs in order to start.
     pub file_bytes: u64,
-    /// The options that its runs need, so that [`super::RunRule::shortage`] can read their outcomes.
+    /// The run options that [`super::RunRule::shortage`] needs in order to interpret the outcome.
     pub manner: Manner,
 }
 

@@ -1,8 +1,9 @@
-//! Makes what a definition wants to have prepared, in a sandbox, and keeps it in a directory that sandboxes show read-only.
+//! Builds a language's precompiled files, such as precompiled headers, in a sandbox. They are
+//! stored in a directory that sandboxes mount read-only.
 //!
-//! **Invariants:** only the definition's own commands take part in making it, never a submission, and only the server writes the
-//! directory. A thing is there whole or not at all, under a name made of everything that it depends on. Whatever goes wrong, the language
-//! works without it.
+//! **Invariants:** only the definition's own commands build the files, never a submission, and only
+//! the server writes to the directory. Each entry appears atomically, under a name derived from
+//! everything that it depends on. If anything fails, the language works without the files.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Seek};
@@ -18,18 +19,18 @@ use crate::sandbox::{
     CollectLimits, CollectedFile, Content, PlacedFile, Sandbox, Slot, Wall, WallError,
 };
 
-/// Where programs see what is prepared.
+/// The mount point of the precompiled files in the sandbox.
 pub(super) const INSIDE: &str = "/opt/prepared";
-/// More files than anything prepared has.
+/// The maximum number of files in one entry. No definition produces this many.
 const MOST_FILES: u32 = 256;
 
-/// The directory of everything that is prepared for the toolchains of one pool.
+/// The directory of precompiled files for the toolchains of one pool.
 #[derive(Clone, Debug)]
 pub struct Prepared {
     directory: PathBuf,
 }
 
-/// Why something could not be prepared: the language does without it.
+/// Why precompiling failed. The language still works without the files.
 #[derive(Debug, thiserror::Error)]
 pub enum NotPrepared {
     /// The sandbox failed.
@@ -38,41 +39,41 @@ pub enum NotPrepared {
     /// A command failed.
     #[error("{command} failed ({end}): {said}")]
     Command {
-        /// Which.
+        /// The command line.
         command: String,
-        /// How it ended.
+        /// How the command ended.
         end: String,
-        /// The beginning of what it said.
+        /// The start of its standard error.
         said: String,
     },
-    /// The commands were content and left nothing.
-    #[error("the commands left nothing")]
+    /// The commands succeeded but produced no files.
+    #[error("the commands produced no files")]
     Nothing,
-    /// It could not be kept.
-    #[error("failed to keep it in {path}")]
+    /// The files could not be stored.
+    #[error("failed to store the precompiled files in {path}")]
     Keep {
-        /// Where.
+        /// The destination directory.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
 impl Prepared {
-    /// Makes the directory if it is not there.
+    /// Creates the directory if it does not exist.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// Fails if the directory cannot be created.
     pub fn new(directory: impl Into<PathBuf>) -> io::Result<Self> {
         let directory = directory.into();
         fs::create_dir_all(&directory)?;
-        // Programs are other users, and may not search directories that only the server may.
+        // Programs run as other users and need permission to enter the directory.
         fs::set_permissions(&directory, Permissions::from_mode(0o755))?;
         Ok(Self { directory })
     }
 
-    /// How a root shows it.
+    /// Returns the bind mount that exposes the directory in a sandbox.
     #[must_use]
     pub fn bind(&self) -> Bind {
         Bind {
@@ -82,7 +83,7 @@ impl Prepared {
         }
     }
 
-    /// The toolchain with everything that is prepared for it by now.
+    /// Returns a copy of the toolchain that uses all of its precompiled files that exist so far.
     #[must_use]
     pub fn equip(&self, toolchain: &Toolchain) -> Toolchain {
         let all = toolchain.language().prepare.iter();
@@ -94,17 +95,17 @@ impl Prepared {
         toolchain.with_prepared(all.filter_map(found).collect())
     }
 
-    /// Whether something is still to be made for the toolchain.
+    /// Whether any of the toolchain's precompiled files still have to be built.
     #[must_use]
     pub fn lacks(&self, toolchain: &Toolchain) -> bool {
         let mut all = toolchain.language().prepare.iter();
         all.any(|thing| self.found(toolchain, thing).is_none())
     }
 
-    /// Makes what is not there. Dropping the future leaves nothing half made.
+    /// Builds the missing precompiled files. Dropping the future leaves no partial result.
     ///
     /// # Errors
-    /// The first reason why something cannot be made; the rest is made.
+    /// Returns the first failure. The remaining entries are still built.
     pub async fn make(
         &self,
         toolchain: &Toolchain,
@@ -137,7 +138,8 @@ impl Prepared {
         self.directory.join(format!("{prefix}{}", &key[..16]))
     }
 
-    /// Removes what was made for the same purpose before the toolchain changed, and what an interrupted server left.
+    /// Removes versions of an entry that were built for an older toolchain, and partial results of
+    /// an interrupted server.
     fn remove_older(&self, toolchain: &Toolchain, thing: &Preparation, newest: &Path) {
         let prefix = prefix(toolchain, thing);
         let Ok(entries) = fs::read_dir(&self.directory) else {
@@ -146,14 +148,14 @@ impl Prepared {
         for path in entries.flatten().map(|entry| entry.path()) {
             let named = path.file_name().and_then(|name| name.to_str());
             if path != newest && named.is_some_and(|named| named.starts_with(&prefix)) {
-                // What stays is in nobody's way and is tried again next time.
+                // A leftover is harmless, and its removal is retried next time.
                 let _ = fs::remove_dir_all(&path);
             }
         }
     }
 }
 
-/// A dot is in no id, so no name is the beginning of another one.
+/// Returns the name prefix of an entry. Ids contain no dots, so no prefix is a prefix of another.
 fn prefix(toolchain: &Toolchain, thing: &Preparation) -> String {
     format!("{}.{}.", toolchain.language().id, thing.name)
 }
@@ -214,13 +216,13 @@ fn failed(command: &str, outcome: &Outcome) -> NotPrepared {
     }
 }
 
-/// Writes the files beside their place and renames them there once they are on the disk.
+/// Writes the files to a temporary directory, syncs them, and renames it to `home`.
 fn keep(files: Vec<CollectedFile>, home: &Path) -> io::Result<()> {
     let partial = home.with_extension(format!("partial-{}", std::process::id()));
     let _ = fs::remove_dir_all(&partial);
     let kept = write(files, &partial).and_then(|()| fs::rename(&partial, home));
     if kept.is_err() {
-        // A full disk gets its room back.
+        // Free the space, because the disk may be full.
         let _ = fs::remove_dir_all(&partial);
     }
     kept
@@ -242,7 +244,7 @@ fn write(files: Vec<CollectedFile>, directory: &Path) -> io::Result<()> {
     open_up(directory)
 }
 
-/// Whatever the umask is: programs are other users.
+/// Makes directories world-readable regardless of the umask, because programs run as other users.
 fn open_up(directory: &Path) -> io::Result<()> {
     fs::set_permissions(directory, Permissions::from_mode(0o755))?;
     for entry in fs::read_dir(directory)? {

@@ -1,4 +1,5 @@
-//! Reads a definition and finds all its mistakes at once, each with the file and the key.
+//! Parses and validates a language definition. It reports all errors together, each with its file
+//! and key.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,14 +13,14 @@ use super::dialects::{Dialect, Older};
 use super::shortage::OutOfMemory;
 use super::template;
 
-/// One mistake in a definition.
+/// An error in a language definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mistake {
     /// The definition's file name.
     pub file: String,
-    /// The key, `run.args`; empty when the file as a whole is wrong.
+    /// The key, such as `run.args`. Empty if the error concerns the whole file.
     pub key: String,
-    /// What is wrong.
+    /// A description of the error.
     pub problem: String,
 }
 
@@ -66,7 +67,7 @@ pub(crate) fn read(file: &str, text: &str) -> Result<Language, Vec<Mistake>> {
 
 struct Reader<'a> {
     file: &'a str,
-    /// What has not been read yet.
+    /// The keys that have not been read yet.
     table: toml::Table,
     mistakes: Vec<Mistake>,
 }
@@ -80,7 +81,8 @@ impl Reader<'_> {
         });
     }
 
-    /// Takes a key; `None` (and a mistake) when it is malformed, the default when it is absent.
+    /// Takes an optional key. Returns the default if it is absent. If it is malformed, records an
+    /// error and returns `None`.
     fn optional<T: DeserializeOwned>(&mut self, key: &str, default: T) -> Option<T> {
         match self.table.remove(key) {
             None => Some(default),
@@ -88,7 +90,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Takes a key; `None` (and a mistake) when it is malformed or absent.
+    /// Takes a required key. If it is absent or malformed, records an error and returns `None`.
     fn required<T: DeserializeOwned>(&mut self, key: &str) -> Option<T> {
         if let Some(value) = self.table.remove(key) {
             return self.convert(key, value);
@@ -107,7 +109,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Reads every key before giving up, so that all mistakes are found.
+    /// Reads every key before failing, so that all errors are reported.
     fn language(&mut self, text: &str) -> Option<Language> {
         let id = self.required("id");
         let name = self.required("name");
@@ -364,7 +366,7 @@ impl Reader<'_> {
                 .iter()
                 .filter(|other| other.name == made.name);
             if !is_id(&made.name) || namesakes.count() > 1 {
-                let problem = format!("{:?} is no name, or one that is taken", made.name);
+                let problem = format!("{:?} is invalid or already in use", made.name);
                 self.mistake("prepare.name", &problem);
             }
             for name in made
@@ -407,14 +409,14 @@ impl Reader<'_> {
         for template in templates {
             for name in template::names(template) {
                 if !known.contains(&name) {
-                    self.mistake(key, &format!("nothing is called {{{name}}}"));
+                    self.mistake(key, &format!("unknown placeholder {{{name}}}"));
                 }
             }
         }
     }
 }
 
-/// The variants a step belongs to.
+/// Returns the variants that a compile step applies to.
 pub(crate) fn applying<'a>(
     language: &'a Language,
     names: &'a [String],
@@ -425,7 +427,7 @@ pub(crate) fn applying<'a>(
         .filter(move |variant| names.is_empty() || names.contains(&variant.name))
 }
 
-/// Bytes in the unit an amount's name ends with.
+/// Returns the size in bytes of the unit that an amount's name ends with.
 pub(crate) fn unit_bytes(name: &str) -> Option<u64> {
     match name.rsplit_once('_')?.1 {
         "mib" => Some(1024 * 1024),

@@ -1,4 +1,4 @@
-//! Mistakes in definitions, and how they are reported.
+//! Tests of how errors in language definitions are reported.
 
 use super::*;
 use crate::languages::toy::toy;
@@ -47,7 +47,7 @@ fn reports_unknown_placeholders_and_bad_values() {
             "toy.toml: programs.toy: \".toy\" is not absolute",
             "toy.toml: amounts.heap: the name must end in _mib, _kib or _bytes",
             "toy.toml: amounts.heap: needs 0 <= at_least_mib <= at_most_mib and of_memory >= 0",
-            "toy.toml: run.args: nothing is called {class}",
+            "toy.toml: run.args: unknown placeholder {class}",
         ],
     );
 }
@@ -65,10 +65,10 @@ fn reports_mistakes_in_what_is_to_be_prepared() {
         |good| good.to_owned() + &prepare("toy", "word"),
         &[
             "toy.toml: prepare.lists: \"toy\" is taken",
-            "toy.toml: prepare.lists: nothing is called {word}",
+            "toy.toml: prepare.lists: unknown placeholder {word}",
         ],
     );
-    check(uses, &["toy.toml: run.args: nothing is called {words}"]);
+    check(uses, &["toy.toml: run.args: unknown placeholder {words}"]);
 }
 
 #[test]

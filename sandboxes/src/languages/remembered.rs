@@ -1,7 +1,9 @@
-//! Results of self-tests, kept on disk, so that a restart does not try out every language again; a changed toolchain does.
+//! Caches self-test results on disk, so that a restart tests only the languages whose toolchain has
+//! changed.
 //!
-//! **Invariant:** only success is kept, under a key of everything it depended on: definition, back end, the toolchain's own files, and
-//! the state of the system's libraries. Whatever does not match, cannot be read or cannot be written is tested again.
+//! **Invariant:** only successes are cached. The key covers the definition, the backend, the
+//! toolchain's files and the state of the system libraries. If an entry does not match or cannot be
+//! read or written, the language is tested again.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -14,7 +16,7 @@ use super::definition::Language;
 use super::toolchain::Toolchain;
 use crate::root::Host;
 
-/// What changes whenever libraries do: the loader's cache, the package manager's database, and the
+/// Paths that change whenever libraries do: the loader's cache, the package database, and the
 /// directories into which headers, libraries and jars are copied by hand.
 const SYSTEM: [&str; 5] = [
     "/etc/ld.so.cache",
@@ -24,11 +26,11 @@ const SYSTEM: [&str; 5] = [
     "/usr/share/java",
 ];
 
-/// A directory of results, one file per language.
+/// The cache of self-test results: a directory with one file per language.
 #[derive(Clone, Debug)]
 pub struct Remembered {
     directory: PathBuf,
-    /// The results of one back end say nothing about another.
+    /// The backend's name. Results are not valid for other backends.
     wall: String,
 }
 
@@ -41,7 +43,7 @@ struct Record {
 }
 
 impl Remembered {
-    /// Results of self-tests in sandboxes of `wall`, in `directory`, which is made when the first is kept.
+    /// Opens the cache for the backend named `wall`. `directory` is created on the first write.
     #[must_use]
     pub fn new(directory: impl Into<PathBuf>, wall: &str) -> Self {
         Self {
@@ -50,7 +52,8 @@ impl Remembered {
         }
     }
 
-    /// The toolchain and the start-up time found last time, when nothing has changed since.
+    /// Returns the cached toolchain and start-up time, if nothing has changed since they were
+    /// stored.
     #[must_use]
     pub fn recall(
         &self,
@@ -74,10 +77,10 @@ impl Remembered {
         ))
     }
 
-    /// Keeps a success.
+    /// Stores the result of a successful self-test.
     ///
     /// # Errors
-    /// When the file cannot be written; the language works all the same.
+    /// Fails if the file cannot be written. The language is still usable.
     pub fn remember(&self, toolchain: &Toolchain, start_up: Duration) -> std::io::Result<()> {
         let record = Record {
             key: self.key(toolchain),
@@ -103,8 +106,8 @@ impl Remembered {
     }
 }
 
-/// Names the present state of a language's definition, of its `programs` and other files on `host`,
-/// and of the system's libraries.
+/// Hashes the current state of a language's definition, of its `programs` and other files on
+/// `host`, and of the system libraries.
 pub(super) fn fingerprint(
     language: &Language,
     programs: &BTreeMap<String, String>,
@@ -187,7 +190,7 @@ mod tests {
             .remember(&toolchain, Duration::from_millis(7))
             .unwrap();
         assert!(stand.recalls("native", &definition));
-        assert!(!stand.recalls("trusted", &definition), "another wall");
+        assert!(!stand.recalls("trusted", &definition), "another backend");
         let other = definition.replace("--version", "-v");
         assert!(!stand.recalls("native", &other), "another definition");
         let changes = ["usr/bin/toy-1", "var/lib/dpkg/status"];

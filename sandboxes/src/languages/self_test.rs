@@ -1,5 +1,8 @@
-//! Decides whether a language is on: its toy program must compile and run in a sandbox, and its version must be readable
-//! there. Ways to compile are tried best first, so a host without a static libc links dynamically.
+//! Decides whether a language is available. Its test program must compile and run in a sandbox, and
+//! its version command must work there.
+//!
+//! Compile variants are tried best first, so a host without a static libc falls back to dynamic
+//! linking.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,23 +22,23 @@ use crate::sandbox::{Limits, Run, Slot, Wall, WallError, in_full};
 /// Whether a language is offered.
 #[derive(Clone, Debug)]
 pub enum LanguageState {
-    /// It works.
+    /// The language passed its self-test.
     On {
-        /// What compiles and runs it.
+        /// The toolchain that compiles and runs it.
         toolchain: Arc<Toolchain>,
         /// The version line.
         version: String,
-        /// CPU time the toy program took: what a run costs before it does anything.
+        /// The CPU time of the test program, which approximates the start-up cost of a run.
         start_up: Duration,
     },
-    /// It does not.
+    /// The language is unavailable.
     Off {
-        /// Why, for `gavel doctor`.
+        /// The reason, which `gavel doctor` shows.
         reason: String,
     },
 }
 
-/// Tries a language out in sandboxes of `wall`.
+/// Runs a language's self-test in sandboxes of `wall`.
 pub async fn self_test(
     language: &Arc<Language>,
     host: &Host,
@@ -76,11 +79,11 @@ pub async fn self_test(
 /// Why a self-test failed.
 #[derive(Debug, thiserror::Error)]
 enum Failed {
-    #[error("the wall failed: {}", in_full(.0))]
+    #[error("the sandbox backend failed: {}", in_full(.0))]
     Wall(WallError),
     #[error("its self-test does not compile: {0}")]
     Compile(String),
-    #[error("failed to keep its self-test: {0}")]
+    #[error("failed to store its self-test program: {0}")]
     Keep(String),
     #[error("its self-test printed {printed:?} instead of {expected:?} ({end})")]
     Output {
@@ -107,11 +110,11 @@ async fn version(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<S
     }
 }
 
-/// Bytes that a place for toy programs has to have left.
+/// The free space required for storing a test program, in bytes.
 const ROOM: u64 = 64 << 20;
 
-/// A place for the toy program. Hardened machines mount /tmp so that nothing there can be executed, and on others it is full; neither
-/// says anything about the language.
+/// Creates a temporary directory for the test program. `/tmp` may be full or mounted `noexec`,
+/// which must not fail the language, so other locations are tried too.
 fn artifact_home() -> std::io::Result<tempfile::TempDir> {
     let serves = |place: &&Path| {
         rustix::fs::statvfs(*place).is_ok_and(|disk| {
@@ -197,7 +200,7 @@ async fn run(
     Ok(outcome)
 }
 
-/// Programs take longer in some sandboxes, and compilers do too.
+/// Scales the time limits by the backend's time factor, which applies to compilers too.
 fn slowed(limits: Limits, wall: &dyn Wall) -> Limits {
     let factor = wall.time_factor();
     Limits {
@@ -207,7 +210,8 @@ fn slowed(limits: Limits, wall: &dyn Wall) -> Limits {
     }
 }
 
-/// The container pool's default limits: a language that cannot say 42 within them is of no use.
+/// Returns the container pool's default limits. A language that cannot print 42 within them is
+/// unusable.
 fn toy_limits(toolchain: &Toolchain) -> Limits {
     const MIB: u64 = 1024 * 1024;
     Limits {
@@ -224,7 +228,7 @@ fn toy_limits(toolchain: &Toolchain) -> Limits {
 
 fn input(text: &str) -> std::io::Result<std::fs::File> {
     use std::io::Write;
-    // Some programs open it once more, as /dev/stdin, and are other users.
+    // Some programs reopen the file as /dev/stdin, and they run as other users.
     let memory = rustix::fs::memfd_create("gavel-input", MemfdFlags::CLOEXEC)?;
     let mut file = std::fs::File::from(memory);
     file.write_all(text.as_bytes())?;
@@ -234,7 +238,7 @@ fn input(text: &str) -> std::io::Result<std::fs::File> {
 fn stdout(outcome: &Outcome) -> Result<String, Failed> {
     let bytes = outcome.stdout.bytes().map_err(|source| {
         Failed::Wall(WallError::Step {
-            step: "read what the self-test printed",
+            step: "read the self-test's output",
             source,
         })
     })?;

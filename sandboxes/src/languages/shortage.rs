@@ -1,9 +1,10 @@
-//! Recognises that a runtime ran out of memory or threads before the kernel had to kill it.
+//! Detects that a language runtime ran out of memory or threads without being killed by the kernel.
 //!
-//! A runtime with a heap limit of its own, or one whose request the kernel refuses outright, only
-//! says so on standard error. The runner searches all of that stream for the definition's texts.
-//! **Invariant:** this module reports evidence. Callers never use it to fail a program whose output
-//! was accepted, so faking a message can only turn one failure into another.
+//! If a runtime reaches its own heap limit, or the kernel refuses its request, the only evidence is
+//! a message on standard error. The runner searches the whole stream for the definition's texts.
+//!
+//! **Invariant:** this module only reports evidence. Callers never use it to fail a program whose
+//! output was accepted, so faking a message can only turn one failure into another.
 
 use runner::markers::MarkerSearch;
 use serde::{Deserialize, Deserializer};
@@ -11,7 +12,7 @@ use serde::{Deserialize, Deserializer};
 use super::definition::RunRule;
 use crate::outcome::{Exit, Outcome};
 
-/// What a program ran out of.
+/// The resource that a program ran out of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shortage {
     /// An allocation failed. The program may have handled that.
@@ -26,9 +27,9 @@ pub enum Shortage {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields, default)]
 pub struct OutOfMemory {
-    /// The program exits with this code,
+    /// The program exits with this code.
     pub exit_code: Option<i32>,
-    /// or is ended by this signal. Without either, it may end in any way.
+    /// Alternatively, this signal kills the program. If neither is set, it may end in any way.
     pub signal: Option<i32>,
     /// Standard error contains this text, or all of these.
     #[serde(deserialize_with = "one_or_many")]
@@ -76,8 +77,8 @@ impl RunRule {
         search.found()
     }
 
-    /// Returns what the runtime said it ran out of, in a run that was searched for
-    /// [`RunRule::markers`].
+    /// Returns the resource that the runtime reported as exhausted. The run must have been searched
+    /// for [`RunRule::markers`].
     #[must_use]
     pub fn shortage(&self, outcome: &Outcome) -> Option<Shortage> {
         let markers = self.markers();
@@ -85,7 +86,7 @@ impl RunRule {
             let index = markers.binary_search(text);
             index.is_ok_and(|index| outcome.markers_found >> index & 1 == 1)
         };
-        // First, because the JVM calls this an `OutOfMemoryError` too.
+        // Check threads first, because the JVM reports this as an `OutOfMemoryError` too.
         if self.out_of_threads.iter().any(was_printed) {
             return Some(Shortage::Threads);
         }

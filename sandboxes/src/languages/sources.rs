@@ -3,16 +3,17 @@
 /// One source file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SourceFile {
-    /// Relative path; a submission's is a bare name.
+    /// The relative path. For a submission, this is a plain file name.
     pub name: String,
-    /// Content, any bytes.
+    /// The content, which may be any bytes.
     pub content: Vec<u8>,
-    /// Whether the problem adds it to every submission: it is not where a program starts, when there is another.
+    /// Whether the problem adds this file to every submission. It is then not used as the entry
+    /// point if there is another candidate.
     pub included: bool,
 }
 
 impl SourceFile {
-    /// A source from its parts.
+    /// Creates a source file.
     #[must_use]
     pub fn new(name: impl Into<String>, content: impl Into<Vec<u8>>) -> Self {
         Self {
@@ -26,20 +27,20 @@ impl SourceFile {
 /// The sources of one program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sources {
-    /// The files, in the order they came.
+    /// The files, in their original order.
     pub files: Vec<SourceFile>,
-    /// Where it starts, when somebody said so: a file or a class, by the language's rule.
+    /// The requested entry point: a file or a class, depending on the language.
     pub entry_point: Option<String>,
-    /// Files that lie beside the sources, and that the compiler is not given.
+    /// Files that are placed next to the sources but not passed to the compiler.
     pub beside: Vec<SourceFile>,
-    /// Further arguments of the compiler, where its command has `{options}`.
+    /// Extra compiler arguments, which replace `{options}` in the compile command.
     pub options: Vec<String>,
-    /// The name of the dialect that the author asked for, such as `c++17`. No other is tried.
+    /// The dialect that the author requested, such as `c++17`. No other is tried then.
     pub dialect: Option<String>,
 }
 
 impl Sources {
-    /// One file.
+    /// Creates sources with a single file.
     #[must_use]
     pub fn single(name: impl Into<String>, content: impl Into<Vec<u8>>) -> Self {
         Self {
@@ -48,7 +49,8 @@ impl Sources {
         }
     }
 
-    /// Adds a package's include files; they replace files of the same name, as the package format says.
+    /// Adds a problem package's include files. They replace files of the same name, as the package
+    /// format specifies.
     #[must_use]
     pub fn with_includes(mut self, includes: impl IntoIterator<Item = SourceFile>) -> Self {
         for include in includes {
@@ -61,7 +63,7 @@ impl Sources {
         self
     }
 
-    /// Shows `field` all files and options, so that no other sources show the same.
+    /// Passes all files and options to `field` in an unambiguous encoding, for hashing.
     pub fn describe(&self, mut field: impl FnMut(&[u8])) {
         for files in [&self.files, &self.beside] {
             let mut files: Vec<_> = files.iter().collect();
@@ -79,21 +81,21 @@ impl Sources {
     }
 }
 
-/// Why sources are refused before they are compiled.
+/// Why sources are rejected before compiling.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SourceError {
-    /// Nothing there.
+    /// There are no files.
     #[error("no source file")]
     None,
-    /// No file this language compiles.
+    /// No file has an extension of this language.
     #[error("no {language} source file: expected a name ending in {extensions}")]
     NoneOfLanguage {
         /// Name of the language.
         language: String,
-        /// `.py, .py3`.
+        /// The accepted extensions, such as `.py, .py3`.
         extensions: String,
     },
-    /// The named entry point is not there.
+    /// The requested entry point does not exist.
     #[error("there is no entry point {0:?}")]
     NoEntryPoint(String),
 }

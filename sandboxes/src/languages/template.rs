@@ -1,7 +1,7 @@
-//! Fills `{name}` placeholders of argument templates.
+//! Expands `{name}` placeholders in argument templates.
 //!
-//! A placeholder is a lower-case name in braces; any other brace is literal, so scripts may hold braces. A template that is
-//! nothing but a list placeholder becomes as many arguments as the list has.
+//! A placeholder is a lower-case name in braces. Other braces are literal, so templates can contain
+//! scripts. A template that consists only of a list placeholder expands to one argument per item.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,8 @@ impl Values {
         self.many.insert(name.to_owned(), values);
     }
 
-    /// Fills every template; a name without a value stays as it is (reading a definition refuses such names).
+    /// Expands all templates. A placeholder without a value is left unchanged, but validation
+    /// rejects such definitions.
     pub(crate) fn fill_all(&self, templates: &[String]) -> Vec<String> {
         templates
             .iter()

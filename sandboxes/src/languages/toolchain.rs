@@ -1,4 +1,5 @@
-//! A language found on a host: turns sources into a [`CompilePlan`] and an [`Artifact`] into a [`RunPlan`].
+//! A language located on a host. It creates a [`CompilePlan`] from sources and a [`RunPlan`] from
+//! an [`Artifact`].
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -24,35 +25,35 @@ pub(crate) const OUT_DIR: &str = "/tmp/out";
 pub(crate) const PROGRAM: &str = "/tmp/program";
 
 const MIB: u64 = 1024 * 1024;
-/// CPU time of each command that prepares something.
+/// The CPU time limit of each precompile command.
 const PREPARING: Duration = Duration::from_secs(120);
 
 /// A language whose programs were found on this host.
 #[derive(Clone, Debug)]
 pub struct Toolchain {
     language: Arc<Language>,
-    /// Program name to its path inside the root.
+    /// Maps program names to their paths in the sandbox.
     programs: BTreeMap<String, String>,
     variant: usize,
     version: String,
-    /// Names the state of its files and of the system's libraries when it was located.
+    /// A hash of the state of the toolchain's files and the system libraries when it was located.
     fingerprint: String,
-    /// What is prepared, by name, and the directory inside the root where it lies.
+    /// Maps the names of precompiled entries to their directories in the sandbox.
     prepared: BTreeMap<String, String>,
 }
 
-/// Why a language is not on this host.
+/// A toolchain program that is not installed on this host.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{program} is not installed (looked for {})", paths.join(", "))]
 pub struct Absent {
     /// The program's name in the definition.
     pub program: String,
-    /// Where it was looked for.
+    /// The paths that were searched.
     pub paths: Vec<String>,
 }
 
 impl Toolchain {
-    /// Looks for the language's programs; nothing is run.
+    /// Locates the language's programs without running them.
     ///
     /// # Errors
     /// [`Absent`] names the first program that is missing.
@@ -76,7 +77,7 @@ impl Toolchain {
         })
     }
 
-    /// The same toolchain compiling another way; `None` past the last one.
+    /// Returns a copy that uses another compile variant, or `None` if the index is out of range.
     pub(crate) fn with_variant(&self, variant: usize) -> Option<Self> {
         (variant < self.language.variants.len()).then(|| Self {
             variant,
@@ -88,7 +89,7 @@ impl Toolchain {
         Self { version, ..self }
     }
 
-    /// The same toolchain with what is prepared for it: names, and directories inside the root.
+    /// Returns a copy that uses precompiled files, given as names and directories in the sandbox.
     pub(crate) fn with_prepared(&self, prepared: BTreeMap<String, String>) -> Self {
         Self {
             prepared,
@@ -96,8 +97,8 @@ impl Toolchain {
         }
     }
 
-    /// Returns the toolchain as it is on `host` now, without what was prepared for it. It keeps
-    /// the variant and the version, which only another self-test can correct.
+    /// Locates the toolchain on `host` again, without its precompiled files. The variant and
+    /// version are kept, because only another self-test can update them.
     ///
     /// # Errors
     /// [`Absent`] if a program has been removed.
@@ -109,7 +110,8 @@ impl Toolchain {
         })
     }
 
-    /// Changes whenever its definition, its files or the system's libraries do.
+    /// Returns a hash that changes whenever the definition, the toolchain's files or the system
+    /// libraries do.
     #[must_use]
     pub fn fingerprint(&self) -> &str {
         &self.fingerprint
@@ -127,28 +129,29 @@ impl Toolchain {
         &self.version
     }
 
-    /// How it compiles: `static`, `dynamic`.
+    /// The name of the compile variant, such as `static` or `dynamic`.
     #[must_use]
     pub fn variant(&self) -> &str {
         &self.language.variants[self.variant].name
     }
 
-    /// The paths of its programs inside the root.
+    /// The paths of the toolchain's programs in the sandbox.
     #[must_use]
     pub fn programs(&self) -> &BTreeMap<String, String> {
         &self.programs
     }
 
-    /// Sources from one unnamed text.
+    /// Creates sources from a single text, using the language's default file name.
     #[must_use]
     pub fn single_source(&self, content: impl Into<Vec<u8>>) -> Sources {
         Sources::single(self.language.source.default.clone(), content)
     }
 
-    /// Plans compiling.
+    /// Creates the plan for compiling `sources`.
     ///
     /// # Errors
-    /// [`SourceError`] when the sources cannot be a program of this language: a compile error, for the contestant to read.
+    /// [`SourceError`] if the sources cannot be a program in this language. The contestant sees it
+    /// as a compile error.
     pub fn compile_plan(
         &self,
         sources: &Sources,
@@ -202,7 +205,7 @@ impl Toolchain {
         })
     }
 
-    /// Plans running what was compiled, under this memory limit.
+    /// Creates the plan for running a compiled program with the given memory limit.
     #[must_use]
     pub fn run_plan(&self, artifact: &Artifact, memory_bytes: u64) -> RunPlan {
         let mut plan = self.started(
@@ -216,7 +219,8 @@ impl Toolchain {
         plan
     }
 
-    /// Plans running sources as they are, without the check that compiling them is; `None` where they have to be compiled.
+    /// Creates the plan for running a script directly, skipping the check that its compile step
+    /// performs. Returns `None` if the sources have to be compiled.
     #[must_use]
     pub fn script_plan(&self, sources: &Sources, memory_bytes: u64) -> Option<RunPlan> {
         let plan = self
@@ -246,7 +250,7 @@ impl Toolchain {
         }
     }
 
-    /// The commands that make something to be prepared.
+    /// Returns the runs that build a precompiled entry.
     pub(crate) fn preparing(&self, made: &Preparation) -> Vec<Run> {
         let limits = Limits {
             cpu: PREPARING,
@@ -288,7 +292,8 @@ impl Toolchain {
         }
     }
 
-    /// Everything a compilation's result depends on: toolchain, variant, version, sources, entry point.
+    /// Hashes everything that a compilation's result depends on: toolchain, variant, version,
+    /// sources and entry point.
     fn cache_key(&self, sources: &Sources) -> String {
         let mut hasher = blake3::Hasher::new();
         let mut field = |bytes: &[u8]| {
@@ -321,7 +326,8 @@ impl Toolchain {
         sources.map(placed).chain(needed).collect()
     }
 
-    /// The names this language compiles, in the order they came; all of them for a language without extensions.
+    /// Returns the names of the files that this language compiles, in their original order. A
+    /// language without extensions compiles all files.
     fn own_files(&self, sources: &Sources) -> Result<Vec<String>, SourceError> {
         if sources.files.is_empty() {
             return Err(SourceError::None);
@@ -376,7 +382,8 @@ impl Toolchain {
         commands
     }
 
-    /// Sets what the placeholders of prepared things stand for, with these things or without.
+    /// Sets the placeholders of precompiled entries. Entries missing from `prepared` get their
+    /// fallback values.
     fn set_prepared(&self, values: &mut Values, prepared: &BTreeMap<String, String>) {
         for made in &self.language.prepare {
             let directory = prepared.get(&made.name);
@@ -444,7 +451,7 @@ fn compiler_run(args: Vec<String>, env: &[String], limits: &Limits) -> Run {
     }
 }
 
-/// What every program sees, whatever the host's own environment is.
+/// Returns the environment of every program, which is independent of the host's.
 fn common_env() -> Vec<String> {
     [
         "PATH=/usr/bin:/bin",
@@ -453,7 +460,7 @@ fn common_env() -> Vec<String> {
         "LANG=C.UTF-8",
         "LC_ALL=C.UTF-8",
         "TZ=UTC",
-        // Programs ask whether they are being judged; DOMjudge's own word for it is in packages made for it.
+        // Programs check these to detect a judge. Packages made for DOMjudge use its variable.
         "ONLINE_JUDGE=1",
         "DOMJUDGE=1",
     ]

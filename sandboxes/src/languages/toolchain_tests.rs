@@ -1,4 +1,4 @@
-//! Command building, on a host made of empty files: whole plans as snapshots.
+//! Tests of command building, with snapshots of whole plans. The fake host consists of empty files.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -295,7 +295,7 @@ fn what_is_not_installed_is_named() {
     );
 }
 
-/// Where a language finds one of its programs on a host that has these files.
+/// Locates one of a language's programs on a host that has these files.
 fn found_among(files: &[&str], id: &str, program: &str) -> Result<String, Absent> {
     let directory = tempfile::tempdir().unwrap();
     for file in files {

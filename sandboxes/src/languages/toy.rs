@@ -1,6 +1,6 @@
 //! A made-up language for tests.
 
-/// Its definition, as a file would have it.
+/// Returns the TOML text of the language's definition.
 pub(super) fn toy(id: &str, extension: &str) -> String {
     format!(
         r#"

@@ -1,4 +1,4 @@
-//! The runner as it travels inside the daemon: bytes, and a sealed memory file to execute them from.
+//! Embeds the runner in the server's executable and starts it from a sealed memfd.
 
 use std::fs::File;
 use std::io::{Result, Write};
@@ -12,7 +12,8 @@ use rustix::fs::{MemfdFlags, SealFlags};
 /// The static executable built by `build.rs`.
 pub(crate) const RUNNER: &[u8] = include_bytes!(env!("GAVEL_RUNNER"));
 
-/// A memory file with the runner in it that nobody can change, not even a program that finds it.
+/// Returns a sealed memfd that contains the runner. Even a program that gains access cannot modify
+/// it.
 pub(crate) fn executable() -> Result<File> {
     let file = rustix::fs::memfd_create(
         "gavel-runner",
@@ -27,8 +28,10 @@ pub(crate) fn executable() -> Result<File> {
     Ok(file)
 }
 
-/// Starts the runner on a socket. The daemon is large, so this has to be the library's `posix_spawn`, which copies nothing: no
-/// `pre_exec`, no change of user.
+/// Starts the runner with `socket` as its standard input.
+///
+/// The server process is large, so this must use libc's `posix_spawn`, which copies no memory. That
+/// rules out `pre_exec` and changing the user.
 pub(crate) fn spawn(args: &[&str], socket: UnixStream) -> Result<Child> {
     let executable = executable()?;
     Command::new(format!("/proc/self/fd/{}", executable.as_raw_fd()))
@@ -41,7 +44,7 @@ pub(crate) fn spawn(args: &[&str], socket: UnixStream) -> Result<Child> {
         .spawn()
 }
 
-/// Runs the runner to its end and returns what it wrote.
+/// Runs the runner to completion and returns its standard output.
 pub(crate) fn output(args: &[&str]) -> Result<Vec<u8>> {
     let executable = executable()?;
     let output = Command::new(format!("/proc/self/fd/{}", executable.as_raw_fd()))

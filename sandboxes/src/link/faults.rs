@@ -14,7 +14,7 @@ fn source(errno: i32) -> Error {
     }
 }
 
-/// The error a fault stands for.
+/// Converts a fault from the runner into an error.
 pub(crate) fn wall_error(fault: Fault) -> WallError {
     match fault.kind {
         FaultKind::Wall => WallError::Runner {
@@ -28,7 +28,7 @@ pub(crate) fn wall_error(fault: Fault) -> WallError {
     }
 }
 
-/// Names the step that failed on our side.
+/// Converts an I/O error on the host into a failure of the named step.
 pub(crate) fn step(step: &'static str) -> impl FnOnce(Error) -> WallError {
     move |source| WallError::Step { step, source }
 }

@@ -1,4 +1,5 @@
-//! What made a sandbox and can end it: a slot's shim, a container engine, a virtual machine's process.
+//! The owner of a sandbox, which can destroy it: a slot's shim, a container engine, or a virtual
+//! machine's process.
 
 use std::sync::Arc;
 
@@ -7,17 +8,20 @@ use futures_util::future::{BoxFuture, FutureExt};
 use crate::link::shim::Shim;
 use crate::sandbox::WallError;
 
-/// What a [`crate::link::sandbox::RunnerSandbox`] needs to end and to learn why it ended.
+/// Lets a [`crate::link::sandbox::RunnerSandbox`] destroy its sandbox and find out why it died.
 pub(crate) trait Holder: Send {
-    /// Kills everything inside and gives everything back. Dropping the holder does so too, without waiting.
+    /// Kills all processes in the sandbox and releases its resources. Dropping the holder does the
+    /// same without waiting.
     fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>>;
 
-    /// Resolves when the holder learns that the sandbox is dead, perhaps before its stream breaks. Dropping the future loses nothing.
+    /// Resolves when the holder detects that the sandbox has died, possibly before the stream
+    /// closes. Cancel safe.
     fn death(&mut self) -> BoxFuture<'_, Death> {
         std::future::pending().boxed()
     }
 
-    /// Why a sandbox whose stream broke is dead, if the holder can find out within a few seconds.
+    /// Returns why the sandbox died after its stream broke, if that can be determined within a few
+    /// seconds.
     fn cause_of_death(&mut self) -> BoxFuture<'_, Option<Death>> {
         std::future::ready(None).boxed()
     }
@@ -26,13 +30,13 @@ pub(crate) trait Holder: Send {
 /// How a sandbox died.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Death {
-    /// What is known of it.
+    /// A description of the cause.
     pub(crate) reason: String,
-    /// The limit of the whole sandbox that ended it, if one did: then the program that was running used too much.
+    /// The sandbox-wide limit that killed it, if any. The running program is then to blame.
     pub(crate) exhausted: Option<Exhausted>,
 }
 
-/// What has a limit for the whole sandbox.
+/// A resource with a sandbox-wide limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Exhausted {
     Memory,
@@ -40,7 +44,8 @@ pub(crate) enum Exhausted {
     Processes,
 }
 
-/// A sandbox that a shim made. Its socket closes as soon as it is dead, so nothing else has to report that.
+/// A sandbox created by a shim. Its socket closes as soon as it dies, so no other notification is
+/// needed.
 pub(crate) struct ShimSandbox {
     pub(crate) shim: Arc<Shim>,
     pub(crate) id: u64,

@@ -1,4 +1,5 @@
-//! The host's side of the runner: starts it, speaks its protocol, and presents it as a [`crate::sandbox::Sandbox`].
+//! The host side of the runner. It starts the runner, implements its protocol, and exposes it as a
+//! [`crate::sandbox::Sandbox`].
 
 pub(crate) mod embedded;
 pub(crate) mod faults;

@@ -1,8 +1,11 @@
-//! A talking program's pipes where the program is beyond a stream of bytes: our ends of them, from which what its partner writes
-//! travels to it, and into which goes what comes back.
+//! Forwards the pipes of an interactive program whose sandbox is reachable only over a byte stream.
 //!
-//! Towards the partner we stand for the program, so we hold its ends as long as its worker would: until it is told to have ended,
-//! or to have closed one. **Invariant:** of what arrives at most [`PIPED_BYTES`] and one pipe's content wait here.
+//! The host holds the program's pipe ends. It sends the partner's output to the program, and writes
+//! the program's output to the partner. It keeps each end open as long as the worker would: until
+//! the worker reports that the program has exited or closed that end.
+//!
+//! **Invariant:** at most [`PIPED_BYTES`] plus one pipe's capacity of incoming data is buffered
+//! here.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read, Result, Write};
@@ -14,21 +17,21 @@ use runner::stream::Outgoing;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// Both directions of one run.
+/// Forwards both directions of one run.
 pub(crate) struct Pump {
     pub(crate) number: u64,
     input: Option<End>,
     output: Option<End>,
-    /// Came from the program, not taken by its partner yet.
+    /// Output of the program that its partner has not accepted yet.
     waiting: Vec<u8>,
-    /// The program will say no more.
+    /// Whether the program's output has reached EOF.
     ended: bool,
-    /// How much may be sent before the worker has taken it.
+    /// Flow control: how many more bytes may be sent before the worker acknowledges them.
     credit: usize,
     owed: usize,
 }
 
-/// One end of a pipe; it joins the runtime that first uses it.
+/// One end of a pipe. It is registered with the tokio runtime that first uses it.
 struct End {
     file: Arc<File>,
     joined: Option<AsyncFd<Arc<File>>>,
@@ -37,7 +40,7 @@ struct End {
 
 impl End {
     fn new(file: Arc<File>, interest: Interest) -> Result<Self> {
-        // Nobody else uses this description: the partner has the other end.
+        // This affects no other process, because the partner uses the other end.
         rustix::io::ioctl_fionbio(&file, true)?;
         Ok(Self {
             file,
@@ -51,14 +54,15 @@ impl End {
             Some(joined) => joined,
             None => {
                 let file = Arc::clone(&self.file);
-                // SAFETY: the file is one open descriptor, always the same one, until it is dropped with the `AsyncFd`.
+                // SAFETY: the file owns one open descriptor, which stays the same until the
+                // `AsyncFd` is dropped.
                 unsafe { AsyncFd::register_with_interest(file, self.interest) }?
             }
         };
         Ok(self.joined.insert(joined))
     }
 
-    /// Reads or writes once, when it can be done without waiting.
+    /// Performs one read or write as soon as the pipe is ready.
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
@@ -96,7 +100,7 @@ impl Pump {
         })
     }
 
-    /// What the worker says.
+    /// Handles a message from the worker.
     pub(crate) fn hear(&mut self, piped: Piped) {
         match piped {
             Piped::Data(bytes) if self.output.is_some() => self.waiting.extend(bytes),
@@ -107,7 +111,7 @@ impl Pump {
         }
     }
 
-    /// Moves what can be moved; says whether anything was.
+    /// Forwards as much data as possible. Returns whether it made progress.
     pub(crate) fn work(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
         Ok(self.ask(cx, outgoing)? | self.answer(cx, outgoing)?)
     }
@@ -117,7 +121,7 @@ impl Pump {
         outgoing.push(&Request::Piped { number, piped }, &[])
     }
 
-    /// From the partner to the program.
+    /// Forwards data from the partner to the program.
     fn ask(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
         let Some(input) = self.input.as_mut().filter(|_| self.credit > 0) else {
             return Ok(false);
@@ -141,7 +145,7 @@ impl Pump {
         }
     }
 
-    /// From the program to its partner.
+    /// Forwards data from the program to its partner.
     fn answer(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
         let mut moved = false;
         while let Some(output) = self.output.as_mut().filter(|_| !self.waiting.is_empty()) {
@@ -171,25 +175,27 @@ impl Pump {
         Ok(moved)
     }
 
-    /// The program has ended: its partner may read what is left, and nothing it writes is heard.
+    /// Handles the program's exit. The partner can still read the remaining output, but its own
+    /// output is no longer read.
     pub(crate) fn finish(self) {
         let Some(output) = self.output.filter(|_| !self.waiting.is_empty()) else {
             return;
         };
-        // A full pipe at the very end is rare, and the partner may take its time: a thread waits for it.
+        // The pipe is rarely full at this point, and the partner may be slow, so a separate thread
+        // writes the rest.
         let file = Arc::clone(&output.file);
         drop(output);
         let waiting = self.waiting;
         let rest = move || {
             let _ = rustix::io::ioctl_fionbio(&file, false);
-            // The partner may not want it.
+            // The partner may have closed its end.
             let _ = (&*file).write_all(&waiting);
         };
         if let Err(error) = std::thread::Builder::new()
             .name("pipe".to_owned())
             .spawn(rest)
         {
-            tracing::warn!(%error, "the end of what a program said is lost");
+            tracing::warn!(%error, "failed to forward the rest of an interactive program's output");
         }
     }
 }

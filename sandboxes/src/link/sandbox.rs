@@ -1,6 +1,8 @@
-//! A sandbox in which the runner's worker starts the programs; this speaks with it over a socket or a stream.
+//! The client of a sandbox's worker, the runner process that starts the programs. It communicates
+//! over a Unix socket or a byte stream.
 //!
-//! **Invariant:** answers come in the order of requests, so the oldest unfinished run is always the next to finish.
+//! **Invariant:** responses arrive in request order, so the oldest unfinished run always finishes
+//! next.
 
 mod files;
 mod runs;
@@ -25,38 +27,39 @@ use crate::sandbox::{
     CollectLimits, CollectedFile, PlacedFile, Run, Sandbox, WallError, WantedFile,
 };
 
-/// Runs queued at once: enough to hide the round trip and to let outcomes of short runs travel together, few enough that a
-/// cancelled submission wastes nothing.
+/// The maximum number of queued runs. It is large enough to hide the round trip and to batch the
+/// outcomes of short runs, and small enough that a cancelled submission wastes no work.
 const WINDOW: usize = 16;
 
-/// How often a worker's clock is read when a conversation begins: the quickest answer is the most exact.
+/// How often the worker's clock is read on connecting. The fastest response is the most accurate.
 const CLOCK_READINGS: usize = 4;
 
-/// Rewrites paths in arguments and variables, for a back end that cannot put the sandbox's directories where programs expect them.
+/// Rewrites paths in arguments and environment variables, for a backend that cannot mount the
+/// sandbox's directories at their standard paths.
 pub(crate) type Relocate = Arc<dyn Fn(&str) -> String + Send + Sync>;
 
-/// One sandbox.
+/// A sandbox that is controlled through the runner's protocol.
 pub(crate) struct RunnerSandbox {
     holder: Box<dyn Holder>,
     wire: Wire,
-    /// The programs' user, where the host gives files to it.
+    /// The sandbox user's uid, if the host changes the owner of files to it.
     uid: Option<u32>,
     relocate: Option<Relocate>,
-    /// The executable the worker already holds.
+    /// The executable that the worker already has.
     program: Option<Arc<File>>,
     unfinished: VecDeque<Unfinished>,
     arrived: VecDeque<Arrived>,
     runs: u64,
     unanswered: usize,
-    /// What the collection under way may bring, bytes.
+    /// The size limit of the file collection in progress, in bytes.
     collecting: u64,
-    /// The host's clock minus the worker's, nanoseconds.
+    /// The host's clock minus the worker's, in nanoseconds.
     clock_offset_ns: i64,
     lost: Option<String>,
 }
 
 impl RunnerSandbox {
-    /// Over a Unix socket.
+    /// Connects over a Unix socket.
     pub(crate) fn new(
         holder: Box<dyn Holder>,
         socket: OwnedFd,
@@ -67,7 +70,7 @@ impl RunnerSandbox {
         Ok(Self::on(holder, Wire::Socket(socket), uid, relocate))
     }
 
-    /// Over a stream; the worker is ready. Learns what its clock says.
+    /// Connects over a byte stream to a worker that is ready, and measures its clock offset.
     pub(crate) async fn over_stream(
         holder: Box<dyn Holder>,
         ends: Box<dyn Duplex>,
@@ -75,7 +78,7 @@ impl RunnerSandbox {
         Self::resume(holder, Stream::new(ends)).await
     }
 
-    /// The same, when the conversation has begun.
+    /// Like `over_stream`, for a stream on which messages have already been exchanged.
     pub(crate) async fn resume(holder: Box<dyn Holder>, stream: Stream) -> Result<Self, WallError> {
         let mut sandbox = Self::on(holder, Wire::Stream(Box::new(stream)), None, None);
         sandbox.read_clock().await?;
@@ -104,7 +107,8 @@ impl RunnerSandbox {
         }
     }
 
-    /// Takes the middle of the quickest round trip for the moment at which the worker read its clock.
+    /// Measures the clock offset, assuming that the worker read its clock in the middle of the
+    /// fastest round trip.
     async fn read_clock(&mut self) -> Result<(), WallError> {
         let mut quickest = Duration::MAX;
         for _ in 0..CLOCK_READINGS {
@@ -112,7 +116,7 @@ impl RunnerSandbox {
             self.unanswered += 1;
             self.send(&Request::Clock, Vec::new()).await?;
             let (Reply::Clock { now_ns }, _) = self.answer().await? else {
-                return Err(self.lose("an answer of the wrong kind".to_owned()));
+                return Err(self.lose("unexpected response type".to_owned()));
             };
             let took = asked.elapsed();
             if took < quickest {
@@ -149,7 +153,7 @@ impl RunnerSandbox {
         }
     }
 
-    /// The next reply; what talking programs say is passed on meanwhile.
+    /// Returns the next reply. Forwards the output of interactive programs while waiting.
     async fn receive(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), WallError> {
         loop {
             match (self.next_reply().await?, &mut self.wire) {
@@ -161,7 +165,7 @@ impl RunnerSandbox {
         }
     }
 
-    /// Ends with the next reply, or when the holder says that the sandbox is dead.
+    /// Waits for the next reply, or fails when the holder reports that the sandbox has died.
     async fn next_reply(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), WallError> {
         self.alive()?;
         self.tell_stream_what_to_expect();
@@ -179,7 +183,8 @@ impl RunnerSandbox {
         }
     }
 
-    /// Sets how much the worker may send. A stream reads also while it sends, so this comes before both.
+    /// Limits how much the worker may send. A stream also reads while it sends, so this is called
+    /// before both sending and receiving.
     fn tell_stream_what_to_expect(&mut self) {
         let most_bytes = self.expected_bytes();
         if let Wire::Stream(stream) = &mut self.wire {
@@ -187,7 +192,7 @@ impl RunnerSandbox {
         }
     }
 
-    /// The connection to the worker broke; the holder may know why.
+    /// Handles a broken connection to the worker, and asks the holder for the cause.
     async fn broken(&mut self, error: std::io::Error) -> WallError {
         match self.holder.cause_of_death().await {
             Some(mut death) => {
@@ -198,7 +203,8 @@ impl RunnerSandbox {
         }
     }
 
-    /// If the sandbox ended because it reached a limit of its own, that is the outcome of the program that was running.
+    /// Handles the death of the sandbox. If it reached a sandbox-wide limit, that becomes the
+    /// outcome of the running program.
     fn died(&mut self, death: Death) -> WallError {
         if let Some(exhausted) = death.exhausted
             && let Some(running) = self.unfinished.get(self.arrived.len())
@@ -209,7 +215,8 @@ impl RunnerSandbox {
         self.lose(death.reason)
     }
 
-    /// The answer to the last request that is no run; runs that finish meanwhile are kept.
+    /// Waits for the response to the latest request other than a run. Outcomes that arrive in the
+    /// meantime are queued.
     async fn answer(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), WallError> {
         loop {
             match self.receive().await? {
@@ -222,7 +229,7 @@ impl RunnerSandbox {
                 }
                 answer => {
                     self.unanswered -= 1;
-                    // While more are owed, this one answers a call that was dropped.
+                    // If more responses are outstanding, this one belongs to a cancelled call.
                     if self.unanswered == 0 {
                         return Ok(answer);
                     }
@@ -236,7 +243,7 @@ impl RunnerSandbox {
         self.send(request, files).await?;
         match self.answer().await? {
             (Reply::Done(result), _) => result.map_err(wall_error),
-            _ => Err(self.lose("an answer of the wrong kind".to_owned())),
+            _ => Err(self.lose("unexpected response type".to_owned())),
         }
     }
 

@@ -1,5 +1,5 @@
-//! The host's handle of a slot's shim, the process that prepares sandboxes: started once, asked for each sandbox, ended with the back
-//! end.
+//! The host's handle to a slot's shim, the process that creates sandboxes. A shim is started once,
+//! serves every sandbox of its slot, and exits with the backend.
 
 use std::collections::VecDeque;
 use std::io::{Error, ErrorKind};
@@ -18,16 +18,18 @@ use crate::link::faults::{step, wall_error};
 use crate::link::socket::Socket;
 use crate::sandbox::WallError;
 
-/// How long a shim may take to answer. Its own steps have deadlines of a few seconds, so one that takes longer is frozen.
+/// The response timeout. A shim's own steps time out after a few seconds, so a slower shim is
+/// frozen.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long a shim may take to end after its socket closed, before it is killed.
+/// How long a shim may take to exit after its socket is closed, before it is killed.
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Numbers sandboxes over all shims, so that the groups and files of a lost shim's are in nobody's way.
+/// Sandbox ids are unique across shims, so that a lost shim's cgroups and files cause no name
+/// clashes.
 static NEXT_ID: AtomicU64 = AtomicU64::new(1);
 
-/// One shim; dropping it ends the process and its sandboxes.
+/// A running shim. Dropping it terminates the process and its sandboxes.
 pub(crate) struct Shim {
     socket: Mutex<Option<Socket>>,
     lost: AtomicBool,
@@ -37,9 +39,9 @@ pub(crate) struct Shim {
 impl Shim {
     /// Starts the process and waits until the slot is set up.
     pub(crate) async fn start(setup: Setup) -> Result<Self, WallError> {
-        let (ours, theirs) = UnixStream::pair().map_err(step("make the shim's socket"))?;
+        let (ours, theirs) = UnixStream::pair().map_err(step("create the shim's socket"))?;
         let child = embedded::spawn(&["shim"], theirs).map_err(step("start the shim"))?;
-        let socket = Socket::new(OwnedFd::from(ours)).map_err(step("make the shim's socket"))?;
+        let socket = Socket::new(OwnedFd::from(ours)).map_err(step("create the shim's socket"))?;
         let shim = Self {
             socket: Mutex::new(Some(socket)),
             lost: AtomicBool::new(false),
@@ -56,7 +58,7 @@ impl Shim {
         }
     }
 
-    /// Whether it has failed to answer; another one has to be started then.
+    /// Whether the shim has failed to respond and must be replaced.
     pub(crate) fn is_lost(&self) -> bool {
         self.lost.load(Ordering::Relaxed)
     }
@@ -68,15 +70,17 @@ impl Shim {
     ) -> Result<(ShimReply, VecDeque<OwnedFd>), WallError> {
         let mut socket = self.socket.lock().await;
         let Some(socket) = socket.as_mut() else {
-            return Err(WallError::Lost("the wall is closed".to_owned()));
+            return Err(WallError::Lost("the sandbox backend has shut down".to_owned()));
         };
-        // The last call may have been dropped before it left its runtime.
+        // The previous call may have been cancelled before it deregistered the socket from its
+        // runtime.
         socket.leave();
         let conversation = async {
             socket.send(request, Vec::new()).await?;
             loop {
                 let (reply, descriptors) = socket.receive::<ShimReply>().await?;
-                // Answers to calls that were dropped are skipped. A sandbox that came with one ends when its socket is dropped here.
+                // Skip responses to cancelled calls. A sandbox attached to such a response exits
+                // when its socket is dropped here.
                 if is_answer(&reply) {
                     return Ok((reply, descriptors));
                 }
@@ -86,7 +90,7 @@ impl Shim {
         socket.leave();
         let outcome = outcome.unwrap_or_else(|_| {
             self.kill();
-            let silent = format!("no answer within {} s", ANSWER_TIMEOUT.as_secs());
+            let silent = format!("no response within {} s", ANSWER_TIMEOUT.as_secs());
             Err(Error::new(ErrorKind::TimedOut, silent))
         });
         outcome.map_err(|error: Error| {
@@ -98,12 +102,12 @@ impl Shim {
     /// Kills the process. Its sandboxes die with it.
     fn kill(&self) {
         let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
-        tracing::error!(pid = child.id(), "the shim does not answer; killing it");
-        // An error means that it has ended by itself.
+        tracing::error!(pid = child.id(), "the shim is not responding; killing it");
+        // An error means that the process has already exited.
         let _ = child.kill();
     }
 
-    /// A fresh sandbox: its number and its worker's socket.
+    /// Creates a sandbox and returns its id and its worker's socket.
     pub(crate) async fn prepare(&self) -> Result<(u64, OwnedFd), WallError> {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
         let is_answer = |reply: &ShimReply| matches!(reply, ShimReply::Prepared { id: other, .. } if *other == id);
@@ -119,7 +123,7 @@ impl Shim {
         }
     }
 
-    /// Ends a sandbox and waits until nothing of it is left.
+    /// Destroys a sandbox and waits until all its resources are released.
     pub(crate) async fn destroy(&self, id: u64) -> Result<(), WallError> {
         let is_answer = |reply: &ShimReply| matches!(reply, ShimReply::Destroyed { id: other, .. } if *other == id);
         let (reply, _) = self.ask(&ShimRequest::Destroy { id }, is_answer).await?;
@@ -133,14 +137,15 @@ impl Shim {
 }
 
 impl Drop for Shim {
-    /// Closing the socket makes the shim destroy its sandboxes and exit. This waits for that, so that nothing is left afterwards.
+    /// Closes the socket, which makes the shim destroy its sandboxes and exit. Waits for that, so
+    /// that nothing is left behind.
     fn drop(&mut self) {
         *self.socket.get_mut() = None;
         let child = self.child.get_mut().unwrap_or_else(PoisonError::into_inner);
         let deadline = Instant::now() + END_TIMEOUT;
         while let Ok(None) = child.try_wait() {
             if Instant::now() > deadline {
-                tracing::error!(pid = child.id(), "the shim does not end; killing it");
+                tracing::error!(pid = child.id(), "the shim did not exit; killing it");
                 let _ = child.kill();
                 let _ = child.wait();
                 return;
@@ -157,7 +162,7 @@ mod tests {
 
     use super::*;
 
-    /// A frozen shim must not hold up its slot for ever.
+    /// A frozen shim must not block its slot forever.
     #[tokio::test(start_paused = true)]
     async fn a_shim_that_does_not_answer_is_lost_and_killed() {
         let (ours, theirs) = UnixStream::pair().unwrap();
@@ -167,7 +172,7 @@ mod tests {
             child: std::sync::Mutex::new(Command::new("sleep").arg("1000").spawn().unwrap()),
         };
         let error = shim.prepare().await.unwrap_err();
-        assert!(error.to_string().contains("no answer"), "{error}");
+        assert!(error.to_string().contains("no response"), "{error}");
         assert!(shim.is_lost());
         let ended = shim.child.lock().unwrap().wait().unwrap();
         assert_eq!(ended.signal(), Some(libc::SIGKILL));

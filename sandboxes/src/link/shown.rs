@@ -1,5 +1,5 @@
-//! A file of the host as a mount of its own that is in no tree yet, read-only: what the runner shows inside a sandbox in place
-//! of a copy, so that a testcase of half a gigabyte costs no memory.
+//! Creates a detached read-only bind mount of a host file. The runner attaches it in the sandbox
+//! instead of copying the file, so a testcase of half a gigabyte uses no memory.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
@@ -18,7 +18,8 @@ struct MountAttributes {
     user_namespace: u64,
 }
 
-/// A detached mount of `file`; gone when its descriptor is closed and no tree has taken it. Linux 5.12.
+/// Returns a detached mount of `file`. Unless it has been attached, it disappears when the
+/// descriptor is closed. Requires Linux 5.12.
 pub(crate) fn detached(file: BorrowedFd<'_>) -> Result<OwnedFd> {
     let flags = OPEN_TREE_CLONE
         | libc::c_long::from(libc::O_CLOEXEC)
@@ -29,7 +30,7 @@ pub(crate) fn detached(file: BorrowedFd<'_>) -> Result<OwnedFd> {
     if tree < 0 {
         return Err(Error::last_os_error());
     }
-    // SAFETY: the kernel has just made it for us.
+    // SAFETY: `open_tree` has just returned this descriptor, so nothing else owns it.
     let tree = unsafe { OwnedFd::from_raw_fd(tree) };
     let attributes = MountAttributes {
         set: MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC,

@@ -1,7 +1,8 @@
-//! Frames with descriptors over a Unix stream socket, from tokio.
+//! Sends and receives frames with file descriptors over a Unix stream socket, using tokio.
 //!
-//! **Invariants:** dropping a future loses nothing: what was queued is sent by the next call, what was read stays in the
-//! buffer. The socket joins the runtime that first uses it, so it may be made on another one.
+//! **Invariants:** all futures are cancel safe: the next call sends any queued data, and received
+//! data stays buffered. The socket registers with the runtime that first uses it, so it can be
+//! created on another one.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -21,9 +22,9 @@ use tokio::io::unix::AsyncFd;
 
 enum State {
     Apart(OwnedFd),
-    /// With what wakes the runtime.
+    /// Registered with a runtime for these events.
     Joined(AsyncFd<OwnedFd>, Interest),
-    /// Only while changing from one to the other; stays if joining failed.
+    /// A placeholder during a transition. It remains if registration failed.
     Gone,
 }
 
@@ -35,8 +36,9 @@ impl State {
         };
     }
 
-    /// The descriptor, as part of the current runtime. Room to write is watched only once it is `wanted`: the kernel reports it
-    /// whenever the runner has read a message, which would wake this thread for every run.
+    /// Registers the descriptor with the current runtime. Writability is watched only once it is
+    /// `wanted`, because the kernel signals it whenever the runner reads a message, which would
+    /// wake this thread for every run.
     fn join(&mut self, wanted: Interest) -> Result<&AsyncFd<OwnedFd>> {
         if matches!(self, Self::Joined(_, interest) if *interest | wanted != *interest) {
             self.leave();
@@ -45,7 +47,8 @@ impl State {
             && let Self::Apart(fd) = std::mem::replace(self, Self::Gone)
         {
             let interest = Interest::READABLE | wanted;
-            // SAFETY: an `OwnedFd` is one open descriptor, always the same one, until it is dropped with the `AsyncFd`.
+            // SAFETY: an `OwnedFd` owns one open descriptor, which stays the same until the
+            // `AsyncFd` is dropped.
             let fd = unsafe { AsyncFd::register_with_interest(fd, interest) }?;
             *self = Self::Joined(fd, interest);
         }
@@ -56,7 +59,7 @@ impl State {
     }
 }
 
-/// One end of a conversation.
+/// One end of a connection.
 pub(crate) struct Socket {
     state: State,
     bytes: Vec<u8>,
@@ -79,7 +82,7 @@ fn closed() -> Error {
 }
 
 impl Socket {
-    /// The socket is made non-blocking.
+    /// Wraps a socket and makes it non-blocking.
     pub(crate) fn new(fd: OwnedFd) -> Result<Self> {
         rustix::io::ioctl_fionbio(&fd, true)?;
         Ok(Self {
@@ -90,12 +93,12 @@ impl Socket {
         })
     }
 
-    /// Leaves the runtime, so that the next call may come from another one.
+    /// Deregisters from the runtime, so that the next call may come from another one.
     pub(crate) fn leave(&mut self) {
         self.state.leave();
     }
 
-    /// Queues a message and sends what is queued.
+    /// Queues a message and flushes the queue.
     pub(crate) async fn send<M: Encode>(
         &mut self,
         message: &M,
@@ -105,7 +108,8 @@ impl Socket {
         self.flush().await
     }
 
-    /// Queues a message for the next [`Socket::send`] or [`Socket::receive`]. What is queued together takes one system call at each end.
+    /// Queues a message for the next [`Socket::send`] or [`Socket::receive`]. Messages queued
+    /// together need only one system call at each end.
     pub(crate) fn hold<M: Encode>(
         &mut self,
         message: &M,
@@ -152,7 +156,7 @@ impl Socket {
         Ok(())
     }
 
-    /// The next message and its descriptors.
+    /// Receives the next message and its descriptors.
     pub(crate) async fn receive<M: Decode<()>>(&mut self) -> Result<(M, VecDeque<OwnedFd>)> {
         self.flush().await?;
         loop {

@@ -1,8 +1,9 @@
-//! Frames with attachments over a stream of bytes, from tokio: the other end of a container's standard streams, of a virtual
-//! machine's serial port.
+//! Sends and receives frames with attached files over a byte stream, using tokio. The stream is a
+//! container's standard streams or a virtual machine's serial port.
 //!
-//! **Invariants:** dropping a future loses nothing. Whoever waits here both reads and writes, so that two sides that each send
-//! much at once never wait for each other. The content of files is never held in memory: [`runner::stream`].
+//! **Invariants:** all futures are cancel safe. Every wait both reads and writes, so two sides that
+//! send a lot of data concurrently cannot deadlock. File contents are never held in memory; see
+//! [`runner::stream`].
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -21,19 +22,19 @@ use tokio::io::unix::AsyncFd;
 
 use crate::link::pump::Pump;
 
-/// What is read at once.
+/// Size of the read buffer.
 const PIECE_BYTES: usize = 64 << 10;
 
-/// A stream of bytes in both directions.
+/// A bidirectional byte stream.
 pub(crate) trait Duplex: Send {
-    /// Reads what is there into `incoming`.
+    /// Reads the available data into `incoming`.
     fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut Incoming) -> Poll<Result<()>>;
 
     /// Writes some of `bytes`.
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>>;
 }
 
-/// One end of a conversation.
+/// One end of a connection.
 pub(crate) struct Stream {
     ends: Box<dyn Duplex>,
     incoming: Incoming,
@@ -51,31 +52,31 @@ impl Stream {
         }
     }
 
-    /// From now on passes on what a run says and hears.
+    /// Starts forwarding the pipes of an interactive run.
     pub(crate) fn join(&mut self, pump: Pump) {
         self.pumps.push(pump);
     }
 
-    /// What the worker says of one.
+    /// Handles a pipe message from the worker for run `number`.
     pub(crate) fn piped(&mut self, number: u64, piped: Piped) {
         if let Some(pump) = self.pumps.iter_mut().find(|pump| pump.number == number) {
             pump.hear(piped);
         }
     }
 
-    /// A run has ended.
+    /// Stops forwarding the pipes of a finished run.
     pub(crate) fn leave(&mut self, number: u64) {
         if let Some(at) = self.pumps.iter().position(|pump| pump.number == number) {
             self.pumps.swap_remove(at).finish();
         }
     }
 
-    /// From now on the files of one frame may have this many bytes together.
+    /// Sets the limit on the total size of the files in one incoming frame.
     pub(crate) fn accept_at_most(&mut self, bytes: u64) {
         self.incoming.accept_at_most(bytes);
     }
 
-    /// Queues a message and sends what is queued. The files must not change until then.
+    /// Queues a message and flushes the queue. The files must not change until they are sent.
     pub(crate) async fn send<M: Encode>(&mut self, message: &M, files: &[Arc<File>]) -> Result<()> {
         let enclosed: Vec<_> = files
             .iter()
@@ -91,7 +92,7 @@ impl Stream {
         Ok(())
     }
 
-    /// The next message and the files that came with it.
+    /// Receives the next message and its files.
     pub(crate) async fn receive<M: Decode<()>>(&mut self) -> Result<(M, VecDeque<OwnedFd>)> {
         loop {
             if let Some((message, files)) = self.incoming.message()? {
@@ -101,9 +102,9 @@ impl Stream {
         }
     }
 
-    /// Reads and writes whatever can be; ready when something was.
+    /// Reads and writes as much as possible. Returns `Ready` if it made progress.
     fn poll_work(&mut self, cx: &mut Context<'_>) -> Poll<Result<()>> {
-        // Reading first: what a runner said before it died is worth more than that it cannot be written to.
+        // Read first, because a dying runner's last message is more useful than a write error.
         let mut moved = match self.ends.poll_read(cx, &mut self.incoming) {
             Poll::Ready(outcome) => {
                 outcome?;
@@ -131,12 +132,13 @@ impl Stream {
     }
 }
 
-/// The end of a runner's stream.
+/// Returns the error for EOF on a runner's stream.
 pub(crate) fn closed() -> Error {
     Error::new(ErrorKind::UnexpectedEof, "the runner closed its stream")
 }
 
-/// A Unix stream socket. It joins the runtime that first uses it, so it may be made on another one.
+/// A Unix stream socket. It registers with the runtime that first uses it, so it can be created on
+/// another one.
 pub(crate) struct SocketEnds {
     state: State,
     buffer: Vec<u8>,
@@ -145,12 +147,12 @@ pub(crate) struct SocketEnds {
 enum State {
     Apart(OwnedFd),
     Joined(AsyncFd<OwnedFd>),
-    /// Only while changing from one to the other; stays if joining failed.
+    /// A placeholder during a transition. It remains if registration failed.
     Gone,
 }
 
 impl SocketEnds {
-    /// The socket is made non-blocking.
+    /// Wraps a socket and makes it non-blocking.
     pub(crate) fn new(fd: OwnedFd) -> Result<Self> {
         rustix::io::ioctl_fionbio(&fd, true)?;
         Ok(Self {
@@ -164,7 +166,8 @@ impl SocketEnds {
             && let State::Apart(fd) = std::mem::replace(state, State::Gone)
         {
             let interest = Interest::READABLE | Interest::WRITABLE;
-            // SAFETY: an `OwnedFd` is one open descriptor, always the same one, until it is dropped with the `AsyncFd`.
+            // SAFETY: an `OwnedFd` owns one open descriptor, which stays the same until the
+            // `AsyncFd` is dropped.
             *state = State::Joined(unsafe { AsyncFd::register_with_interest(fd, interest) }?);
         }
         match state {

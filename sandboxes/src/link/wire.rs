@@ -1,4 +1,4 @@
-//! The conversation with a worker: with descriptors beside the frames, or over a stream of bytes.
+//! The transport to a worker: a Unix socket that passes descriptors, or a plain byte stream.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -11,16 +11,16 @@ use bincode::{Decode, Encode};
 use crate::link::socket::Socket;
 use crate::link::stream::Stream;
 
-/// One end of it.
+/// The host's end of the transport.
 pub(crate) enum Wire {
-    /// Host and runner share a kernel.
+    /// The host and the runner share a kernel.
     Socket(Socket),
-    /// They share nothing but the stream.
+    /// The host and the runner share only the stream.
     Stream(Box<Stream>),
 }
 
 impl Wire {
-    /// Queues a message and sends what is queued. Dropping the future loses nothing: the next call goes on.
+    /// Queues a message and flushes the queue. Cancel safe: the next call continues sending.
     pub(crate) async fn send<M: Encode>(
         &mut self,
         message: &M,
@@ -32,7 +32,7 @@ impl Wire {
         }
     }
 
-    /// The next message and the files that came with it.
+    /// Receives the next message and its files.
     pub(crate) async fn receive<M: Decode<()>>(&mut self) -> Result<(M, VecDeque<OwnedFd>)> {
         match self {
             Self::Socket(socket) => socket.receive().await,

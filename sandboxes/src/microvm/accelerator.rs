@@ -1,8 +1,9 @@
-//! With what machines compute: KVM where a guest truly runs with it, else emulation.
+//! Chooses QEMU's accelerator: KVM if a guest really runs with it, or else emulation.
 //!
-//! On some hosts `/dev/kvm` opens, a machine starts, and its processor never executes an instruction. So a guest is really booted,
-//! up to a marker that only it can write, against a deadline. That it worked holds until the host boots again; that it failed holds
-//! for minutes, because a busy host is slow too; and whether the device opens is seen each time.
+//! On some hosts `/dev/kvm` opens and a VM starts, but its CPU never executes an instruction. The
+//! probe therefore boots a guest and waits, with a timeout, for a marker that only the guest can
+//! write. A success is cached until the host reboots. A failure is cached only for minutes, because
+//! a busy host can also cause a timeout. Whether the device opens is checked every time.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -15,22 +16,23 @@ use crate::microvm::factory::Factory;
 use crate::microvm::state::State;
 use crate::sandbox::WallError;
 
-/// How long a guest may take to its marker with KVM: 0.3 s where it works.
+/// The timeout for the guest's marker. With working KVM it takes 0.3 s.
 const DEADLINE: Duration = Duration::from_secs(5);
 
-/// How long a failure is believed: a server that restarts again and again does not boot a guest each time.
+/// How long a failure is cached, so that a server in a restart loop does not boot a guest each
+/// time.
 const BELIEVED: Duration = Duration::from_secs(600);
 
-/// Memory of the probe's machine, bytes.
+/// Memory of the probe VM, in bytes.
 const PROBE_BYTES: u64 = 256 << 20;
 
-/// Where the result is remembered.
+/// The name of the cached result.
 const REMEMBERED: &str = "kvm";
 
-/// With what machines compute.
+/// The QEMU accelerator that runs the virtual machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Accelerator {
-    /// The processor's own virtualisation.
+    /// Hardware virtualisation.
     Kvm,
     /// QEMU's emulation.
     Tcg,
@@ -47,14 +49,14 @@ impl Accelerator {
     }
 }
 
-/// What was chosen and why.
+/// The chosen accelerator and the reason for it.
 #[derive(Clone, Debug)]
 pub(crate) struct Choice {
     pub(crate) accelerator: Accelerator,
     pub(crate) reason: String,
 }
 
-/// Chooses for this host. `factory` is asked for one machine with KVM, if this boot of the host has not been asked yet.
+/// Chooses the accelerator for this host. Boots one VM with KVM, unless a result is cached.
 pub(crate) async fn choose(
     config: &MicroVmConfig,
     state: &State,
@@ -90,7 +92,8 @@ async fn probe(state: &State, factory: &Factory) -> Result<(), String> {
     result
 }
 
-/// Whether the device is there and ours to use. Groups, permissions and modules change while a host runs.
+/// Checks that `/dev/kvm` can be opened. This is not cached, because groups, permissions and kernel
+/// modules can change without a reboot.
 fn open_device() -> Result<(), String> {
     let mut options = std::fs::OpenOptions::new();
     let opened = options.read(true).write(true).open("/dev/kvm");
@@ -111,7 +114,7 @@ fn to_remember(result: &Result<(), String>, boot: &str, now: u64) -> String {
     }
 }
 
-/// What this boot of the host has been found to do, as far as it can still be believed.
+/// Parses a cached result. Returns `None` if it is from another boot or has expired.
 fn remembered(text: &str, boot: &str, now: u64) -> Option<Result<(), String>> {
     let (then, result) = text.split_once('\n')?;
     if then != boot || boot.is_empty() {
@@ -126,7 +129,7 @@ fn remembered(text: &str, boot: &str, now: u64) -> Option<Result<(), String>> {
     believed.contains(&now).then(|| Err(reason.to_owned()))
 }
 
-/// What is known without booting a guest.
+/// Returns the probe's result if it is known without booting a guest.
 pub(crate) fn last_probe(state: &State) -> Option<Result<(), String>> {
     if let Err(reason) = open_device() {
         return Some(Err(reason));
@@ -159,7 +162,7 @@ async fn run_a_guest(factory: &Factory) -> Result<(), String> {
         "probed KVM with a guest"
     );
     if let Err(error) = asleep.machine.end().await {
-        tracing::warn!(%error, "the machine of the probe did not end");
+        tracing::warn!(%error, "failed to stop the KVM probe's virtual machine");
     }
     result
 }
@@ -177,7 +180,7 @@ mod tests {
         assert_eq!(remembered("rubbish", "boot-1", 0), None);
     }
 
-    /// Seen: one guest that was too slow on a busy host, and machines were emulated until it booted again.
+    /// One slow guest on a busy host must not force emulation until the next reboot.
     #[test]
     fn a_failure_holds_for_minutes() {
         let hangs = Err("it hangs,\nsaid QEMU".to_owned());

@@ -1,6 +1,7 @@
-//! The command line of a machine, and the files it gets by descriptor.
+//! Builds the QEMU command line and the list of file descriptors that QEMU receives.
 //!
-//! Every device is listed here; there is no other. No network, no shared folder, no disk but the read-only root image.
+//! All devices are listed here. A VM has no network, no shared folder, and no disk except the
+//! read-only root image.
 
 use std::fs::File;
 use std::os::fd::OwnedFd;
@@ -12,44 +13,43 @@ use runner::machine::{FIRST_DESCRIPTOR, PORT};
 use crate::microvm::accelerator::Accelerator;
 use crate::microvm::artifacts::Artifacts;
 
-/// Where a machine's memory is.
+/// The backing of a VM's memory.
 pub(crate) enum Memory<'a> {
-    /// Its own.
+    /// Anonymous memory.
     Fresh,
-    /// In this file, to be saved with it.
+    /// A shared mapping of this file, for taking a snapshot.
     Shared(&'a File),
-    /// A private copy of this file, page by page as they are written; the devices' state is in the other file.
+    /// A copy-on-write mapping of a snapshot.
     Saved {
-        /// The memory.
+        /// The snapshot's memory.
         memory: &'a File,
-        /// The devices' state; its own description, at its beginning.
+        /// The snapshot's device state, as a separate open file description at offset 0.
         devices: File,
     },
 }
 
-/// What differs between machines.
+/// The parameters that vary between VMs.
 pub(crate) struct Shape<'a> {
-    /// Memory, bytes.
+    /// The memory size, in bytes.
     pub(crate) memory_bytes: u64,
-    /// Where it is.
+    /// The backing of the memory.
     pub(crate) memory: Memory<'a>,
-    /// With what it computes.
     pub(crate) accelerator: Accelerator,
     /// Frequency of the time stamp counter, kHz.
     pub(crate) counter_khz: u64,
     /// Whether QEMU's own system call filter is loaded.
     pub(crate) filtered: bool,
-    /// What the runner is told, after `guest`.
+    /// The runner's argument after `guest`.
     pub(crate) mode: &'static str,
 }
 
-/// A command line and what goes with it.
+/// A command line and its file descriptors.
 pub(crate) struct CommandLine {
     /// The arguments, without `argv[0]`.
     pub(crate) args: Vec<String>,
-    /// Its descriptors, from [`FIRST_DESCRIPTOR`] on.
+    /// The descriptors, numbered from [`FIRST_DESCRIPTOR`].
     pub(crate) files: Vec<Arc<File>>,
-    /// Which of them has the devices' state.
+    /// The descriptor that holds the device state.
     pub(crate) devices: Option<i32>,
 }
 
@@ -75,7 +75,7 @@ impl CommandLine {
     }
 }
 
-/// The command line of a machine whose port and monitor end in these sockets.
+/// Builds the command line of a VM whose serial port and monitor are connected to these sockets.
 pub(crate) fn command_line(
     shape: Shape<'_>,
     artifacts: &Artifacts,
@@ -112,11 +112,12 @@ pub(crate) fn command_line(
     let monitor = line.stream(monitor);
     line.set("-chardev", format!("socket,id=monitor,fd={monitor}"));
     line.add(&["-mon", "chardev=monitor,mode=control"]);
-    // What the kernel says stays in a ring of fixed size: a guest cannot fill anything with it.
+    // Kernel messages go to a fixed-size ring buffer, so a guest cannot use them to exhaust memory
+    // or disk space.
     line.add(&["-chardev", "ringbuf,id=console,size=65536"]);
     line.add(&["-serial", "chardev:console"]);
     line.add(&["-global", "virtio-mmio.force-legacy=false"]);
-    // A machine that was saved while it was stopped goes on by itself when it is restored.
+    // This makes a VM that was paused for its snapshot resume automatically when it is restored.
     line.add(&["-global", "migration.store-global-state=off"]);
     if shape.filtered {
         let filter = "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny";
@@ -126,14 +127,15 @@ pub(crate) fn command_line(
 }
 
 fn processor(line: &mut CommandLine, accelerator: Accelerator) {
-    // Power and time of day are not emulated; with ACPI the kernel finds the virtio devices without being told.
+    // Power management and the real-time clock are not emulated. ACPI lets the kernel discover the
+    // virtio devices.
     line.add(&[
         "-machine",
         "microvm,acpi=on,pcie=off,rtc=off,usb=off,memory-backend=memory",
     ]);
     match accelerator {
         Accelerator::Kvm => line.add(&["-accel", "kvm", "-cpu", "host"]),
-        // One processor needs no more translated code than this, and each machine has its own.
+        // Each VM has its own translation cache, and this size is enough for one CPU.
         Accelerator::Tcg => line.add(&["-accel", "tcg,tb-size=128", "-cpu", "max"]),
     }
 }
@@ -164,14 +166,15 @@ fn memory(line: &mut CommandLine, bytes: u64, memory: Memory<'_>) -> std::io::Re
     Ok(())
 }
 
-/// The kernel's command line. A machine serves one submission and holds nobody else's secrets, so its kernel needs no mitigations.
+/// Builds the kernel command line. A VM serves one submission and holds no other user's secrets, so
+/// its kernel needs no mitigations.
 fn kernel_words(accelerator: Accelerator, counter_khz: u64, mode: &str) -> String {
     let mut words =
         "console=ttyS0 quiet loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off \
                      random.trust_cpu=on audit=0 nowatchdog tsc=reliable"
             .to_owned();
     if accelerator == Accelerator::Tcg {
-        // An emulated machine on a busy host measures its clocks in vain.
+        // An emulated VM cannot calibrate its clocks on a busy host.
         words += &format!(" tsc_early_khz={counter_khz} no_timer_check");
     }
     format!("{words} rdinit=/init -- guest {mode}")

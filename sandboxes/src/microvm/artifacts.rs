@@ -1,4 +1,5 @@
-//! Kernel, boot file system and root image: opened, held against the manifest, and given to machines by descriptor.
+//! Opens the kernel, initramfs and root image, and verifies them against the manifest. VMs receive
+//! them as file descriptors.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -16,7 +17,7 @@ use crate::microvm::initramfs;
 use crate::microvm::state::State;
 use crate::sandbox::WallError;
 
-/// The version of the manifest this reads.
+/// The supported manifest version.
 const VERSION: u32 = 1;
 
 /// Sizes and hashes of everything that was built.
@@ -36,22 +37,22 @@ struct Entry {
     sha256: String,
 }
 
-/// What machines boot from. Kernel and boot file system are copies in memory that nobody can change.
+/// The files that VMs boot from. The kernel and initramfs are sealed in-memory copies.
 pub(crate) struct Artifacts {
     /// The kernel's image.
     pub(crate) kernel: File,
-    /// The drivers, and our runner as the first process.
+    /// The drivers, and the runner as init.
     pub(crate) initramfs: File,
     /// The root image.
     pub(crate) root: File,
-    /// The kernel's release, for people.
+    /// The kernel release, for display.
     pub(crate) kernel_version: String,
-    /// Stands for the content of all of it.
+    /// A hash of the content of all these files.
     pub(crate) fingerprint: blake3::Hash,
 }
 
 impl Artifacts {
-    /// The same files once more.
+    /// Duplicates the file descriptors.
     pub(crate) fn try_clone(&self) -> std::io::Result<Self> {
         Ok(Self {
             kernel: self.kernel.try_clone()?,
@@ -62,7 +63,7 @@ impl Artifacts {
         })
     }
 
-    /// Opens and checks everything.
+    /// Opens and verifies all files.
     pub(crate) fn open(config: &MicroVmConfig, state: &State) -> Result<Self, WallError> {
         let manifest = read_manifest(config)?;
         let kernel = check(config, state, "kernel", &config.kernel, &manifest.kernel)?;
@@ -81,12 +82,12 @@ impl Artifacts {
             fingerprint.update(entry.sha256.as_bytes());
         }
         fingerprint.update(blake3::hash(embedded::RUNNER).as_bytes());
-        let mut whole = read_all(drivers).map_err(step("read the boot file system"))?;
+        let mut whole = read_all(drivers).map_err(step("read the initramfs"))?;
         initramfs::append_first_process(&mut whole, embedded::RUNNER);
         Ok(Self {
             kernel: sealed(&read_all(kernel).map_err(step("read the kernel"))?)
                 .map_err(step("copy the kernel"))?,
-            initramfs: sealed(&whole).map_err(step("copy the boot file system"))?,
+            initramfs: sealed(&whole).map_err(step("copy the initramfs"))?,
             root,
             kernel_version: manifest.kernel_version,
             fingerprint: fingerprint.finalize(),
@@ -94,7 +95,7 @@ impl Artifacts {
     }
 }
 
-/// Reads what `deploy/microvm/build` wrote.
+/// Reads the manifest that `deploy/microvm/build` wrote.
 pub(crate) fn read_manifest(config: &MicroVmConfig) -> Result<Manifest, WallError> {
     let path = config.manifest.display();
     let text = std::fs::read_to_string(&config.manifest).map_err(|error| {
@@ -112,7 +113,8 @@ pub(crate) fn read_manifest(config: &MicroVmConfig) -> Result<Manifest, WallErro
     Ok(manifest)
 }
 
-/// Opens a file that must be what the manifest says. A large file is read once, and again when anything about it has changed.
+/// Opens a file and verifies it against the manifest. The file is hashed once, and again only if
+/// its metadata changes.
 fn check(
     config: &MicroVmConfig,
     state: &State,
@@ -123,7 +125,7 @@ fn check(
     let refuse = |reason: String| {
         let mechanism = match key {
             "kernel" => "the kernel of the virtual machines",
-            "initramfs" => "the boot file system of the virtual machines",
+            "initramfs" => "the initramfs of the virtual machines",
             "manifest" => "the listing of the virtual machines' root image",
             _ => "the root image of the virtual machines",
         };
@@ -188,7 +190,7 @@ fn read_all(file: File) -> std::io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// A memory file with this content for good, readable by whoever is given it.
+/// Creates a sealed memfd with this content. Any process that receives it can read it.
 fn sealed(bytes: &[u8]) -> std::io::Result<File> {
     let flags = MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING;
     let mut file = File::from(rustix::fs::memfd_create("gavel-microvm", flags)?);
@@ -197,7 +199,7 @@ fn sealed(bytes: &[u8]) -> std::io::Result<File> {
     Ok(file)
 }
 
-/// Nobody can change the file's content or size any more.
+/// Seals a memfd against changes to its content and size.
 pub(crate) fn seal(file: &File) -> std::io::Result<()> {
     let all = SealFlags::SEAL | SealFlags::SHRINK | SealFlags::GROW | SealFlags::WRITE;
     Ok(rustix::fs::fcntl_add_seals(file, all)?)

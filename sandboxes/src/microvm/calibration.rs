@@ -1,4 +1,4 @@
-//! How much slower programs are in a machine than on this host: a fixed program, run here and there.
+//! Measures the time factor of emulated VMs, by running a fixed program on the host and in a VM.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,10 +10,12 @@ use crate::microvm::state::State;
 use crate::outcome::{Exit, Outcome};
 use crate::sandbox::{Executable, Limits, Run, Sandbox, WallError};
 
-/// Measured this many times; the quickest counts, because whatever else the host does only ever makes it slower.
+/// The number of measurements. The fastest counts, because other load on the host can only slow a
+/// run down.
 const TIMES: usize = 3;
 
-/// What can be believed. Limits are multiplied by it, so a mistake here must not make them endless.
+/// The plausible range of the factor. Time limits are multiplied by it, so a bad measurement must
+/// not make them huge.
 const BOUNDS: (f64, f64) = (1.0, 50.0);
 
 /// The program's checksum and CPU time.
@@ -23,7 +25,7 @@ struct Measured {
     cpu: Duration,
 }
 
-/// What was found on this boot of the host with this kind of machine.
+/// Returns the factor cached for this VM configuration since the host last booted.
 pub(crate) fn recall(state: &State, key: &str) -> Option<f64> {
     let text = state.recall("time-factor")?;
     let mut lines = text.lines();
@@ -32,13 +34,13 @@ pub(crate) fn recall(state: &State, key: &str) -> Option<f64> {
     (same && (BOUNDS.0..=BOUNDS.1).contains(&factor)).then_some(factor)
 }
 
-/// Remembers it.
+/// Caches the factor.
 pub(crate) fn remember(state: &State, key: &str, factor: f64) {
     state.remember("time-factor", &format!("{key}\n{}\n{factor}", boot_id()));
 }
 
-/// Measures it in a fresh sandbox. What the machine's process takes on this host counts, not what the machine's clock says: other
-/// work on this host makes that run on while the machine waits.
+/// Measures the factor in a fresh sandbox. It uses the QEMU process's CPU time on the host, because
+/// the guest's clock keeps running while the VM waits for a busy host.
 pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f64, WallError> {
     let program = Arc::new(embedded::executable().map_err(step("copy the runner"))?);
     let mut here = None;
@@ -55,7 +57,7 @@ pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f
         let text = outcome
             .stdout
             .bytes()
-            .map_err(step("read what the machine computed"))?;
+            .map_err(step("read the calibration program's output"))?;
         let result = Measured {
             cpu: after.saturating_sub(before),
             ..parse(&String::from_utf8_lossy(&text))?
@@ -72,7 +74,7 @@ pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f
 fn cpu_of(process: u32) -> std::io::Result<Duration> {
     let mut total = Duration::ZERO;
     for thread in std::fs::read_dir(format!("/proc/{process}/task"))? {
-        // One that has ended meanwhile did nothing for the program.
+        // A thread that has exited in the meantime did no work for the program.
         let text = std::fs::read_to_string(thread?.path().join("schedstat")).unwrap_or_default();
         let nanos = text.split(' ').next().and_then(|text| text.parse().ok());
         total += Duration::from_nanos(nanos.unwrap_or(0));
@@ -80,7 +82,7 @@ fn cpu_of(process: u32) -> std::io::Result<Duration> {
     Ok(total)
 }
 
-/// How a program ended that should not have ended so.
+/// Describes the unexpected outcome of a program.
 fn ended(outcome: &Outcome) -> String {
     format!(
         "the program ended with {:?} after {:?}, stopped: {:?}, killed for memory {} times: {}",
@@ -104,12 +106,12 @@ fn keep_quickest(best: &mut Option<Measured>, new: Measured) {
     }
 }
 
-/// Rounded up to a tenth: what is left of a limit is the program's, not ours.
+/// Computes the factor, rounded up to a tenth so that rounding favours the program.
 fn factor(here: &Measured, there: &Measured) -> Result<f64, WallError> {
     if here.sum != there.sum {
         let (here, there) = (&here.sum, &there.sum);
         return Err(broken(&format!(
-            "the two compute different results: {here} here, {there} there"
+            "the checksums are different: {here} on the host, {there} in the virtual machine"
         )));
     }
     let ratio = there.cpu.as_secs_f64() / here.cpu.as_secs_f64().max(1e-6);
@@ -143,7 +145,7 @@ fn run(program: &Arc<std::fs::File>) -> Run {
         stdin: None,
         dialogue: None,
         limits: Limits {
-            // Of the machine's clock, which runs on while a busy host does other work.
+            // Measured by the guest's clock, which keeps running while a busy host does other work.
             cpu: Duration::from_secs(300),
             wall: Duration::from_secs(600),
             memory_bytes: 256 << 20,

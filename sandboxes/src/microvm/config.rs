@@ -1,63 +1,66 @@
-//! What the microVM back end is built from, and the sentences that name the key to change when it cannot be.
+//! Configuration of the microVM backend, and errors that name the configuration key to change.
 
 use std::path::{Path, PathBuf};
 
 use crate::root::RootPlan;
 use crate::sandbox::WallError;
 
-/// What the kernel, its structures and the runner take of a machine's memory beside the programs.
+/// The VM memory reserved for the kernel, its data structures and the runner.
 pub(crate) const OVERHEAD_BYTES: u64 = 192 << 20;
 
-/// What a machine may compute with.
+/// Which accelerators the backend may use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Acceleration {
-    /// KVM where a guest really runs with it, else emulation.
+    /// KVM if a guest really runs with it, or else emulation.
     #[default]
     Auto,
-    /// KVM, or the back end refuses to start.
+    /// KVM only. The backend fails to start without it.
     Kvm,
     /// Emulation.
     Tcg,
 }
 
-/// What the microVM back end is built from.
+/// Configuration of the microVM backend.
 #[derive(Clone, Debug)]
 pub struct MicroVmConfig {
     /// Prefix of the configuration keys in errors: `pools.microvm`.
     pub keys: String,
-    /// The emulator: a path, or a name looked up where programs are.
+    /// The QEMU executable: a path, or a name to look up in `PATH`.
     pub qemu: PathBuf,
     /// The kernel's image.
     pub kernel: PathBuf,
-    /// The boot file system with the drivers.
+    /// The initramfs with the drivers.
     pub initramfs: PathBuf,
     /// The root image.
     pub root_image: PathBuf,
-    /// What `deploy/microvm/build` wrote about the three: their hashes.
+    /// The manifest from `deploy/microvm/build`, with the hashes of those three files.
     pub manifest: PathBuf,
-    /// Memory for programs in each machine, bytes; the machine has a little more.
+    /// Memory for programs in each VM, in bytes. The VM itself gets a little more.
     pub memory_bytes: u64,
-    /// With what machines compute.
+    /// Which accelerators may be used.
     pub acceleration: Acceleration,
-    /// How many times slower programs are; `None` measures it.
+    /// How many times slower programs run than on the host. If `None`, it is measured.
     pub time_factor: Option<f64>,
-    /// What programs see of the root image.
+    /// The parts of the root image that programs can see.
     pub root: RootPlan,
-    /// Size cap of the work directory, bytes. Its memory counts against the run that fills it.
+    /// Size limit of the work directory, in bytes. Files there count towards the memory of the run
+    /// that writes them.
     pub work_bytes: u64,
-    /// Cap of files and directories in the work directory.
+    /// Maximum number of files and directories in the work directory.
     pub work_files: u64,
-    /// Size cap of the box, bytes.
+    /// Size limit of the box directory, in bytes.
     pub box_bytes: u64,
-    /// The emulator of slot `n` runs as this user and group plus `n`. Nobody else may use these numbers.
+    /// QEMU for slot `n` runs with this uid and gid plus `n`. These ids must not be used for
+    /// anything else.
     pub first_uid: u32,
-    /// Where saved machines and what was found out about this host are kept between starts.
+    /// The directory that caches VM snapshots and probe results across restarts.
     pub cache: PathBuf,
 }
 
 impl MicroVmConfig {
-    /// What `deploy/microvm/build` made in `directory`, with the usual caps: 1 GiB for programs, 256 MiB and 16,384 files of work,
-    /// 512 MiB of box, users from 71,000.
+    /// Returns the configuration for the output of `deploy/microvm/build` in `directory`. The
+    /// defaults are 1 GiB for programs, 256 MiB and 16,384 files in the work directory, 512 MiB in
+    /// the box directory, and uids from 71,000.
     #[must_use]
     pub fn new(directory: &Path, root: RootPlan) -> Self {
         Self {
@@ -79,18 +82,18 @@ impl MicroVmConfig {
         }
     }
 
-    /// The listing of the root image, which was made with the manifest and lies beside it.
+    /// Returns the path of the root image's listing, which is stored next to the manifest.
     #[must_use]
     pub fn listing(&self) -> PathBuf {
         self.manifest.with_file_name("listing")
     }
 
-    /// The memory of a whole machine, a multiple of 2 MiB.
+    /// The total memory of a VM, a multiple of 2 MiB.
     pub(crate) fn machine_bytes(&self) -> u64 {
         (self.memory_bytes + OVERHEAD_BYTES).next_multiple_of(2 << 20)
     }
 
-    /// A refusal that names the key to change.
+    /// Creates an error that names the configuration key to change.
     pub(crate) fn refuse(
         &self,
         mechanism: &'static str,
@@ -103,7 +106,7 @@ impl MicroVmConfig {
         }
     }
 
-    /// Whether this host has the memory for one machine at least.
+    /// Checks that this host has enough memory for at least one VM.
     pub(crate) fn check_memory(&self) -> Result<(), WallError> {
         let has = host_memory_bytes();
         let wants = self.machine_bytes();
@@ -123,7 +126,7 @@ impl MicroVmConfig {
         Ok(())
     }
 
-    /// The emulator's path.
+    /// Finds the QEMU executable.
     pub(crate) fn find_qemu(&self) -> Result<PathBuf, WallError> {
         let found = if self.qemu.components().count() > 1 {
             Some(self.qemu.clone()).filter(|path| path.is_file())
@@ -138,7 +141,7 @@ impl MicroVmConfig {
                 "QEMU",
                 "qemu",
                 format_args!(
-                    "{} is not here (apt-get install qemu-system-x86)",
+                    "{} was not found (apt-get install qemu-system-x86)",
                     self.qemu.display()
                 ),
             )
@@ -170,7 +173,7 @@ mod tests {
         );
         config.qemu = PathBuf::from("no-such-emulator");
         let error = config.find_qemu().unwrap_err().to_string();
-        assert!(error.contains("no-such-emulator is not here"), "{error}");
+        assert!(error.contains("no-such-emulator was not found"), "{error}");
         assert!(error.ends_with("change pools.microvm.qemu"), "{error}");
     }
 

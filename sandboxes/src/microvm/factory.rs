@@ -1,4 +1,5 @@
-//! Makes machines: booted, or continued from a saved one; either way up to the point where the guest waits to be woken.
+//! Starts VMs, either by booting them or by restoring a snapshot, up to the point where the guest
+//! waits to be woken.
 
 use std::fs::File;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -23,51 +24,50 @@ use crate::microvm::registry::Registry;
 use crate::microvm::template::Template;
 use crate::sandbox::{Slot, WallError};
 
-/// How long a machine may take to boot, and to build its sandbox: 1.5 s on a quiet host, emulated.
+/// The timeout for booting a VM, and for building its sandbox. Emulated, this takes 1.5 s on an
+/// idle host.
 const BOOT: Duration = Duration::from_secs(60);
-/// How long a saved machine may take to go on: 0.1 s on a quiet host, emulated.
+/// The timeout for resuming a snapshot. Emulated, this takes 0.1 s on an idle host.
 const WAKE: Duration = Duration::from_secs(20);
-/// Fresh randomness for each machine, bytes.
+/// The number of random bytes that each VM receives.
 const ENTROPY: usize = 64;
 
-/// Everything machines of one back end have in common.
+/// The settings and files that all VMs of one backend share.
 pub(crate) struct Factory {
-    /// The emulator.
+    /// The QEMU executable.
     pub(crate) qemu: PathBuf,
-    /// What they boot from.
     pub(crate) artifacts: Artifacts,
-    /// With what they compute.
     pub(crate) accelerator: Accelerator,
     /// Frequency of this host's time stamp counter, kHz.
     pub(crate) counter_khz: u64,
     /// Whether QEMU filters its own system calls.
     pub(crate) filtered: bool,
-    /// Memory of a machine, bytes.
+    /// The memory of a VM, in bytes.
     pub(crate) memory_bytes: u64,
-    /// What the guest builds.
+    /// The sandbox that the guest builds.
     pub(crate) setup: Setup,
-    /// The emulator of slot `n` runs as this user plus `n`, if we may choose.
+    /// QEMU for slot `n` runs with this uid plus `n`. `None` if the server is not root.
     pub(crate) first_uid: Option<u32>,
-    /// What runs.
+    /// The registry of running VMs.
     pub(crate) registry: Arc<Registry>,
 }
 
-/// A machine whose sandbox is built, with nobody awake in it.
+/// A VM whose sandbox is built and whose guest waits to be woken.
 pub(crate) struct Asleep {
     pub(crate) machine: Machine,
     pub(crate) port: Port,
     pub(crate) monitor: Qmp,
 }
 
-/// A machine just started.
+/// A VM whose process has just been started.
 pub(crate) struct Started {
     pub(crate) asleep: Asleep,
-    /// The descriptor with the devices' state.
+    /// The descriptor that holds the device state.
     devices: Option<i32>,
 }
 
 impl Factory {
-    /// What its machines look like.
+    /// Returns the parameters of this factory's VMs.
     pub(crate) fn shape<'a>(&self, memory: Memory<'a>) -> Shape<'a> {
         Shape {
             memory_bytes: self.memory_bytes,
@@ -79,7 +79,7 @@ impl Factory {
         }
     }
 
-    /// The same with another accelerator and other memory.
+    /// Returns a copy with another accelerator and memory size.
     pub(crate) fn with(
         &self,
         accelerator: Accelerator,
@@ -96,16 +96,16 @@ impl Factory {
         })
     }
 
-    /// Starts a process. What `mode` says is for the guest.
+    /// Starts a QEMU process. `mode` is passed to the guest.
     pub(crate) async fn start(
         &self,
         slot: Option<Slot>,
         memory: Memory<'_>,
         mode: &'static str,
     ) -> Result<Started, WallError> {
-        let (port, their_port) = UnixStream::pair().map_err(step("make a machine's port"))?;
+        let (port, their_port) = UnixStream::pair().map_err(step("create a virtual machine's serial port"))?;
         let (monitor, their_monitor) =
-            UnixStream::pair().map_err(step("make a machine's monitor"))?;
+            UnixStream::pair().map_err(step("create a virtual machine's monitor"))?;
         let shape = Shape {
             mode,
             ..self.shape(memory)
@@ -133,7 +133,7 @@ impl Factory {
         })
     }
 
-    /// Who may open `/dev/kvm`.
+    /// Returns the supplementary groups that QEMU needs to open `/dev/kvm`.
     fn groups(&self) -> Vec<u32> {
         match self.accelerator {
             Accelerator::Tcg => Vec::new(),
@@ -143,7 +143,7 @@ impl Factory {
         }
     }
 
-    /// Boots a machine and has its sandbox built.
+    /// Boots a VM and has the guest build its sandbox.
     pub(crate) async fn boot(
         &self,
         slot: Option<Slot>,
@@ -164,7 +164,7 @@ impl Factory {
         .await?;
         port.send(&GuestRequest::Setup(Box::new(self.setup.clone())))
             .await
-            .map_err(step("tell a machine what to build"))?;
+            .map_err(step("send the sandbox setup to a virtual machine"))?;
         port.expect("build its sandbox", BOOT, |reply| match reply {
             GuestReply::Ready(result) => Some(result),
             _ => None,
@@ -172,7 +172,7 @@ impl Factory {
         .await
     }
 
-    /// Continues a saved machine.
+    /// Restores a VM from a snapshot.
     pub(crate) async fn restore(
         &self,
         slot: Slot,
@@ -180,7 +180,7 @@ impl Factory {
     ) -> Result<Asleep, WallError> {
         let memory = Memory::Saved {
             memory: &template.memory,
-            devices: told(&template.devices).map_err(step("open a saved machine"))?,
+            devices: told(&template.devices).map_err(step("open a virtual machine snapshot"))?,
         };
         let Started {
             mut asleep,
@@ -199,11 +199,12 @@ impl Factory {
         };
         match told.await {
             Ok(()) => Ok(asleep),
-            Err(error) => Err(explain(step("continue a saved machine")(error), &mut asleep).await),
+            Err(error) => Err(explain(step("restore a virtual machine snapshot")(error), &mut asleep).await),
         }
     }
 
-    /// Wakes the guest, with randomness and the time of its own. Then the port is the worker's.
+    /// Wakes the guest and sends it fresh entropy and the current time. The sandbox's worker then
+    /// takes over the port.
     pub(crate) async fn wake(&self, asleep: &mut Asleep) -> Result<(), WallError> {
         match Self::say_wake(&mut asleep.port).await {
             Ok(()) => Ok(()),
@@ -229,11 +230,12 @@ impl Factory {
     }
 }
 
-/// A file as a pipe that it comes through: QEMU takes machines from plain files no more from version 11 on.
+/// Streams a file through a pipe, because QEMU 11 and later cannot restore a snapshot from a
+/// regular file.
 fn told(file: &File) -> std::io::Result<File> {
     let mut file = File::open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
     let (reader, mut writer) = std::io::pipe()?;
-    // Should the machine end before it has heard everything, so does this.
+    // The copy also stops if QEMU exits before reading everything.
     tokio::task::spawn_blocking(move || std::io::copy(&mut file, &mut writer));
     Ok(File::from(OwnedFd::from(reader)))
 }
@@ -243,7 +245,7 @@ fn fill_random(buffer: &mut [u8]) -> std::io::Result<()> {
     File::open("/dev/urandom")?.read_exact(buffer)
 }
 
-/// Adds to an error what the process and the guest's kernel said last.
+/// Adds the last output of QEMU or of the guest's kernel to an error.
 async fn explain(error: WallError, asleep: &mut Asleep) -> WallError {
     let words = asleep.machine.last_words();
     let console = if words.is_empty() {
@@ -261,7 +263,7 @@ async fn explain(error: WallError, asleep: &mut Asleep) -> WallError {
     }
 }
 
-/// The last lines of the guest's kernel.
+/// Reads the last lines of the guest's console.
 async fn console(monitor: &mut Qmp) -> std::io::Result<String> {
     const LINES: usize = 8;
     let patience = Duration::from_secs(2);

@@ -1,4 +1,4 @@
-//! What this host has for the microVM back end, for a person who asks what is missing.
+//! Checks the prerequisites of the microVM backend, for diagnostics.
 
 use std::process::Command;
 
@@ -7,11 +7,11 @@ use crate::microvm::config::MicroVmConfig;
 use crate::microvm::state::State;
 use crate::native::Finding;
 
-/// Looks at emulator, kernel, images, KVM and memory. Starts no machine.
+/// Checks QEMU, the kernel, the images, KVM and memory, without starting a VM.
 #[must_use]
 pub fn findings(config: &MicroVmConfig) -> Vec<Finding> {
     let mut found = vec![qemu(config)];
-    // Looking must not make directories where nothing was built.
+    // Do not create the cache directory if no images have been built.
     if config.manifest.is_file() {
         match &State::open(config) {
             Ok(state) => {
@@ -22,7 +22,7 @@ pub fn findings(config: &MicroVmConfig) -> Vec<Finding> {
                 mechanism: "cache",
                 ok: false,
                 detail: error.to_string(),
-                mend: "point the key at a directory of your own".to_owned(),
+                mend: "set `cache` to a directory that this user owns".to_owned(),
             }),
         }
     } else {
@@ -51,7 +51,7 @@ pub(crate) fn version_of(path: &std::path::Path) -> std::io::Result<String> {
     let text = String::from_utf8_lossy(&output.stdout);
     match text.lines().next() {
         Some(line) if output.status.success() => Ok(line.to_owned()),
-        _ => Err(std::io::Error::other("does not say its version")),
+        _ => Err(std::io::Error::other("did not print its version")),
     }
 }
 
@@ -78,13 +78,13 @@ fn nothing_built(config: &MicroVmConfig) -> Finding {
     }
 }
 
-/// Never a failure: without KVM machines are emulated.
+/// Reports the state of KVM. This never fails, because VMs are emulated without it.
 fn kvm(last_probe: Option<Result<(), String>>) -> Finding {
     let detail = match last_probe {
         Some(Ok(())) => "a guest ran with it".to_owned(),
         Some(Err(reason)) => format!("not used, machines are emulated: {reason}"),
         None if std::path::Path::new("/dev/kvm").exists() => {
-            "/dev/kvm is here; a guest shows at the first start whether it works".to_owned()
+            "/dev/kvm exists; the first start boots a guest to test it".to_owned()
         }
         None => "no /dev/kvm; machines are emulated".to_owned(),
     };

@@ -1,8 +1,10 @@
-//! The runner joins the boot file system: the kernel unpacks several archives one after another, so ours is appended.
+//! Adds the runner to the initramfs. The kernel unpacks concatenated archives in order, so a second
+//! archive is simply appended.
 //!
-//! The format is cpio "newc": Documentation/driver-api/early-userspace/buffer-format.rst of the kernel.
+//! The format is cpio "newc"; see the kernel's
+//! Documentation/driver-api/early-userspace/buffer-format.rst.
 
-/// Appends an archive with the one file `/init`.
+/// Appends an archive that contains only `/init`.
 pub(crate) fn append_first_process(archive: &mut Vec<u8>, program: &[u8]) {
     const EXECUTABLE: u32 = 0o100_755;
     pad(archive);
@@ -13,7 +15,7 @@ pub(crate) fn append_first_process(archive: &mut Vec<u8>, program: &[u8]) {
 fn entry(archive: &mut Vec<u8>, name: &str, mode: u32, content: &[u8]) {
     let length = u32::try_from(content.len()).unwrap_or(u32::MAX);
     let name_length = u32::try_from(name.len() + 1).unwrap_or(u32::MAX);
-    // inode, mode, user, group, links, time, size, device twice two, name's size, checksum
+    // inode, mode, uid, gid, links, mtime, size, two major/minor device pairs, name size, checksum
     let fields = [1, mode, 0, 0, 1, 0, length, 0, 0, 0, 0, name_length, 0];
     archive.extend_from_slice(b"070701");
     for field in fields {

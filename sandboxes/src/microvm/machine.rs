@@ -1,7 +1,8 @@
-//! One QEMU process: started by a launcher of ours, ended with it.
+//! Manages one QEMU process, which the runner's launcher starts and supervises.
 //!
-//! **Invariants:** the daemon never forks; the machine ends when this value is dropped, when the daemon ends however it ends, and
-//! when its launcher ends; nothing of it has a name in the file system.
+//! **Invariants:** the server never forks. The VM exits when this value is dropped, when the server
+//! exits for any reason, and when its launcher exits. None of its files or sockets has a path in
+//! the file system.
 
 use std::fs::File;
 use std::os::fd::OwnedFd;
@@ -22,21 +23,21 @@ use crate::link::socket::Socket;
 use crate::microvm::registry::{Entry, Registry};
 use crate::sandbox::WallError;
 
-/// How long a machine's process may take to end once it has been told to.
+/// How long QEMU may take to exit after it has been asked to.
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How much of what it said last is told.
+/// How many bytes from the end of QEMU's standard error are included in errors.
 const LAST_WORDS: usize = 400;
 
-/// A running machine.
+/// A running VM.
 pub(crate) struct Machine {
-    /// `None` while it is being ended.
+    /// `None` during shutdown.
     running: Option<Running>,
     errors: File,
 }
 
 struct Running {
-    /// Closing it ends the machine.
+    /// Closing this socket terminates the VM.
     control: Socket,
     launcher: Child,
     entry: Entry,
@@ -44,7 +45,7 @@ struct Running {
 }
 
 impl Running {
-    /// Blocks until nothing of it is left.
+    /// Terminates the VM and blocks until its processes have exited.
     fn end(self) -> std::io::Result<()> {
         let Self {
             control,
@@ -56,7 +57,7 @@ impl Running {
         let deadline = Instant::now() + END_TIMEOUT;
         while launcher.try_wait()?.is_none() {
             if Instant::now() > deadline {
-                tracing::error!(pid = launcher.id(), "a launcher does not end; killing it");
+                tracing::error!(pid = launcher.id(), "a virtual machine's launcher did not exit; killing it");
                 launcher.kill()?;
                 launcher.wait()?;
                 break;
@@ -65,7 +66,7 @@ impl Running {
         }
         while !entry.has_ended() {
             if Instant::now() > deadline {
-                return Err(std::io::Error::other("the machine's process does not end"));
+                return Err(std::io::Error::other("the QEMU process did not exit"));
             }
             std::thread::sleep(Duration::from_micros(500));
         }
@@ -74,26 +75,26 @@ impl Running {
 }
 
 impl Machine {
-    /// Starts it with these files as its descriptors.
+    /// Starts a VM and passes `files` to it as descriptors.
     pub(crate) async fn start(
         launch: &Launch,
         mut files: Vec<Arc<File>>,
         registry: &Arc<Registry>,
     ) -> Result<Self, WallError> {
         let errors = rustix::fs::memfd_create("gavel-machine-errors", MemfdFlags::CLOEXEC)
-            .map_err(|error| step("make a file for a machine's errors")(error.into()))?;
+            .map_err(|error| step("create a file for QEMU's errors")(error.into()))?;
         let errors = File::from(errors);
         files.push(Arc::new(
             errors
                 .try_clone()
-                .map_err(step("share a file for a machine's errors"))?,
+                .map_err(step("share the file for QEMU's errors"))?,
         ));
-        let (ours, theirs) = UnixStream::pair().map_err(step("make the launcher's socket"))?;
+        let (ours, theirs) = UnixStream::pair().map_err(step("create the launcher's socket"))?;
         let launcher = embedded::spawn(&["launch"], theirs).map_err(step("start the launcher"))?;
         let launcher_pid = launcher.id();
         let mut guard = Unstarted(Some(launcher));
         let mut control =
-            Socket::new(OwnedFd::from(ours)).map_err(step("make the launcher's socket"))?;
+            Socket::new(OwnedFd::from(ours)).map_err(step("create the launcher's socket"))?;
         let lost = |error: std::io::Error| WallError::Lost(format!("the launcher: {error}"));
         control.send(launch, files).await.map_err(lost)?;
         let (Launched(result), _) = control.receive().await.map_err(lost)?;
@@ -101,7 +102,7 @@ impl Machine {
         let pid = result.map_err(wall_error)?;
         let entry = registry
             .enter(&[launcher_pid, pid])
-            .map_err(step("write down a running machine"))?;
+            .map_err(step("register a running virtual machine"))?;
         let Some(launcher) = guard.0.take() else {
             return Err(WallError::Lost("the launcher".to_owned()));
         };
@@ -116,12 +117,12 @@ impl Machine {
         })
     }
 
-    /// Its process id.
+    /// The process id of QEMU.
     pub(crate) fn pid(&self) -> u32 {
         self.running.as_ref().map_or(0, |running| running.pid)
     }
 
-    /// What the process said last on its standard error.
+    /// Returns the end of QEMU's standard error.
     pub(crate) fn last_words(&self) -> String {
         let length = self.errors.metadata().map_or(0, |about| about.len());
         let from = length.saturating_sub(LAST_WORDS as u64);
@@ -131,7 +132,7 @@ impl Machine {
         text.trim().replace('\n', "; ")
     }
 
-    /// Ends it and waits until it has ended.
+    /// Terminates the VM and waits for it to exit.
     pub(crate) async fn end(mut self) -> Result<(), WallError> {
         let Some(running) = self.running.take() else {
             return Ok(());
@@ -139,12 +140,12 @@ impl Machine {
         tokio::task::spawn_blocking(move || running.end())
             .await
             .unwrap_or_else(|error| Err(std::io::Error::other(error)))
-            .map_err(step("end a virtual machine"))
+            .map_err(step("stop a virtual machine"))
     }
 }
 
 impl Drop for Machine {
-    /// Ends it without waiting here: a thread that lives as long as the end takes reaps it.
+    /// Terminates the VM without blocking. A short-lived thread reaps it.
     fn drop(&mut self) {
         if let Some(running) = self.running.take() {
             let reaper = std::thread::Builder::new().name("gavel-reaper".to_owned());
@@ -170,7 +171,7 @@ impl Holder for Machine {
     }
 }
 
-/// A launcher whose machine has not started; its socket is closed when this is dropped, and it ends by that.
+/// A launcher whose VM has not started yet. Dropping it terminates the launcher.
 struct Unstarted(Option<Child>);
 
 impl Drop for Unstarted {

@@ -1,7 +1,9 @@
-//! The microVM back end: a virtual machine around each submission, and the native back end once more inside it.
+//! The microVM backend. Each submission runs in its own virtual machine (VM), and in a native
+//! sandbox inside that.
 //!
-//! A sandbox is one QEMU process without disk, network or shared folder, which dies with the daemon. Its first process is our
-//! runner; the two talk over a serial port. Machines are not booted but continued from one that was saved when its sandbox was ready.
+//! A sandbox is one QEMU process without a writable disk, network or shared folder, and it dies
+//! with the server. The guest's init is the runner, which communicates with the host over a serial
+//! port. VMs are not booted, but restored from a snapshot taken when the sandbox was ready.
 
 mod accelerator;
 mod arguments;

@@ -1,4 +1,4 @@
-//! The host's end of a machine's serial port, until the sandbox's worker has it.
+//! The host's end of a VM's serial port, used until the sandbox's worker takes over.
 
 use std::io::{Error, ErrorKind, Result};
 use std::os::fd::OwnedFd;
@@ -15,11 +15,10 @@ use tokio::net::UnixStream;
 use crate::link::faults::wall_error;
 use crate::sandbox::WallError;
 
-/// One port.
 pub(crate) struct Port(UnixStream);
 
 impl Port {
-    /// Ours of the two ends; the machine need not have been started yet.
+    /// Wraps the host's end of the socket pair. The VM need not be running yet.
     pub(crate) fn new(socket: StdStream) -> Result<Self> {
         socket.set_nonblocking(true)?;
         UnixStream::from_std(socket).map(Self)
@@ -32,7 +31,7 @@ impl Port {
         self.0.write_all(&bytes).await
     }
 
-    /// Reads one message and not a byte more.
+    /// Reads exactly one message, without reading ahead.
     async fn receive<M: Decode<()>>(&mut self) -> Result<M> {
         let mut head = [0_u8; HEADER];
         self.0.read_exact(&mut head).await?;
@@ -42,7 +41,8 @@ impl Port {
         frames::decode(&body).map_err(Error::other)
     }
 
-    /// Waits for a reply of the guest's first process that `choose` accepts and that tells of success.
+    /// Waits for a reply from the guest's init. Fails unless `choose` accepts it and it reports
+    /// success.
     pub(crate) async fn expect(
         &mut self,
         step: &'static str,
@@ -53,7 +53,7 @@ impl Port {
             Ok(Ok(reply)) => choose(reply),
             Ok(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => {
                 return Err(WallError::Lost(format!(
-                    "the virtual machine ended when it was to {step}"
+                    "the virtual machine exited before it could {step}"
                 )));
             }
             Ok(Err(source)) => return Err(WallError::Step { step, source }),
@@ -68,12 +68,12 @@ impl Port {
             Some(Ok(())) => Ok(()),
             Some(Err(fault)) => Err(wall_error(fault)),
             None => Err(WallError::Lost(format!(
-                "the virtual machine answered out of turn when it was to {step}"
+                "the virtual machine sent an unexpected response when asked to {step}"
             ))),
         }
     }
 
-    /// Reads these very bytes.
+    /// Reads from the port and checks that the data equals `bytes`.
     pub(crate) async fn expect_bytes(&mut self, bytes: &[u8]) -> Result<()> {
         let mut found = vec![0; bytes.len()];
         self.0.read_exact(&mut found).await?;
@@ -82,12 +82,12 @@ impl Port {
         } else {
             Err(Error::new(
                 ErrorKind::InvalidData,
-                "the guest said something else",
+                "the guest sent unexpected data",
             ))
         }
     }
 
-    /// The descriptor, apart from this runtime.
+    /// Deregisters the socket from the runtime and returns its descriptor.
     pub(crate) fn into_descriptor(self) -> Result<OwnedFd> {
         self.0.into_std().map(OwnedFd::from)
     }

@@ -1,13 +1,14 @@
-//! How fast this host's time stamp counter runs: an emulated machine has the same one, but on a busy host it cannot find out
-//! by itself and gives up on its clocks.
+//! Measures the frequency of the host's time stamp counter (TSC). An emulated VM uses the same
+//! counter, but on a busy host its kernel fails to calibrate it and disables its clocks.
 
 use std::arch::x86_64::_rdtsc;
 use std::time::{Duration, Instant};
 
-/// How long is counted, each time.
+/// The duration of each measurement.
 const SPAN: Duration = Duration::from_millis(25);
 
-/// kHz. The quickest of a few readings disturbs least.
+/// Returns the frequency in kHz, from the measurement whose readings were fastest and so most
+/// precise.
 pub(crate) fn counter_khz() -> u64 {
     let mut best = (f64::MAX, 0.0);
     for _ in 0..3 {
@@ -23,7 +24,7 @@ pub(crate) fn counter_khz() -> u64 {
     best.1.round() as u64
 }
 
-/// A moment, the counter at that moment, and how exact the two fit.
+/// Returns an instant, the counter's value at that instant, and the uncertainty in ticks.
 fn reading() -> (Instant, u64, f64) {
     let mut best = (Instant::now(), 0, f64::MAX);
     for _ in 0..16 {
@@ -44,7 +45,7 @@ fn reading() -> (Instant, u64, f64) {
     best
 }
 
-/// What people call this host's processor; machines saved under KVM continue only on the same one.
+/// Returns the host's CPU model and flags. A KVM snapshot can be restored only on the same CPU.
 pub(crate) fn model() -> String {
     let text = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     text.lines()

@@ -1,4 +1,5 @@
-//! The monitor of a machine: a line of JSON each way (QEMU's docs/interop/qmp-spec).
+//! A client for the QEMU monitor protocol (QMP), which exchanges lines of JSON. See QEMU's
+//! docs/interop/qmp-spec.
 
 use std::io::{Error, ErrorKind, IoSlice, Result};
 use std::mem::MaybeUninit;
@@ -11,19 +12,19 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Interest};
 use tokio::net::UnixStream;
 
-/// How long an answer may take; emulated machines on busy hosts are slow, but the monitor is not emulated.
+/// The response timeout. Emulated VMs are slow on a busy host, but the monitor is not emulated.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// The longest line that is believed: the console's is the longest there is.
+/// The maximum line length. The longest real response contains the console's output.
 const LONGEST_LINE: u64 = 1 << 20;
 
-/// A conversation with one machine's monitor.
+/// A connection to one VM's monitor.
 pub(crate) struct Qmp {
     stream: BufReader<UnixStream>,
 }
 
 impl Qmp {
-    /// Ours of the two ends; the machine need not have been started yet.
+    /// Wraps the host's end of the socket pair. The VM need not be running yet.
     pub(crate) fn new(socket: StdStream) -> Result<Self> {
         socket.set_nonblocking(true)?;
         Ok(Self {
@@ -31,7 +32,7 @@ impl Qmp {
         })
     }
 
-    /// Asks and waits for the answer.
+    /// Sends a command and waits for its response.
     pub(crate) async fn ask(&mut self, command: &str, arguments: Value) -> Result<Value> {
         self.tell(command, &arguments).await?;
         tokio::time::timeout(PATIENCE, self.answer(command))
@@ -39,18 +40,18 @@ impl Qmp {
             .unwrap_or_else(|_| {
                 Err(Error::new(
                     ErrorKind::TimedOut,
-                    format!("no answer to {command}"),
+                    format!("no response to {command}"),
                 ))
             })
     }
 
-    /// Asks without waiting: commands are answered in order, so several may be on their way.
+    /// Sends a command without waiting. Responses arrive in order, so commands can be pipelined.
     pub(crate) async fn tell(&mut self, command: &str, arguments: &Value) -> Result<()> {
         let line = json!({"execute": command, "arguments": arguments}).to_string() + "\n";
         self.stream.get_mut().write_all(line.as_bytes()).await
     }
 
-    /// The answer to the oldest unanswered command.
+    /// Reads the response to the oldest pending command.
     pub(crate) async fn answer(&mut self, command: &str) -> Result<Value> {
         loop {
             let mut line = String::new();
@@ -58,13 +59,13 @@ impl Qmp {
             if bounded.read_line(&mut line).await? == 0 {
                 return Err(Error::new(
                     ErrorKind::UnexpectedEof,
-                    format!("the machine ended before it answered {command}"),
+                    format!("QEMU exited before it responded to {command}"),
                 ));
             }
             let mut message: Value = serde_json::from_str(&line).map_err(Error::other)?;
             if let Some(error) = message.get("error") {
                 let said = error.get("desc").and_then(Value::as_str);
-                let said = said.unwrap_or("an error without words");
+                let said = said.unwrap_or("unknown error");
                 return Err(Error::other(format!("{command}: {said}")));
             }
             if let Some(answer) = message.get_mut("return") {
@@ -73,7 +74,7 @@ impl Qmp {
         }
     }
 
-    /// Hands the machine a file under a name.
+    /// Passes a file descriptor to QEMU under `name`.
     pub(crate) async fn give(&mut self, name: &str, file: &impl AsFd) -> Result<()> {
         let line = json!({"execute": "getfd", "arguments": {"fdname": name}}).to_string() + "\n";
         let stream = self.stream.get_mut();
@@ -104,7 +105,7 @@ impl Qmp {
 mod tests {
     use super::*;
 
-    /// A monitor that says these lines, whatever it hears.
+    /// Sends a command to a fake monitor that always responds with `lines`.
     async fn asked(lines: &str) -> Result<Value> {
         let (ours, theirs) = StdStream::pair().unwrap();
         let mut qmp = Qmp::new(ours).unwrap();

@@ -1,7 +1,10 @@
-//! Which processes of ours run machines, written down where the next start of the daemon finds it.
+//! Records the processes of running VMs on disk, so that the next server start can kill orphans.
 //!
-//! Machines die with their launcher and launchers with the daemon, so nothing is ever found unless both were killed outright.
-//! **Invariant:** a process is ended only when its start time is the one written down: process ids are used again.
+//! VMs die with their launcher and launchers die with the server, so orphans exist only if both
+//! were killed abruptly.
+//!
+//! **Invariant:** a process is killed only if its start time matches the record, because process
+//! ids are reused.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,30 +16,30 @@ use crate::homes::{self, home};
 use crate::link::faults::step;
 use crate::sandbox::WallError;
 
-/// What this instance of the back end has running.
+/// The running VMs of this backend instance.
 pub(crate) struct Registry {
     directory: PathBuf,
     next: AtomicU64,
 }
 
-/// One machine's entry; gone when dropped.
+/// The record of one VM. Dropping it removes the file.
 pub(crate) struct Entry {
     path: PathBuf,
     /// Process ids with their start times.
     processes: Vec<(u32, u64)>,
-    /// Keeps the directory.
+    /// Keeps the registry's directory alive.
     _registry: Arc<Registry>,
 }
 
 impl Registry {
-    /// Ends what dead instances left, and makes this instance's directory.
+    /// Kills the VMs of dead instances and creates this instance's directory.
     pub(crate) fn open() -> Result<Arc<Self>, WallError> {
         Self::open_below(&home("microvm"))
     }
 
     fn open_below(base: &Path) -> Result<Arc<Self>, WallError> {
         static INSTANCES: AtomicU64 = AtomicU64::new(0);
-        homes::make(base).map_err(step("make the directory of running machines"))?;
+        homes::make(base).map_err(step("create the registry of running virtual machines"))?;
         sweep(base);
         let own = std::process::id();
         let name = format!(
@@ -45,14 +48,14 @@ impl Registry {
             INSTANCES.fetch_add(1, Ordering::Relaxed)
         );
         let directory = base.join(name);
-        std::fs::create_dir(&directory).map_err(step("make the directory of running machines"))?;
+        std::fs::create_dir(&directory).map_err(step("create the registry of running virtual machines"))?;
         Ok(Arc::new(Self {
             directory,
             next: AtomicU64::new(0),
         }))
     }
 
-    /// Writes down the processes of one machine.
+    /// Records the processes of one VM.
     pub(crate) fn enter(self: &Arc<Self>, processes: &[u32]) -> std::io::Result<Entry> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let path = self.directory.join(number.to_string());
@@ -74,7 +77,8 @@ impl Registry {
 }
 
 impl Entry {
-    /// Whether each of its processes has ended. One whose launcher was killed dies a moment after it.
+    /// Whether all recorded processes have exited. If a launcher is killed, its VM dies slightly
+    /// later.
     pub(crate) fn has_ended(&self) -> bool {
         !self
             .processes
@@ -99,11 +103,11 @@ impl Drop for Registry {
     }
 }
 
-/// When a process started, in ticks since the host did (proc(5), `stat`, field 22); `None` when there is none, or when it is dead
-/// and only waits to be reaped.
+/// Returns a process's start time in ticks since boot (proc(5), `stat`, field 22), or `None` if it
+/// does not exist or is a zombie.
 fn start_time(pid: u32) -> Option<u64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name before may hold anything, but the last parenthesis ends it.
+    // The process name may contain any character, but it ends at the last parenthesis.
     let mut after = stat.rsplit_once(')')?.1.split_whitespace();
     let dead = matches!(after.next()?, "Z" | "X");
     after.nth(18)?.parse().ok().filter(|_| !dead)
@@ -113,7 +117,7 @@ fn lives(pid: u32, started: u64) -> bool {
     start_time(pid) == Some(started)
 }
 
-/// Ends the machines of instances that no longer live.
+/// Kills the VMs of dead instances.
 fn sweep(base: &Path) {
     let Ok(instances) = std::fs::read_dir(base) else {
         return;
@@ -137,7 +141,7 @@ fn sweep(base: &Path) {
     }
 }
 
-/// Ends the process of a line `PID START`, if it is still the same one.
+/// Kills the process of a `PID START` line, if its start time still matches.
 fn end(line: &str) {
     let Some((pid, started)) = line.split_once(' ') else {
         return;
@@ -149,7 +153,7 @@ fn end(line: &str) {
     if let Some(target) = target.filter(|_| lives(pid, started)) {
         tracing::warn!(
             pid,
-            "ending a virtual machine that a dead judgehost has left"
+            "killing an orphaned virtual machine of a dead judgehost"
         );
         let _ = rustix::process::kill_process(target, Signal::KILL);
     }
@@ -184,7 +188,7 @@ mod tests {
         std::fs::create_dir(&dead).unwrap();
         let line = format!("{} {}", orphan.id(), start_time(orphan.id()).unwrap());
         std::fs::write(dead.join("0"), line).unwrap();
-        // Another process has the number now.
+        // The process id has been reused.
         std::fs::write(dead.join("1"), format!("{} 1", reused.id())).unwrap();
         let registry = Registry::open_below(base.path()).unwrap();
         assert!(has_ended(&mut orphan));

@@ -1,6 +1,7 @@
-//! What is kept between starts: what was found out about this host, and saved machines. Losing it costs time and nothing else.
+//! The cache of probe results and VM snapshots, which survives restarts. Losing it only costs time.
 //!
-//! **Invariant:** the directory is ours alone: nobody else can put a machine there that we would continue.
+//! **Invariant:** only the server's user can access the directory, so no other user can plant a
+//! snapshot in it.
 
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -8,13 +9,13 @@ use std::path::{Path, PathBuf};
 use crate::microvm::config::MicroVmConfig;
 use crate::sandbox::WallError;
 
-/// The directory.
+/// The cache directory.
 pub(crate) struct State {
     directory: PathBuf,
 }
 
 impl State {
-    /// Makes the directory, or makes sure that it is ours.
+    /// Creates the directory if necessary, and checks that this user owns it.
     pub(crate) fn open(config: &MicroVmConfig) -> Result<Self, WallError> {
         let directory = config.cache.clone();
         let refuse = |reason: String| {
@@ -37,12 +38,12 @@ impl State {
         Ok(Self { directory })
     }
 
-    /// A path in it.
+    /// Returns the path of a file in the cache.
     pub(crate) fn path(&self, name: impl AsRef<Path>) -> PathBuf {
         self.directory.join(name)
     }
 
-    /// The files whose names begin so, but for the `newest`.
+    /// Lists the files whose names start with `prefix`, except for the `newest` most recent ones.
     pub(crate) fn oldest(&self, prefix: &str, newest: usize) -> Vec<PathBuf> {
         let mut found: Vec<_> = std::fs::read_dir(&self.directory)
             .into_iter()
@@ -56,18 +57,18 @@ impl State {
         found.into_iter().map(|(_, path)| path).collect()
     }
 
-    /// What was remembered under this name.
+    /// Reads the text cached under `name`.
     pub(crate) fn recall(&self, name: &str) -> Option<String> {
         std::fs::read_to_string(self.path(name)).ok()
     }
 
-    /// Remembers a line, as well as can be.
+    /// Caches `text` under `name`. Failures are only logged.
     pub(crate) fn remember(&self, name: &str, text: &str) {
         let new = self.path(format!(".{name}.{}", std::process::id()));
         let written =
             std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, self.path(name)));
         if let Err(error) = written {
-            tracing::debug!(name, %error, "failed to remember a fact about this host");
+            tracing::debug!(name, %error, "failed to write to the microVM cache");
         }
     }
 }

@@ -1,7 +1,8 @@
-//! A saved machine: its memory and the state of its devices, in memory files that nobody can change.
+//! VM snapshots: the memory and device state of a VM, in sealed memfds.
 //!
-//! New machines share the memory's pages until they write to them, so a restored one costs what it changes, and continuing it is
-//! a matter of reading 150 kB of device state. Between starts of the daemon it lives in the cache, memory without its holes.
+//! Restored VMs share the snapshot's pages copy-on-write. Each therefore uses memory only for the
+//! pages that it changes, and restoring reads only 150 kB of device state. Across restarts the
+//! snapshot is stored in the cache, without the holes in its memory.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -19,47 +20,47 @@ use crate::microvm::factory::{Asleep, Factory};
 use crate::microvm::state::State;
 use crate::sandbox::WallError;
 
-/// How long saving may take.
+/// The timeout for taking a snapshot.
 const SAVE: Duration = Duration::from_secs(30);
 
-/// What is written or left out at once.
+/// The size of the chunks that are written, or skipped if they are all zero.
 const PIECE: usize = 64 << 10;
 
-/// Machines kept for other settings than the present ones.
+/// How many snapshots of other configurations are kept.
 const OTHERS_KEPT: usize = 3;
 
-/// How files of saved machines are called.
+/// The file name prefix of snapshots.
 const PREFIX: &str = "machine-";
 
-/// A saved machine.
+/// A VM snapshot.
 pub(crate) struct Template {
-    /// All of its memory.
+    /// The VM's entire memory.
     pub(crate) memory: File,
-    /// The state of its devices.
+    /// The device state.
     pub(crate) devices: File,
 }
 
 fn memory_file(name: &str, bytes: u64) -> std::io::Result<File> {
     let flags = MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING;
     let file = File::from(rustix::fs::memfd_create(name, flags)?);
-    // The emulator, an ordinary user, opens it for writing although it only ever gets copies of its pages.
+    // QEMU runs unprivileged and opens the file for writing, even though it maps it copy-on-write.
     rustix::fs::fchmod(&file, Mode::from_raw_mode(0o666))?;
     file.set_len(bytes)?;
     Ok(file)
 }
 
 impl Template {
-    /// Boots a machine, stops it when its sandbox is ready, and saves it.
+    /// Boots a VM, pauses it when its sandbox is ready, and takes a snapshot.
     pub(crate) async fn make(factory: &Factory) -> Result<Self, WallError> {
         let memory = memory_file("gavel-machine-memory", factory.memory_bytes)
-            .map_err(step("make a machine's memory"))?;
+            .map_err(step("create a virtual machine's memory"))?;
         let devices = memory_file("gavel-machine-devices", 0)
-            .map_err(step("make a file for a machine's devices"))?;
+            .map_err(step("create a file for a virtual machine's device state"))?;
         let mut asleep = factory.boot(None, Memory::Shared(&memory)).await?;
         let saved = save(&mut asleep, &devices).await;
         asleep.machine.end().await?;
         saved.map_err(step("save a machine"))?;
-        Self::sealed(memory, devices).map_err(step("seal a saved machine"))
+        Self::sealed(memory, devices).map_err(step("seal a virtual machine snapshot"))
     }
 
     fn sealed(memory: File, devices: File) -> std::io::Result<Self> {
@@ -68,25 +69,25 @@ impl Template {
         Ok(Self { memory, devices })
     }
 
-    /// What was kept under this key, if it is whole.
+    /// Loads the snapshot cached under `key`, if it exists and is intact.
     pub(crate) fn recall(state: &State, key: &str, memory_bytes: u64) -> Option<Self> {
         match load(&state.path(file_name(key)), memory_bytes) {
             Ok(template) => Some(template),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
             Err(error) => {
-                tracing::warn!(%error, "a saved machine cannot be read; booting a new one");
+                tracing::warn!(%error, "failed to read a virtual machine snapshot; creating a new one");
                 None
             }
         }
     }
 
-    /// Keeps it for the next start. Of those that were kept before only the latest stay.
+    /// Caches the snapshot for the next start, and removes all but the most recent older ones.
     pub(crate) fn keep(&self, state: &State, key: &str) {
         for path in state.oldest(PREFIX, OTHERS_KEPT) {
             let _ = std::fs::remove_file(path);
         }
         if let Err(error) = self.store(&state.path(file_name(key))) {
-            tracing::warn!(%error, "a saved machine cannot be kept; the next start boots one again");
+            tracing::warn!(%error, "failed to cache a virtual machine snapshot; the next start will create it again");
         }
     }
 
@@ -99,7 +100,8 @@ impl Template {
         outcome
     }
 
-    /// Pieces `offset, length, bytes` of the memory, one of length 0, the devices, the hash of everything before.
+    /// Writes the memory as `offset, length, bytes` chunks, then a chunk of length 0, the device
+    /// state, and a hash of all preceding bytes.
     fn write(&self, path: &Path) -> std::io::Result<()> {
         let mut out = Hashed {
             file: std::io::BufWriter::new(File::create_new(path)?),
@@ -161,7 +163,7 @@ impl<F: Read> Hashed<F> {
     }
 }
 
-/// The next part of a file that is no hole.
+/// Returns the next range of a sparse file that contains data.
 fn next_data(file: &File, from: u64) -> std::io::Result<Option<(u64, u64)>> {
     let start = match rustix::fs::seek(file, SeekFrom::Data(from)) {
         Ok(start) => start,
@@ -173,7 +175,7 @@ fn next_data(file: &File, from: u64) -> std::io::Result<Option<(u64, u64)>> {
 }
 
 fn load(path: &Path, memory_bytes: u64) -> std::io::Result<Template> {
-    let broken = || std::io::Error::new(std::io::ErrorKind::InvalidData, "broken");
+    let broken = || std::io::Error::new(std::io::ErrorKind::InvalidData, "corrupt snapshot");
     let mut input = Hashed {
         file: std::io::BufReader::with_capacity(16 * PIECE, File::open(path)?),
         hasher: blake3::Hasher::new(),
@@ -212,7 +214,7 @@ fn file_name(key: &str) -> String {
     format!("{PREFIX}{key}")
 }
 
-/// Stops the machine and writes down the state of its devices; the memory is in its file already.
+/// Pauses the VM and saves its device state. The memory is already in its file.
 async fn save(asleep: &mut Asleep, devices: &File) -> std::io::Result<()> {
     let monitor = &mut asleep.monitor;
     monitor.ask("qmp_capabilities", json!({})).await?;
@@ -221,7 +223,7 @@ async fn save(asleep: &mut Asleep, devices: &File) -> std::io::Result<()> {
     monitor
         .ask("migrate-set-capabilities", ignore_shared)
         .await?;
-    // Through a pipe: QEMU writes machines to plain files no more from version 11 on.
+    // Use a pipe, because QEMU 11 and later cannot write a snapshot to a regular file.
     let (mut reader, writer) = std::io::pipe()?;
     monitor.give("devices", &writer).await?;
     drop(writer);

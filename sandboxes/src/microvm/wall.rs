@@ -1,4 +1,4 @@
-//! The microVM back end.
+//! The microVM backend's entry point: start-up checks, calibration and creating sandboxes.
 
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
@@ -24,29 +24,32 @@ use crate::microvm::template::Template;
 use crate::native::entries;
 use crate::sandbox::{Sandbox, Slot, Wall, WallError};
 
-/// How long machines that are being ended may hold up the end of the back end.
+/// How long shutdown waits for VMs to exit.
 const FAREWELL: Duration = Duration::from_secs(10);
 
-/// A machine may be lost, as in any run; that is no reason to have no back end.
+/// The number of calibration attempts. Any VM may fail, which should not stop the backend from
+/// starting.
 const CALIBRATIONS: u32 = 3;
 
-/// Builds sandboxes that are virtual machines.
+/// The sandbox backend that uses virtual machines.
 pub struct MicroVmWall {
     factory: Factory,
-    /// `None` where machines cannot be saved: then each is booted.
+    /// `None` if snapshots do not work on this host. Every VM is then booted.
     template: Option<Template>,
     time_factor: f64,
     reason: String,
 }
 
 impl MicroVmWall {
-    /// Checks everything, finds out whether KVM works here, saves a machine to continue from, and measures how much slower it is.
-    /// What was found out before is not found out again. Blocks meanwhile: 0.1 s, or about 10 s for the first time.
+    /// Checks the prerequisites, probes KVM, takes a VM snapshot, and measures the time factor.
+    /// Cached results are reused. Blocks for 0.1 s, or about 10 s the first time.
     ///
     /// # Errors
-    /// [`WallError::Missing`] with the configuration key to change; other [`WallError`]s when no machine boots.
+    /// [`WallError::Missing`] with the configuration key to change, or another [`WallError`] if no
+    /// VM boots.
     pub fn new(config: &MicroVmConfig) -> Result<Self, WallError> {
-        // The caller may be inside a runtime of its own, which must not be blocked from within.
+        // Use a separate thread, because the caller may be inside a tokio runtime, where `block_on`
+        // is not allowed.
         std::thread::scope(|scope| {
             let started = scope.spawn(|| {
                 let runtime = tokio::runtime::Builder::new_current_thread()
@@ -57,7 +60,7 @@ impl MicroVmWall {
             });
             started
                 .join()
-                .unwrap_or_else(|_| Err(WallError::Lost("the start panicked".to_owned())))
+                .unwrap_or_else(|_| Err(WallError::Lost("the microVM backend panicked during start-up".to_owned())))
         })
     }
 
@@ -101,12 +104,12 @@ impl MicroVmWall {
             time_factor = wall.time_factor,
             kernel = wall.factory.artifacts.kernel_version,
             restored = wall.template.is_some(),
-            "the microVM wall is ready"
+            "the microVM backend is ready"
         );
         Ok(wall)
     }
 
-    /// With KVM programs run on this host's own processor.
+    /// Returns the time factor. With KVM it is 1, because programs run directly on the host's CPU.
     async fn calibrate(
         &self,
         config: &MicroVmConfig,
@@ -130,7 +133,7 @@ impl MicroVmWall {
                     tracing::warn!(
                         ?error,
                         tries,
-                        "measuring again in a fresh machine how much slower it is"
+                        "failed to measure the time factor; retrying in a fresh virtual machine"
                     );
                     tries += 1;
                 }
@@ -148,19 +151,19 @@ impl MicroVmWall {
         measured
     }
 
-    /// With what machines compute, and why.
+    /// Returns the accelerator in use and the reason for choosing it.
     #[must_use]
     pub fn accelerator(&self) -> (Accelerator, &str) {
         (self.factory.accelerator, &self.reason)
     }
 
-    /// Whether sandboxes are continued from a saved machine; else each is booted.
+    /// Whether VMs are restored from a snapshot instead of booted.
     #[must_use]
     pub fn restores(&self) -> bool {
         self.template.is_some()
     }
 
-    /// A sandbox and the process that is its machine.
+    /// Creates a sandbox and returns it with the process id of its VM.
     async fn make(&self, slot: Slot) -> Result<(RunnerSandbox, u32), WallError> {
         let begin = Instant::now();
         let asleep = match self.continued(slot).await {
@@ -185,7 +188,8 @@ impl MicroVmWall {
         Ok((sandbox, process))
     }
 
-    /// A saved machine that goes on; `None` when it does not, which is said.
+    /// Restores and wakes a VM. Returns `None` if there is no snapshot or restoring fails, which is
+    /// logged.
     async fn continued(&self, slot: Slot) -> Option<Asleep> {
         let template = self.template.as_ref()?;
         let restored = async {
@@ -196,7 +200,7 @@ impl MicroVmWall {
         match restored.await {
             Ok(asleep) => Some(asleep),
             Err(error) => {
-                tracing::warn!(%error, "a saved machine does not go on; booting one instead");
+                tracing::warn!(%error, "failed to restore a snapshot; booting the virtual machine instead");
                 None
             }
         }
@@ -222,12 +226,12 @@ impl Wall for MicroVmWall {
 }
 
 impl Drop for MicroVmWall {
-    /// Machines that were dropped are ended by threads of their own; when this returns nothing is left.
+    /// Waits for the background threads that terminate dropped VMs, so that none is left running.
     fn drop(&mut self) {
         let deadline = Instant::now() + FAREWELL;
         while Arc::strong_count(&self.factory.registry) > 1 {
             if Instant::now() > deadline {
-                tracing::error!("virtual machines are left when the wall goes");
+                tracing::error!("virtual machines are still running at backend shutdown");
                 return;
             }
             std::thread::sleep(Duration::from_millis(1));
@@ -235,9 +239,9 @@ impl Drop for MicroVmWall {
     }
 }
 
-/// What the guest builds: the native back end, on a kernel with control groups of version 2 only.
+/// Describes the guest's sandbox: the native backend on a kernel with only cgroup v2.
 fn setup(config: &MicroVmConfig) -> Result<Setup, WallError> {
-    /// A machine has one slot, so one user. It is not that of the emulator outside.
+    /// A VM has one slot and therefore one sandbox user. It differs from QEMU's user on the host.
     const GUEST_UID: u32 = 70_000;
     Ok(Setup {
         cpu: 0,
@@ -257,14 +261,14 @@ fn setup(config: &MicroVmConfig) -> Result<Setup, WallError> {
     })
 }
 
-/// Stands for everything that makes one saved machine different from another.
+/// Returns the cache key of a snapshot, which covers everything that affects it.
 fn key(factory: &Factory, version: &str) -> Result<String, WallError> {
     let mut setup = Vec::new();
     runner::frames::encode(&factory.setup, 0, &mut setup)
         .map_err(|error| step("describe a sandbox")(std::io::Error::other(error)))?;
     let processor = match factory.accelerator {
         Accelerator::Kvm => processor::model(),
-        // Its clocks count this host's time stamp counter; differences in the measurement are none.
+        // The guest's clocks use the host's TSC. Round its frequency to ignore measurement noise.
         Accelerator::Tcg => format!("{}", (factory.counter_khz + 500) / 1_000),
     };
     let line = UnixStream::pair()
@@ -291,7 +295,7 @@ fn key(factory: &Factory, version: &str) -> Result<String, WallError> {
     Ok(hasher.finalize().to_hex()[..32].to_owned())
 }
 
-/// The saved machine of this key, made now if there is none yet.
+/// Loads the snapshot for `key`, or creates it if it is not cached.
 async fn template(
     factory: &mut Factory,
     state: &State,
@@ -305,7 +309,7 @@ async fn template(
     if let Err(error) = &made
         && error.to_string().contains("-sandbox")
     {
-        tracing::warn!(%error, "this QEMU has no system call filter; going on without");
+        tracing::warn!(%error, "this QEMU has no system call filter; continuing without it");
         factory.filtered = false;
         made = Template::make(factory).await;
     }
@@ -318,14 +322,14 @@ async fn template(
             template.keep(state, key);
             Ok(Some(template))
         }
-        // Only saving failed: a machine did boot.
+        // The VM booted, and only the snapshot failed.
         Err(
             error @ WallError::Step {
                 step: "save a machine",
                 ..
             },
         ) => {
-            tracing::warn!(%error, "machines cannot be saved here; each is booted");
+            tracing::warn!(%error, "snapshots do not work on this host; every virtual machine will be booted");
             Ok(None)
         }
         Err(error) => Err(error),

@@ -1,8 +1,9 @@
-//! Where in a hierarchy of version 2 this process may make groups: at the root when it is root, else below the group that
-//! somebody (systemd with `Delegate=yes`) has handed to its user.
+//! Finds where this process may create cgroups in a v2 hierarchy. Root may use the hierarchy's
+//! root. Other users need a delegated cgroup, such as one from systemd's `Delegate=yes`.
 //!
-//! A group with controllers for its children may hold no processes itself, so a daemon in a delegated group moves aside, into
-//! [`ASIDE`] below it; one that starts there (because another of us has moved them both) works beside it.
+//! A cgroup that enables controllers for its children cannot contain processes. A server in a
+//! delegated cgroup therefore moves into the child [`ASIDE`]. A server that starts in that child,
+//! because another instance has moved its processes there, uses the parent.
 
 use std::path::{Path, PathBuf};
 
@@ -10,12 +11,12 @@ use rustix::fs::Access;
 
 use crate::sandbox::WallError;
 
-/// The group this process's own processes move to.
+/// The leaf cgroup into which the server's own processes move.
 pub(super) const ASIDE: &str = "gavel-host";
 
-/// What the decision rests on.
+/// The inputs of the decision.
 struct Facts<'a> {
-    /// Where the hierarchy is mounted, and which of its groups is there.
+    /// The hierarchy's mount point. `root` is the cgroup that is mounted there.
     point: &'a Path,
     root: &'a str,
     /// `/proc/self/cgroup`.
@@ -23,7 +24,7 @@ struct Facts<'a> {
     is_root: bool,
 }
 
-/// The group below which this daemon makes its own.
+/// Returns the cgroup below which this server creates its own.
 pub(super) fn base(point: &Path, root: &str) -> Result<PathBuf, WallError> {
     let own = std::fs::read_to_string("/proc/self/cgroup").map_err(|source| WallError::Step {
         step: "read this process's control groups",
@@ -38,7 +39,7 @@ pub(super) fn base(point: &Path, root: &str) -> Result<PathBuf, WallError> {
     choose(&facts, is_delegated, is_ours)
 }
 
-/// systemd marks what it has handed over.
+/// Whether systemd has marked the cgroup as delegated.
 fn is_delegated(group: &Path) -> bool {
     ["user.delegate", "trusted.delegate"].iter().any(|name| {
         let mut value = [0_u8; 8];
@@ -47,7 +48,7 @@ fn is_delegated(group: &Path) -> bool {
     })
 }
 
-/// Whether this user may make groups there, move processes and hand controllers down; why not.
+/// Checks that this user can create cgroups, move processes and enable controllers in `group`.
 fn is_ours(group: &Path) -> Result<(), String> {
     for name in [".", "cgroup.procs", "cgroup.subtree_control"] {
         rustix::fs::access(group.join(name), Access::WRITE_OK)
@@ -88,11 +89,11 @@ fn choose(
     }
 }
 
-/// What mends it.
+/// Instructions for getting a delegated cgroup.
 pub(super) const DELEGATE: &str = "run it as a systemd service with Delegate=yes (deploy/systemd/gavel.service), try it out with: \
      systemd-run --user --scope -p Delegate=yes gavel ..., or run it as root";
 
-/// This process's group, or the one above when it has moved aside.
+/// Returns this process's cgroup, or its parent if the process is in `ASIDE`.
 fn own_group(facts: &Facts<'_>) -> Option<PathBuf> {
     let path = facts
         .own
@@ -104,7 +105,7 @@ fn own_group(facts: &Facts<'_>) -> Option<PathBuf> {
         _ => path,
     };
     let below = path.strip_prefix(facts.root).ok()?;
-    // Joining nothing would add a slash.
+    // Joining an empty path would add a trailing slash.
     Some(if below.as_os_str().is_empty() {
         facts.point.to_owned()
     } else {
@@ -146,10 +147,10 @@ mod tests {
         assert_eq!(check(SERVICE, "/", false, true), at(unit));
         let aside = format!("0::{unit}/gavel-host\n");
         assert_eq!(check(&aside, "/", false, true), at(unit));
-        // In a container with a view of its own.
+        // In a container with its own cgroup namespace.
         assert_eq!(check("0::/\n", "/", false, true), at(""));
         assert_eq!(check("0::/gavel-host\n", "/", false, true), at(""));
-        // A part of the hierarchy mounted by itself.
+        // Only a subtree of the hierarchy is mounted.
         assert_eq!(
             check(SERVICE, "/system.slice", false, true),
             at("/gavel.service")

@@ -1,7 +1,8 @@
-//! This daemon's own part of the control group tree: `gavel/<instance>` in each hierarchy.
+//! Manages this server's cgroups: `gavel/<instance>` in each hierarchy.
 //!
-//! **Invariants:** an instance holds a lock on its directory for as long as it lives, so a directory whose lock can be taken
-//! belongs to nobody and is removed at the next start, processes included; a directory in use is never touched.
+//! **Invariants:** an instance holds a lock on its directory while it runs. A directory whose lock
+//! can be acquired is therefore orphaned, and the next start removes it and kills its processes. A
+//! directory in use is never touched.
 
 pub(super) mod workspaces;
 
@@ -20,21 +21,22 @@ use crate::native::delegation::ASIDE;
 use crate::native::hierarchy::Hierarchy;
 use crate::sandbox::WallError;
 
-/// The group of all instances that judge.
+/// The parent cgroup of all instances that judge.
 const JUDGING: &str = "gavel";
 
-/// How long a dead instance's processes may take to go.
+/// How long to wait for killed processes to leave a cgroup that is being removed.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// One daemon's groups.
+/// The cgroups of one backend instance.
 pub(crate) struct InstanceGroups {
     hierarchy: Hierarchy,
-    /// Hierarchies of version 1 in which a container engine makes groups below ours.
+    /// Other cgroup v1 hierarchies, in which a container engine creates cgroups below this
+    /// instance's.
     elsewhere: Vec<PathBuf>,
-    /// The group that those of all instances are in.
+    /// The parent cgroup of all instances.
     parent: &'static str,
     name: String,
-    /// Held, never read.
+    /// Kept open only to hold the lock.
     _lock: OwnedFd,
 }
 
@@ -57,14 +59,14 @@ fn make(path: &Path) -> std::io::Result<()> {
     }
 }
 
-/// How often in a row others may end while this instance begins.
+/// How often creation is retried when another instance's shutdown removes the parent cgroup.
 const RACES: u32 = 20;
 const BETWEEN_RACES: Duration = Duration::from_millis(5);
 
-/// A number for each instance of this process.
+/// A counter for the instances in this process.
 static INSTANCES: AtomicU32 = AtomicU32::new(0);
 
-/// What no other instance on this host is called.
+/// Returns an instance name that is unique on this host.
 fn unique_name() -> String {
     let now = std::time::SystemTime::now()
         .duration_since(std::time::UNIX_EPOCH)
@@ -73,16 +75,17 @@ fn unique_name() -> String {
     format!("{}-{now:x}-{instance}", std::process::id())
 }
 
-/// Whether `directory` still is what `path` leads to.
+/// Whether `path` still refers to the open `directory`.
 fn is_at(directory: &OwnedFd, path: &Path) -> bool {
     let (held, found) = (rustix::fs::fstat(directory), rustix::fs::stat(path));
     matches!((held, found), (Ok(held), Ok(found)) if (held.st_dev, held.st_ino) == (found.st_dev, found.st_ino))
 }
 
 impl InstanceGroups {
-    /// Makes this instance's directories, and removes those that dead instances left.
+    /// Creates this instance's cgroups and removes those of dead instances.
     ///
-    /// Whoever ends removes the parent if nobody is in it, also under the hands of somebody who begins: then this begins again.
+    /// An instance that shuts down removes the parent cgroup if it is empty, possibly while this
+    /// one is starting. Creation is then retried.
     pub(crate) fn make() -> Result<Self, WallError> {
         Self::below(JUDGING)
     }
@@ -110,22 +113,24 @@ impl InstanceGroups {
             delegate_root(unified)?;
         }
         let parents: Vec<PathBuf> = points.iter().map(|point| point.join(top)).collect();
-        // One starter at a time, so that nobody removes what another has made but not locked yet.
-        make(&parents[0]).map_err(step("make the parent control group"))?;
+        // Instances start one at a time, so that none removes a cgroup that another has created but
+        // not yet locked.
+        make(&parents[0]).map_err(step("create the parent control group"))?;
         let parent = open_directory(&parents[0]).map_err(step("open the parent control group"))?;
         rustix::fs::flock(&parent, FlockOperation::LockExclusive)
             .map_err(|error| step("lock the parent control group")(error.into()))?;
         if !is_at(&parent, &parents[0]) {
-            // Removed while we waited; from here on nobody but us may.
+            // The parent was removed while waiting for the lock. Once it is locked, no other
+            // instance can remove it.
             return Err(step("lock the parent control group")(
                 std::io::ErrorKind::NotFound.into(),
             ));
         }
         sweep(top, &points, &elsewhere);
         for parent in &parents {
-            make(parent).map_err(step("make the parent control group"))?;
+            make(parent).map_err(step("create the parent control group"))?;
             let directory = parent.join(&name);
-            make(&directory).map_err(step("make the instance's control group"))?;
+            make(&directory).map_err(step("create the instance's control group"))?;
             if matches!(hierarchy, Hierarchy::V2 { .. }) {
                 delegate(parent)
                     .map_err(step("delegate controllers to the parent control group"))?;
@@ -146,7 +151,7 @@ impl InstanceGroups {
         })
     }
 
-    /// Where shims make the groups of sandboxes.
+    /// Returns the cgroups below which shims create those of sandboxes.
     pub(crate) fn for_runner(&self) -> Groups {
         let own = |point: &Path| {
             point
@@ -173,8 +178,8 @@ impl InstanceGroups {
 }
 
 impl InstanceGroups {
-    /// What a container engine on this host calls the group of the sandbox `name`, if it can make groups in there: on version 1,
-    /// where the hierarchy with sets of processors has to be prepared for that.
+    /// Returns the cgroup parent to pass to a local container engine for the sandbox `name`, if the
+    /// engine can use it. This works only with cgroup v1, and prepares the cpuset hierarchy for it.
     pub(crate) fn for_engine(&self, name: &str) -> Option<String> {
         let prepared = self.hierarchy.cpuset().is_none_or(|point| {
             let parent = point.join(JUDGING);
@@ -192,16 +197,17 @@ impl InstanceGroups {
     }
 }
 
-/// The groups of one sandbox whose processes others start: made and limited here, lent to a container, removed with all in them.
+/// The cgroups of a sandbox whose processes a container engine starts. They are created and limited
+/// here. Dropping them kills their processes and removes them.
 pub(crate) struct SandboxGroups {
     directories: Vec<PathBuf>,
-    /// What a container engine may have made beside them.
+    /// The cgroups that a container engine may have created in other hierarchies.
     elsewhere: Vec<PathBuf>,
     paths: Groups,
 }
 
 impl SandboxGroups {
-    /// Makes them below the instance's.
+    /// Creates the cgroups below those of `instance`.
     pub(crate) fn make(
         instance: &InstanceGroups,
         name: &str,
@@ -251,7 +257,7 @@ impl SandboxGroups {
             paths,
         };
         for directory in &made.directories {
-            make(directory).map_err(step("make the sandbox's control groups"))?;
+            make(directory).map_err(step("create the sandbox's control groups"))?;
         }
         let write = |directory: &str, file: &str, value: u64| {
             std::fs::write(Path::new(directory).join(file), value.to_string())
@@ -265,9 +271,10 @@ impl SandboxGroups {
         Ok(made)
     }
 
-    /// What all in them together have used up. Version 1 keeps no account of refusals that outlives the groups below, but of peaks.
+    /// Returns the limit that the sandbox as a whole has reached, if any. It compares peak values,
+    /// because cgroup v1's failure counters disappear with the child cgroups.
     pub(crate) fn exhausted(&self) -> Option<Exhausted> {
-        /// Charged at once to a processor.
+        /// The kernel charges memory in per-CPU batches of this size.
         const BATCH_BYTES: u64 = 1 << 20;
         let Groups::V1 { memory, pids, .. } = &self.paths else {
             return None;
@@ -284,7 +291,7 @@ impl SandboxGroups {
         is_full.then_some(Exhausted::Processes)
     }
 
-    /// Where they are on this host.
+    /// Returns the cgroups' paths on the host.
     pub(crate) fn paths(&self) -> &Groups {
         &self.paths
     }
@@ -311,7 +318,8 @@ impl Drop for InstanceGroups {
         for parent in &parents {
             remove_tree(&parent.join(&self.name));
         }
-        // The last instance takes the parents with it; nobody begins in them meanwhile.
+        // The last instance removes the parent cgroups. The lock keeps others from starting in the
+        // meantime.
         let Ok(parent) = open_directory(&parents[0]) else {
             return;
         };
@@ -330,18 +338,20 @@ fn delegate(directory: &Path) -> std::io::Result<()> {
     std::fs::write(directory.join("cgroup.subtree_control"), "+memory +pids")
 }
 
-/// The group that ours are made in hands its controllers down. In a container and in a service that is a group like any other
-/// and may hold processes, which the kernel forbids beside delegated controllers: then they move into a group of their own first.
+/// Enables the controllers for the children of the base cgroup.
+///
+/// In a container or a service, the base is an ordinary cgroup and may contain processes. The
+/// kernel then refuses to enable controllers, so the processes are first moved to a leaf cgroup.
 fn delegate_root(unified: &Path) -> Result<(), WallError> {
     let outcome = delegate(unified);
     let Err(error) = outcome else { return Ok(()) };
     if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::BUSY) {
         let aside = unified.join(ASIDE);
-        make(&aside).map_err(step("make a control group for this daemon's processes"))?;
+        make(&aside).map_err(step("create a control group for this daemon's processes"))?;
         let processes = std::fs::read_to_string(unified.join("cgroup.procs"))
             .map_err(step("list this daemon's processes"))?;
         for process in processes.lines() {
-            // One that has ended meanwhile needs no move.
+            // The process may have exited in the meantime.
             let _ = std::fs::write(aside.join("cgroup.procs"), process);
         }
         return delegate(unified).map_err(step("delegate controllers (did all processes move?)"));
@@ -349,13 +359,13 @@ fn delegate_root(unified: &Path) -> Result<(), WallError> {
     Err(WallError::Missing {
         mechanism: "cgroup controllers memory and pids",
         reason: format!(
-            "{} does not hand them down ({error}); run as root, in a container with --privileged, or as a service with Delegate=yes",
+            "{} does not delegate them ({error}); run as root, in a container with --privileged, or as a service with Delegate=yes",
             unified.display()
         ),
     })
 }
 
-/// Removes the directories of instances that no longer live.
+/// Removes the cgroups of dead instances.
 fn sweep(top: &str, points: &[PathBuf], elsewhere: &[PathBuf]) {
     let Ok(entries) = std::fs::read_dir(points[0].join(top)) else {
         return;
@@ -372,7 +382,8 @@ fn sweep(top: &str, points: &[PathBuf], elsewhere: &[PathBuf]) {
             remove_tree(&point.join(top).join(entry.file_name()));
         }
     }
-    // Directories that exist in other hierarchies only: a start or an end was interrupted between them.
+    // Remove cgroups that exist only in other hierarchies, which an interrupted start or shutdown
+    // leaves behind.
     for point in points[1..].iter().chain(elsewhere) {
         let Ok(entries) = std::fs::read_dir(point.join(top)) else {
             continue;
@@ -385,7 +396,7 @@ fn sweep(top: &str, points: &[PathBuf], elsewhere: &[PathBuf]) {
     }
 }
 
-/// Kills what is inside and removes the directory and those below it.
+/// Removes a cgroup and its descendants, killing their processes.
 fn remove_tree(directory: &Path) {
     if let Ok(entries) = std::fs::read_dir(directory) {
         for entry in entries.flatten().filter(|entry| entry.path().is_dir()) {
@@ -421,7 +432,7 @@ fn remove_tree(directory: &Path) {
 mod tests {
     use super::*;
 
-    /// Seen once: one server ended while another began, and took the parent group from under its hands.
+    /// An instance that shuts down may remove the parent cgroup while another one is starting.
     #[test]
     fn instances_begin_while_others_end() {
         let churn = || {

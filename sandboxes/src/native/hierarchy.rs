@@ -1,29 +1,29 @@
-//! Which control group hierarchies this host has, read from its mount table.
+//! Detects the host's cgroup hierarchies from its mount table.
 
 use std::path::{Path, PathBuf};
 
 use crate::native::delegation;
 use crate::sandbox::WallError;
 
-/// Why an ordinary user is refused.
-const VERSION_1: &str = "this host has control groups of version 1, which cannot be handed to an ordinary user; boot with \
+/// The error for an unprivileged user on a host with cgroup v1.
+const VERSION_1: &str = "this host has control groups of version 1, which cannot be delegated to an ordinary user; boot with \
      systemd.unified_cgroup_hierarchy=1 (or cgroup_no_v1=all) on the kernel's command line, or run as root";
 
-/// The hierarchies a back end uses.
+/// The cgroup hierarchies that a backend uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Hierarchy {
-    /// Version 1: mount points of the three controllers, which may coincide.
+    /// cgroup v1: the mount points of the three controllers, which may coincide.
     V1 {
         memory: PathBuf,
         pids: PathBuf,
         cpuacct: PathBuf,
     },
-    /// Version 2: the group below which ours are made.
+    /// cgroup v2: the base cgroup, below which Gavel creates its own.
     V2 { unified: PathBuf },
 }
 
 impl Hierarchy {
-    /// Finds them on this host.
+    /// Detects the hierarchies on this host.
     pub(crate) fn detect() -> Result<Self, WallError> {
         let table =
             std::fs::read_to_string("/proc/self/mountinfo").map_err(|source| WallError::Step {
@@ -43,7 +43,7 @@ impl Hierarchy {
         Ok(found)
     }
 
-    /// Version 2 where it has the controllers, else version 1.
+    /// Chooses cgroup v2 if it has the required controllers, or else v1.
     fn choose(
         table: &str,
         controllers: impl Fn(&Path) -> String,
@@ -80,7 +80,7 @@ impl Hierarchy {
         })
     }
 
-    /// Version 1's other hierarchies, where they are mounted whole.
+    /// Returns the other cgroup v1 hierarchies that are mounted at their root.
     pub(crate) fn elsewhere(&self) -> Vec<PathBuf> {
         if matches!(self, Self::V2 { .. }) {
             return Vec::new();
@@ -90,13 +90,13 @@ impl Hierarchy {
         others.map(|mount| mount.point).collect()
     }
 
-    /// Where version 1 keeps sets of processors.
+    /// Returns the mount point of the cgroup v1 cpuset hierarchy.
     pub(crate) fn cpuset(&self) -> Option<PathBuf> {
         let is_it = |mount: &Mount| mount.options.iter().any(|option| option == "cpuset");
         mounted().find(is_it).map(|mount| mount.point)
     }
 
-    /// Every different place.
+    /// Returns the hierarchies' directories, without duplicates.
     pub(crate) fn points(&self) -> Vec<&Path> {
         match self {
             Self::V2 { unified } => vec![unified],
@@ -114,7 +114,7 @@ impl Hierarchy {
     }
 }
 
-/// Hierarchies of version 1.
+/// Returns the cgroup v1 hierarchies that are mounted at their root.
 fn mounted() -> impl Iterator<Item = Mount> {
     let table = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     let mounts: Vec<Mount> = table.lines().filter_map(Mount::parse).collect();
@@ -123,7 +123,7 @@ fn mounted() -> impl Iterator<Item = Mount> {
 }
 
 struct Mount {
-    /// Which part of the file system is there.
+    /// The directory of the file system that is mounted.
     root: String,
     point: PathBuf,
     kind: String,

@@ -1,4 +1,5 @@
-//! The native back end: namespaces, control groups, a read-only root, a filter, Landlock, no capabilities, an unprivileged user.
+//! The native backend. It isolates programs with namespaces, cgroups, a read-only root, a seccomp
+//! filter and Landlock, and runs them as an unprivileged user without capabilities.
 
 mod delegation;
 mod groups;

@@ -1,7 +1,8 @@
-//! What a daemon that is root gives up once it has started: every capability except those in [`NEEDED`].
+//! Drops the privileges of a server that runs as root: all capabilities except those in [`NEEDED`].
 //!
-//! Shims are executed as root and get whatever the bounding set still holds, so the bounding and the permitted set shrink to the same
-//! list. Executing a shim then adds no capability, so `no_new_privs` does not affect shims and is set as well.
+//! Shims are executed as root and receive the whole bounding set, so the bounding and permitted
+//! sets are reduced to the same list. Executing a shim then adds no capability, so `no_new_privs`
+//! does not affect shims and is set as well.
 
 use std::io::{Error, Result};
 
@@ -10,11 +11,11 @@ use rustix::thread::{CapabilitySet, CapabilitySets};
 
 use crate::native::users::Mode;
 
-/// A capability that is kept: its name, and what for.
+/// A capability that the server keeps.
 pub struct Needed {
-    /// `CAP_SYS_ADMIN`, ...
+    /// The capability's name, such as `CAP_SYS_ADMIN`.
     pub name: &'static str,
-    /// What would fail without it.
+    /// What the capability is needed for.
     pub reason: &'static str,
     bit: CapabilitySet,
 }
@@ -23,12 +24,12 @@ const fn needed(bit: CapabilitySet, name: &'static str, reason: &'static str) ->
     Needed { name, reason, bit }
 }
 
-/// What is kept, always.
+/// The capabilities that are always kept.
 pub const NEEDED: &[Needed] = &[
     needed(
         CapabilitySet::SYS_ADMIN,
         "CAP_SYS_ADMIN",
-        "make namespaces and mounts",
+        "create namespaces and mounts",
     ),
     needed(
         CapabilitySet::SYS_CHROOT,
@@ -38,7 +39,7 @@ pub const NEEDED: &[Needed] = &[
     needed(
         CapabilitySet::MKNOD,
         "CAP_MKNOD",
-        "make /dev/null and its like in the root",
+        "create devices such as /dev/null in the sandbox",
     ),
     needed(
         CapabilitySet::SETUID,
@@ -53,12 +54,12 @@ pub const NEEDED: &[Needed] = &[
     needed(
         CapabilitySet::SETPCAP,
         "CAP_SETPCAP",
-        "take every capability from programs",
+        "drop all capabilities of programs",
     ),
     needed(
         CapabilitySet::KILL,
         "CAP_KILL",
-        "end programs of other users",
+        "kill programs of other users",
     ),
     needed(
         CapabilitySet::CHOWN,
@@ -73,34 +74,37 @@ pub const NEEDED: &[Needed] = &[
     needed(
         CapabilitySet::DAC_OVERRIDE,
         "CAP_DAC_OVERRIDE",
-        "remove what programs made, read packages of others",
+        "remove programs' files, read other users' packages",
     ),
     needed(
         CapabilitySet::SYS_PTRACE,
         "CAP_SYS_PTRACE",
-        "read what the kernel counts of a program",
+        "read the kernel's statistics of a program",
     ),
     needed(
         CapabilitySet::SYS_RESOURCE,
         "CAP_SYS_RESOURCE",
-        "raise limits that the daemon itself has",
+        "raise limits above the daemon's own",
     ),
     needed(
         CapabilitySet::SYS_NICE,
         "CAP_SYS_NICE",
-        "let the thread that writes to disk run first",
+        "raise the priority of the thread that writes to disk",
     ),
 ];
 
-/// Below this a port may only be bound with `CAP_NET_BIND_SERVICE`.
+/// Binding a port below this requires `CAP_NET_BIND_SERVICE`.
 const PRIVILEGED_PORTS: u16 = 1024;
 
-/// Gives up what the back ends do not need, for good, for this thread and all it will start: has to happen before there are others.
-/// `port` is what will be listened to. An ordinary user has nothing to give up but the way to new privileges, which it keeps
-/// only where `newuidmap` needs it. Nobody but root can look into this process afterwards.
+/// Permanently drops the privileges that the backends do not need, for this thread and all that it
+/// starts. Call it before starting other threads. `port` is the port that the server will listen
+/// on.
+///
+/// An unprivileged user has no capabilities to drop and only sets `no_new_privs`, unless it needs
+/// `newuidmap`. Afterwards only root can inspect this process.
 ///
 /// # Errors
-/// When there are other threads already, or the kernel refuses.
+/// Fails if other threads already exist or the kernel refuses.
 pub fn drop_privileges(port: u16) -> Result<()> {
     if std::fs::read_dir("/proc/self/task")?.count() != 1 {
         return Err(Error::other("other threads would keep their privileges"));
@@ -112,7 +116,8 @@ pub fn drop_privileges(port: u16) -> Result<()> {
     if !matches!(mode, Mode::Subordinate { .. }) {
         rustix::thread::set_no_new_privs(true)?;
     }
-    // Programs may run as our user. The kernel also keeps our memory, which holds keys, out of core files.
+    // Programs may run as the server's user. This also keeps the server's memory, which contains
+    // keys, out of core dumps.
     set_dumpable_behavior(DumpableBehavior::NotDumpable)?;
     Ok(())
 }
@@ -126,20 +131,20 @@ fn kept(port: u16) -> CapabilitySet {
 }
 
 fn keep(kept: CapabilitySet) -> Result<()> {
-    // Those this kernel knows, newer than this list or not.
+    // Cover every capability of the running kernel, including ones newer than this code.
     for bit in 0..64 {
         let capability = CapabilitySet::from_bits_retain(1 << bit);
         if kept.contains(capability) {
             continue;
         }
         match rustix::thread::remove_capability_from_bounding_set(capability) {
-            // Beyond the last one.
+            // Past the kernel's last capability.
             Err(rustix::io::Errno::INVAL) => break,
             removed => removed?,
         }
     }
     rustix::thread::clear_ambient_capability_set()?;
-    // A container may have fewer already.
+    // In a container, some of them may be missing already.
     let permitted = rustix::thread::capabilities(None)?.permitted & kept;
     rustix::thread::set_capabilities(
         None,
@@ -161,7 +166,7 @@ mod tests {
         let base = kept(8080);
         assert_eq!(base.bits().count_ones() as usize, NEEDED.len());
         assert_eq!(kept(80) - base, CapabilitySet::NET_BIND_SERVICE);
-        // Port 0 is any free one, and those are high.
+        // Port 0 means any free port, which is never privileged.
         assert_eq!(kept(0), base);
         assert!(!base.contains(CapabilitySet::SYS_MODULE | CapabilitySet::NET_ADMIN));
     }

@@ -1,4 +1,4 @@
-//! Whether this host has what the native back end needs: for the back end's own start, and for a person who asks what is missing.
+//! Checks the prerequisites of the native backend, both at start-up and for diagnostics.
 
 use std::time::Duration;
 
@@ -9,26 +9,26 @@ use crate::native::hierarchy::Hierarchy;
 use crate::native::users::Mode;
 use crate::sandbox::WallError;
 
-/// How long trying out namespaces may take.
+/// The timeout for testing user namespaces.
 const TRIAL: Duration = Duration::from_secs(20);
-/// Open files a program may be promised.
+/// The highest limit on open files that a program may be given.
 const OPEN_FILES: u64 = 4096;
 
-/// One mechanism of the back end, as found on this host.
+/// The result of checking one prerequisite on this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// `mode`, `cgroups`, `seccomp`, ...
+    /// The prerequisite, such as `mode`, `cgroups` or `seccomp`.
     pub mechanism: &'static str,
-    /// Whether it is there.
+    /// Whether it is met.
     pub ok: bool,
-    /// What was found.
+    /// A description of what was found.
     pub detail: String,
-    /// What to do when it is missing.
+    /// How to fix it if it is not met.
     pub mend: String,
 }
 
-/// Looks at every mechanism. Changes nothing. What only shows when a sandbox is built (mounts forbidden by a container) is
-/// found by preparing one.
+/// Checks all prerequisites without changing anything. Some problems, such as a container that
+/// forbids mounts, appear only when a sandbox is created.
 #[must_use]
 pub fn probe() -> Vec<Finding> {
     examine(&Mode::detect())
@@ -44,7 +44,7 @@ fn examine(mode: &Mode) -> Vec<Finding> {
     findings
 }
 
-/// The first mechanism that is missing, as the back end's refusal.
+/// Fails with the first prerequisite that is not met.
 pub(crate) fn require(mode: &Mode) -> Result<(), WallError> {
     match examine(mode).into_iter().find(|finding| !finding.ok) {
         Some(Finding {
@@ -64,13 +64,13 @@ pub(crate) fn require(mode: &Mode) -> Result<(), WallError> {
     }
 }
 
-/// As whom the back end works, and what another way would take.
+/// Reports which users programs run as, and what the other modes would require.
 fn mode(mode: &Mode) -> Finding {
     let refusal = mode.refusal();
     let uid = rustix::process::geteuid().as_raw();
     let detail = match (mode, &refusal) {
         (_, Some(refusal)) => format!("without root, with a single user: {refusal}"),
-        (Mode::Root, _) => "root; programs run as users of their own. An ordinary user could do, with cgroup v2 delegated to it \
+        (Mode::Root, _) => "root; programs run as users of their own. An ordinary user would also work, with cgroup v2 delegated to it \
              (Delegate=yes) and subordinate users in /etc/subuid"
             .to_owned(),
         (Mode::Subordinate { first, count, .. }, _) => format!(
@@ -79,7 +79,7 @@ fn mode(mode: &Mode) -> Finding {
         ),
         (Mode::Single { reason }, _) => format!(
             "without root, with a single user: programs run as the daemon's user {uid} in a user namespace. \
-             Users of their own would take: {reason}"
+             Separate users are not available: {reason}"
         ),
     };
     Finding {
@@ -111,7 +111,7 @@ fn groups() -> Finding {
                 "",
             )
         }
-        // These say themselves what mends them.
+        // These errors already include the fix.
         Err(error @ WallError::Missing { .. }) => (false, error.to_string(), ""),
         Err(error) => (false, error.to_string(), "mount the hierarchies"),
     };
@@ -123,7 +123,7 @@ fn groups() -> Finding {
     }
 }
 
-/// Tried out: there are too many ways to forbid them.
+/// Tests user namespaces by creating one, because there are too many ways to forbid them.
 fn user_namespaces(mode: &Mode) -> Finding {
     let args: Vec<String> = match mode.users(1) {
         Users::Subordinate(map) => vec![
@@ -139,10 +139,10 @@ fn user_namespaces(mode: &Mode) -> Finding {
     let (ok, detail) = match trial(&args) {
         Ok(complaint) if complaint.is_empty() => (
             true,
-            "one was made, with mounts and processes in it".to_owned(),
+            "created one, with mounts and processes in it".to_owned(),
         ),
         Ok(complaint) => (false, format!("failed to {complaint}")),
-        Err(error) => (false, format!("failed to try: {error}")),
+        Err(error) => (false, format!("failed to test them: {error}")),
     };
     Finding {
         mechanism: "user namespaces",
@@ -169,7 +169,7 @@ fn trial(args: &[String]) -> std::io::Result<String> {
     heard.map(|_| said)
 }
 
-/// What of the kernel's settings is in the way.
+/// Returns the fix for the setting that most likely forbids user namespaces.
 fn forbidden_by() -> &'static str {
     let is = |path: &str, value: &str| {
         std::fs::read_to_string(path).is_ok_and(|text| text.trim() == value)
@@ -189,7 +189,8 @@ fn forbidden_by() -> &'static str {
     }
 }
 
-/// Root may raise hard limits for programs; nobody else may, and a program must not get less than its problem promises.
+/// Checks the hard resource limits. Only root can raise them, and a program must not get lower
+/// limits than its problem specifies.
 fn limits() -> Finding {
     use rustix::process::{Resource, getrlimit};
     let most = |resource| getrlimit(resource).maximum.unwrap_or(u64::MAX);
@@ -209,9 +210,9 @@ fn limits() -> Finding {
         mechanism: "resource limits",
         ok: low.is_empty(),
         detail: if low.is_empty() {
-            "no hard limit is in the way".to_owned()
+            "the hard limits are high enough".to_owned()
         } else {
-            format!("hard limits in the way: {}", low.join(", "))
+            format!("hard limits are too low: {}", low.join(", "))
         },
         mend: format!(
             "LimitCPU=, LimitFSIZE= and LimitSTACK=infinity and LimitNOFILE={OPEN_FILES} in the service, or run as root"
@@ -266,7 +267,7 @@ fn landlock() -> Finding {
         detail: if version >= 1 {
             format!("version {version}")
         } else {
-            "not offered".to_owned()
+            "not supported by the kernel".to_owned()
         },
         mend: "boot with landlock in the list of security modules: lsm=landlock,... (Linux 5.13 or newer)".to_owned(),
     }

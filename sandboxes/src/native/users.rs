@@ -1,5 +1,7 @@
-//! As whom programs run, decided once when the back end is made: as users of their own (the daemon is root, or has subordinate
-//! users), or as the daemon's own user, in a user namespace that has no other.
+//! Chooses the users that programs run as, once when the backend starts.
+//!
+//! If the server is root or has subordinate uids, each slot gets its own user. Otherwise programs
+//! run as the server's user, in a user namespace that maps only that user.
 
 use std::path::{Path, PathBuf};
 
@@ -7,33 +9,35 @@ use runner::protocol::{UserMap, Users};
 
 use crate::sandbox::WallError;
 
-/// Fewer subordinate users than this are not worth two set-uid programs; there is one per slot.
+/// The minimum number of subordinate uids. Each slot needs one, and fewer do not justify running
+/// two set-uid programs.
 const FEWEST: u32 = 64;
-/// More than there will be slots.
+/// The maximum number of subordinate uids used, which exceeds any number of slots.
 const MOST: u32 = 4096;
 
-/// How the back end gets users for programs.
+/// How the backend obtains users for programs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// The daemon is root and takes the users it likes.
+    /// The server is root and can use any uid.
     Root,
-    /// An ordinary user with subordinate users: each slot has one.
+    /// The server is unprivileged and has subordinate uids. Each slot gets one.
     Subordinate {
-        /// Where the range begins on the host.
+        /// The first uid of the range on the host.
         first: u32,
-        /// How many.
+        /// The number of uids.
         count: u32,
         #[doc(hidden)]
         mapping: Mapping,
     },
-    /// An ordinary user without: programs run as the daemon's user, in a namespace.
+    /// The server is unprivileged and has no subordinate uids. Programs run as its user, in a user
+    /// namespace.
     Single {
-        /// Why there are no subordinate users, and what would mend it.
+        /// Why subordinate uids are unavailable, and how to fix that.
         reason: String,
     },
 }
 
-/// The rest of what it takes to map subordinate users.
+/// The remaining data needed to map subordinate uids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mapping {
     newuidmap: PathBuf,
@@ -41,7 +45,7 @@ pub struct Mapping {
     first_gid: u32,
 }
 
-/// What the decision rests on.
+/// The inputs of the decision.
 #[derive(Clone, Default)]
 struct Facts {
     uid: u32,
@@ -83,7 +87,8 @@ impl Facts {
 }
 
 impl Mode {
-    /// The best this process can have. The single user is never chosen for a form that is there but does not work.
+    /// Detects the best available mode. It never falls back to a single user because a configured
+    /// better mode fails.
     #[must_use]
     pub fn detect() -> Self {
         Self::choose(&Facts::gather())
@@ -99,7 +104,7 @@ impl Mode {
         }
     }
 
-    /// What cannot be done in this mode with this process as it is.
+    /// Returns why this process cannot use this mode, if it cannot.
     pub(super) fn refusal(&self) -> Option<String> {
         match self {
             Self::Single { .. } => groups_in_the_way(&Facts::gather()),
@@ -107,7 +112,7 @@ impl Mode {
         }
     }
 
-    /// In the runner's words; users inside begin at `inside`.
+    /// Converts the mode for the runner's protocol. Uids in the namespace start at `inside`.
     pub(crate) fn users(&self, inside: u32) -> Users {
         match self {
             Self::Root => Users::Host,
@@ -127,7 +132,7 @@ impl Mode {
         }
     }
 
-    /// Whether a slot of this number can have a user.
+    /// Checks that there is a uid for the slot with this index.
     pub(super) fn has_slot(&self, index: u32) -> Result<(), WallError> {
         match self {
             Self::Subordinate { count, .. } if index >= *count => Err(WallError::Missing {
@@ -182,7 +187,8 @@ fn user_name(facts: &Facts) -> Option<String> {
     line.split(':').next().map(str::to_owned)
 }
 
-/// `name:first:count` or `uid:first:count` (subuid(5)): the widest range that is wide enough.
+/// Returns the user's largest range, if it is large enough. Lines are `name:first:count` or
+/// `uid:first:count` (subuid(5)).
 fn widest(text: &str, name: &str, uid: u32) -> Option<(u32, u32)> {
     let uid = uid.to_string();
     text.lines()
@@ -197,7 +203,8 @@ fn widest(text: &str, name: &str, uid: u32) -> Option<(u32, u32)> {
         .max_by_key(|(_, count)| *count)
 }
 
-/// With a single user nobody may drop groups, so programs would keep the daemon's.
+/// Reports supplementary groups. In single-user mode they cannot be dropped, so programs would keep
+/// the server's.
 fn groups_in_the_way(facts: &Facts) -> Option<String> {
     let others: Vec<String> = facts
         .groups
@@ -231,7 +238,7 @@ mod tests {
         }
     }
 
-    /// The reason why there are no subordinate users.
+    /// Returns why subordinate uids are unavailable after `change`.
     fn reason(change: impl FnOnce(&mut Facts)) -> String {
         let mut facts = usual();
         change(&mut facts);

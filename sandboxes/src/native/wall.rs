@@ -1,5 +1,4 @@
-//! The native back end, made of the kernel's own mechanisms: starts one shim for each slot and hands out the sandboxes that it
-//! prepares.
+//! The native backend's entry point. It starts one shim per slot and requests sandboxes from it.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -20,30 +19,33 @@ use crate::native::users::Mode;
 use crate::root::RootPlan;
 use crate::sandbox::{Sandbox, Slot, Wall, WallError};
 
-/// How much larger the box is where files of the host are copied into it instead of shown.
+/// The factor by which the box directory grows without root, where host files are copied instead of
+/// mounted.
 const ROOTLESS_BOX: u64 = 4;
 
-/// The largest program that is compiled there: one with a table of 512 MiB in it, and some more.
+/// The size limit of a compiled program on this backend. It allows a 512 MiB table, plus a margin.
 pub const NATIVE_PROGRAM_BYTES: u64 = 640 << 20;
 
-/// Settings of the native back end.
+/// Configuration of the native backend.
 #[derive(Clone, Debug)]
 pub struct NativeConfig {
-    /// What programs see of the host.
+    /// The host files that programs can see.
     pub root: RootPlan,
-    /// Size cap of the work directory, bytes. Its memory counts against the run that fills it.
+    /// Size limit of the work directory, in bytes. Files there count towards the memory of the run
+    /// that writes them.
     pub work_bytes: u64,
-    /// Cap of files and directories in the work directory.
+    /// Maximum number of files and directories in the work directory.
     pub work_files: u64,
-    /// Size cap of the box, bytes.
+    /// Size limit of the box directory, in bytes.
     pub box_bytes: u64,
-    /// Programs of slot `n` run as this user and group plus `n`. Nobody else may use these numbers.
+    /// Programs on slot `n` run with this uid and gid plus `n`. These ids must not be used for
+    /// anything else.
     pub first_uid: u32,
 }
 
 impl NativeConfig {
-    /// The usual caps: 16,384 files of work, room there for a large program and the objects that it is linked of, 512 MiB of box, users
-    /// from 70,000.
+    /// Returns the defaults: a work directory with 16,384 files and space for a large program and
+    /// its object files, 512 MiB in the box directory, and uids from 70,000.
     #[must_use]
     pub fn new(root: RootPlan) -> Self {
         Self {
@@ -56,26 +58,29 @@ impl NativeConfig {
     }
 }
 
-/// Builds sandboxes out of the kernel's own mechanisms.
+/// The sandbox backend that uses Linux isolation features directly.
 pub struct NativeWall {
     config: NativeConfig,
     over_stream: bool,
     mode: Mode,
     root: Vec<RootEntry>,
-    // Declared before the groups, so dropped first: a shim removes its sandboxes' groups when it ends.
+    // Declared before `groups` so that it is dropped first. A shim removes its sandboxes' cgroups
+    // when it exits.
     shims: Mutex<HashMap<u32, Arc<Shim>>>,
     groups: InstanceGroups,
 }
 
 impl NativeWall {
-    /// Checks that every mechanism is there and makes this instance's control groups. Removes what dead instances left.
+    /// Checks the prerequisites, creates this instance's cgroups, and removes those of dead
+    /// instances.
     ///
     /// # Errors
-    /// [`WallError::Missing`] for the first mechanism that is missing. Nothing is ever left out instead.
+    /// [`WallError::Missing`] for the first missing prerequisite. The backend never falls back to
+    /// weaker isolation.
     pub fn new(mut config: NativeConfig) -> Result<Self, WallError> {
         let mode = Mode::detect();
         probe::require(&mode)?;
-        // Its files may have megabytes, which need not be kept twice.
+        // Take the plan, because its files can be megabytes in size and need not be kept twice.
         let root = entries(&std::mem::take(&mut config.root))?;
         let groups = InstanceGroups::make()?;
         Ok(Self {
@@ -88,8 +93,8 @@ impl NativeWall {
         })
     }
 
-    /// The same back end, whose workers speak over a stream of bytes as those in containers and virtual machines do. With it the
-    /// conformance suite tests that transport without either.
+    /// Creates a native backend whose workers use a byte stream, like those in containers and VMs.
+    /// The conformance suite uses it to test that transport without either.
     ///
     /// # Errors
     /// As [`NativeWall::new`].
@@ -141,7 +146,8 @@ impl NativeWall {
             let ends = SocketEnds::new(socket).map_err(step("use the worker's stream"))?;
             RunnerSandbox::over_stream(holder, Box::new(ends)).await?
         } else {
-            // Only root can give files to the programs' user. Without root the runner does it.
+            // Only root can change a file's owner to the sandbox user. Without root, the runner
+            // does it.
             let uid = (self.mode == Mode::Root).then(|| self.uid(slot));
             RunnerSandbox::new(holder, socket, uid, None)?
         };
@@ -149,7 +155,8 @@ impl NativeWall {
     }
 }
 
-/// A number for the names of a shim's groups: one that replaces a lost shim may start before the groups of that are removed.
+/// Returns a unique number for a shim's cgroup names. A replacement may start before a lost shim's
+/// cgroups are removed.
 fn shims_started() -> u64 {
     use std::sync::atomic::{AtomicU64, Ordering};
     static STARTED: AtomicU64 = AtomicU64::new(0);
@@ -166,7 +173,7 @@ impl Wall for NativeWall {
     }
 }
 
-/// The plan of a root, as the runner's protocol has it.
+/// Converts a root plan for the runner's protocol.
 pub(crate) fn entries(plan: &RootPlan) -> Result<Vec<RootEntry>, WallError> {
     let text = |path: &Path| match path.to_str() {
         Some(text) => Ok(text.to_owned()),

@@ -1,7 +1,8 @@
-//! Small files of toolchains outside `/usr`, put into the root as copies.
+//! Copies small toolchain files from outside `/usr` into the sandbox root.
 //!
-//! A copy costs once per slot, a mount costs every sandbox. **Invariant:** only what every user of the host may read is copied,
-//! because whoever reads it here may be root.
+//! A copy is made once per slot, whereas a mount slows down every sandbox.
+//!
+//! **Invariant:** only world-readable files are copied, because this code may run as root.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -10,12 +11,12 @@ use std::path::{Path, PathBuf};
 use super::host::Host;
 use super::plan::SynthFile;
 
-/// All copies together: the root is kept in memory, once per slot.
+/// The limit on all copies together. Each slot keeps its root in memory.
 const MOST_BYTES: u64 = 8 << 20;
 const MOST_FILES: usize = 4096;
 const DEEPEST: usize = 8;
 
-/// Files by where they appear.
+/// The copied files, by their path in the sandbox.
 #[derive(Default)]
 pub(crate) struct Copies {
     files: BTreeMap<PathBuf, Vec<u8>>,
@@ -23,7 +24,7 @@ pub(crate) struct Copies {
 }
 
 impl Copies {
-    /// Copies a file, or a directory with all below it; links are followed on the host.
+    /// Copies a file, or a directory recursively. Symlinks are resolved on the host.
     pub(crate) fn add(&mut self, host: &Host, path: &Path) {
         self.walk(host, path, DEEPEST);
     }
@@ -54,7 +55,7 @@ impl Copies {
         }
     }
 
-    /// What was copied.
+    /// Returns the copied files.
     pub(crate) fn into_files(self) -> impl Iterator<Item = SynthFile> {
         self.files.into_iter().map(|(inside, bytes)| SynthFile {
             inside,

@@ -1,5 +1,7 @@
-//! The host, as far as languages and the root look at it: read only, and below a prefix so that tests can build a small one. Where
-//! programs see an image instead, a listing of its paths stands for it.
+//! A read-only view of a host's file system, for locating toolchains and planning the sandbox root.
+//!
+//! Paths are resolved below a prefix, so that tests can build a small fake host. If programs run in
+//! an image, a listing of the image's paths is used instead.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
@@ -8,7 +10,7 @@ use std::sync::Arc;
 use super::listing::Listing;
 use crate::languages::{Language, Mount};
 
-/// Directories every root shows.
+/// The directories that every sandbox root contains.
 pub(crate) const COMMON: [&str; 8] = [
     "/usr/bin",
     "/usr/include",
@@ -20,7 +22,7 @@ pub(crate) const COMMON: [&str; 8] = [
     "/usr/share",
 ];
 
-/// A machine's file system, seen from the outside.
+/// A view of the file system of a machine or an image.
 #[derive(Clone, Debug)]
 pub struct Host {
     backing: Backing,
@@ -29,14 +31,14 @@ pub struct Host {
 
 #[derive(Clone, Debug)]
 enum Backing {
-    /// Below this directory.
+    /// The files are below this directory.
     Tree(PathBuf),
-    /// In an image that is nowhere on this machine as files.
+    /// The files are in an image that is not mounted on this machine.
     Listing(Arc<Listing>),
 }
 
 impl Host {
-    /// This machine.
+    /// Returns a view of this machine.
     #[must_use]
     pub fn this() -> Self {
         let from_environment = std::env::var_os("RUSTUP_HOME").map(PathBuf::from);
@@ -52,7 +54,7 @@ impl Host {
         }
     }
 
-    /// A tree that stands for a machine.
+    /// Returns a view that treats the directory `prefix` as the root.
     #[must_use]
     pub fn below(prefix: impl Into<PathBuf>) -> Self {
         Self {
@@ -61,8 +63,9 @@ impl Host {
         }
     }
 
-    /// An image, by its `/gavel/listing`: programs see all of it and nothing else. `id` says which image this is; what is known of
-    /// its toolchains holds for as long as it stays the same.
+    /// Returns a view of an image, based on its `/gavel/listing`. Programs see the whole image and
+    /// nothing else. `id` identifies the image, and cached toolchain results are valid as long as
+    /// it does not change.
     #[must_use]
     pub fn of_listing(listing: &str, id: &str) -> Self {
         Self {
@@ -71,7 +74,8 @@ impl Host {
         }
     }
 
-    /// Where an absolute path of this host really is; nowhere in an image.
+    /// Maps an absolute path in this view to the real path. For an image, the result does not
+    /// exist.
     pub(crate) fn at(&self, path: impl AsRef<Path>) -> PathBuf {
         let path = path.as_ref();
         let prefix = match &self.backing {
@@ -81,7 +85,7 @@ impl Host {
         prefix.join(path.strip_prefix("/").unwrap_or(path))
     }
 
-    /// What the link at `path` says, `None` when it is no link.
+    /// Returns the target of the symlink at `path`, or `None` if it is not a symlink.
     pub(crate) fn link(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
         match &self.backing {
             Backing::Tree(_) => std::fs::read_link(self.at(path)).ok(),
@@ -89,7 +93,7 @@ impl Host {
         }
     }
 
-    /// Names in a directory, sorted; none when it is not there.
+    /// Lists the names in a directory, sorted. Returns none if the directory does not exist.
     pub(crate) fn names(&self, path: impl AsRef<Path>) -> Vec<std::ffi::OsString> {
         if let Backing::Listing(listing) = &self.backing {
             return listing.names(path.as_ref());
@@ -104,7 +108,7 @@ impl Host {
         names
     }
 
-    /// Whether there is anything at a path, be it a link that leads nowhere.
+    /// Whether a path exists. A dangling symlink counts.
     fn has(&self, path: &Path) -> bool {
         match &self.backing {
             Backing::Tree(_) => std::fs::symlink_metadata(self.at(path)).is_ok(),
@@ -112,7 +116,7 @@ impl Host {
         }
     }
 
-    /// Which file is at a path, and since when; `None` when there is none.
+    /// Returns a string that changes when the file at `path` does, or `None` if it does not exist.
     pub(crate) fn stamp(&self, path: impl AsRef<Path>) -> Option<String> {
         if let Backing::Listing(listing) = &self.backing {
             let resolved = self.resolve(path)?;
@@ -131,11 +135,12 @@ impl Host {
         ))
     }
 
-    /// Follows every link of `path` inside this host; `None` when it leads nowhere.
+    /// Resolves all symlinks in `path` within this view. Returns `None` if the result does not
+    /// exist.
     pub(crate) fn resolve(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
         let mut pending: Vec<_> = components_reversed(path.as_ref());
         let mut resolved = PathBuf::from("/");
-        // The kernel's own bound on links in one path (path_resolution(7)).
+        // The kernel's limit on symlinks in one path (path_resolution(7)).
         let mut links_left = 40;
         while let Some(name) = pending.pop() {
             if name == ".." {
@@ -160,7 +165,7 @@ impl Host {
         self.has(&resolved).then_some(resolved)
     }
 
-    /// The host paths a pattern stands for, in the order of their names. Each of its components may hold one `*`.
+    /// Returns the paths that match a pattern, sorted by name. Each component may contain one `*`.
     pub(crate) fn expand(&self, pattern: &str) -> Vec<PathBuf> {
         let mut found = vec![PathBuf::from("/")];
         for component in pattern.split('/').filter(|name| !name.is_empty()) {
@@ -173,7 +178,7 @@ impl Host {
         found
     }
 
-    /// What one component of a pattern stands for in a directory.
+    /// Expands one component of a pattern in a directory.
     fn matches(&self, directory: &Path, component: &str) -> Vec<PathBuf> {
         let Some((before, after)) = component.split_once('*') else {
             return vec![directory.join(component)];
@@ -189,9 +194,10 @@ impl Host {
             .collect()
     }
 
-    /// The path that a program of `language` has inside its root. Of several matches of a pattern it is the last, as for mounts.
+    /// Returns the path of one of `language`'s programs in the sandbox. If the pattern has several
+    /// matches, the last is used, as for mounts.
     pub(crate) fn find(&self, language: &Language, pattern: &str) -> Option<String> {
-        // Below a neutral name it need not be a path of the host.
+        // A path below a toolchain's mount point need not exist on the host.
         if self.shows(language, pattern) {
             return Some(pattern.to_owned());
         }
@@ -201,14 +207,14 @@ impl Host {
             .rfind(|path| self.shows(language, path))
     }
 
-    /// The host directory behind a neutral mount.
+    /// Returns the host directory for a toolchain mount.
     pub(crate) fn mount_source(&self, mount: &Mount) -> Option<PathBuf> {
         let mut candidates = Vec::new();
         for from in &mount.from {
             if from == "rustup:" {
                 candidates.extend(self.rustup_toolchains());
             } else {
-                // The highest version last in name order is the best guess.
+                // The last match by name is probably the highest version.
                 candidates.extend(self.expand(from).into_iter().rev());
             }
         }
@@ -218,7 +224,8 @@ impl Host {
             .find(|candidate| self.resolve(candidate.join(&mount.probe)).is_some())
     }
 
-    /// The default toolchain of rustup first, then the others: reading its settings needs no process.
+    /// Lists rustup's toolchains, the default first. It reads rustup's settings instead of running
+    /// rustup.
     fn rustup_toolchains(&self) -> Vec<PathBuf> {
         let mut found = Vec::new();
         for home in &self.rustup_homes {
@@ -239,11 +246,12 @@ impl Host {
         found
     }
 
-    /// The file of this host that is at `inside` in the root made for `language`, links followed.
+    /// Returns the host file that appears at `inside` in the sandbox root for `language`, with
+    /// symlinks resolved.
     #[must_use]
     pub fn behind(&self, language: &Language, inside: &str) -> Option<PathBuf> {
         if matches!(self.backing, Backing::Listing(_)) {
-            // Neutral names are links in there.
+            // In an image, the toolchain mount points are symlinks.
             return self.resolve(inside);
         }
         for mount in &language.host.mounts {
@@ -255,7 +263,7 @@ impl Host {
         self.resolve(inside)
     }
 
-    /// Whether a path will exist inside the root made for `language`.
+    /// Whether a path will exist in the sandbox root for `language`.
     fn shows(&self, language: &Language, inside: &str) -> bool {
         if matches!(self.backing, Backing::Listing(_)) {
             return self.resolve(inside).is_some();

@@ -1,11 +1,12 @@
-//! The [`RootPlan`] of an image that was made for programs: they see all of it that is not the system's own.
+//! Creates the [`RootPlan`] for a toolchain image. Programs see everything except its system
+//! directories.
 
 use std::path::{Path, PathBuf};
 
 use super::host::Host;
 use super::plan::{Bind, RootPlan, Symlink};
 
-/// What a root has of its own, or what is none of a program's business.
+/// Top-level directories that the sandbox provides itself, or that programs must not see.
 const NOT_SHOWN: [&str; 17] = [
     "boot",
     "box",
@@ -25,11 +26,12 @@ const NOT_SHOWN: [&str; 17] = [
     "usr",
     "var",
 ];
-/// Below those, what is shown all the same.
+/// Exceptions to `NOT_SHOWN`.
 const SHOWN: [&str; 2] = ["/usr", "/var/lib"];
 
 impl RootPlan {
-    /// Everything of an image but what a root has of its own. Paths are those inside the image.
+    /// Creates a plan that exposes an image except for its system directories. Paths refer to the
+    /// image.
     #[must_use]
     pub fn of_image(image: &Host) -> Self {
         let mut plan = Self::default();

@@ -1,4 +1,5 @@
-//! Rewrites the loader's cache so that it names only libraries the root shows (glibc `elf/cache.c`, format 1.1).
+//! Rewrites `ld.so.cache` so that it lists only libraries that are visible in the sandbox (glibc
+//! `elf/cache.c`, format 1.1).
 
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -8,12 +9,14 @@ const MAGIC: &[u8] = b"glibc-ld.so.cache1.1";
 const HEADER: usize = 48;
 /// flags, key, value, osversion, hwcap.
 const ENTRY: usize = 24;
-/// Hosts before glibc 2.32 put the same format behind an old one.
+/// Before glibc 2.32, the new format follows a section in the old format.
 const OLD_MAGIC: &[u8] = b"ld.so-1.7.0\0";
 
-/// The cache with only the libraries whose path `is_shown`; `None` when it is not a cache we understand.
+/// Returns the cache with only the libraries for which `is_shown` is true, or `None` if the format
+/// is unknown.
 ///
-/// The extension (glibc-hwcaps names) is dropped, and with it the entries that need it: the loader then takes the plain ones.
+/// The extension section (glibc-hwcaps names) and the entries that need it are dropped. The loader
+/// then uses the generic libraries.
 pub(crate) fn keep_only(cache: &[u8], is_shown: impl Fn(&Path) -> bool) -> Option<Vec<u8>> {
     let cache = new_format(cache)?;
     let count = usize::try_from(word(cache, 20)?).ok()?;
@@ -49,7 +52,7 @@ fn build(cache: &[u8], kept: &[(&[u8], &[u8], &[u8])]) -> Option<Vec<u8>> {
     let mut built = MAGIC.to_vec();
     built.extend_from_slice(&u32::try_from(kept.len()).ok()?.to_ne_bytes());
     built.extend_from_slice(&u32::try_from(strings.len()).ok()?.to_ne_bytes());
-    // The flags byte says which byte order this is; padding, extension offset and unused words stay zero.
+    // The flags byte holds the byte order. Padding, extension offset and unused words stay zero.
     built.push(*cache.get(28)?);
     built.resize(HEADER, 0);
     built.extend(entries);
@@ -64,7 +67,8 @@ fn new_format(cache: &[u8]) -> Option<&[u8]> {
     if !cache.starts_with(OLD_MAGIC) {
         return None;
     }
-    // Old header: magic, padding to 12, count; entries of 12 bytes; then the new header, aligned to 8.
+    // Old header: magic, padding to 12, count; entries of 12 bytes; then the new header, aligned
+    // to 8.
     let count = usize::try_from(word(cache, 12)?).ok()?;
     let end = count.checked_mul(12)?.checked_add(16)?.next_multiple_of(8);
     cache.get(end..).filter(|rest| rest.starts_with(MAGIC))

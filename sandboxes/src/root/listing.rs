@@ -1,21 +1,23 @@
-//! The paths of an image, as `deploy/images/finish` lists them: a letter for the type, the path, a tab, and what a link says.
+//! Parses the listing of an image that `deploy/images/finish` writes. Each line has a type letter,
+//! the path, a tab, and the target if it is a symlink.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
-/// What is where in an image.
+/// The paths in an image.
 #[derive(Debug)]
 pub(crate) struct Listing {
-    /// Which image it is.
+    /// The image's id.
     pub(crate) id: String,
-    /// What a link says, for links. Paths are ordered by component, so what is below a directory follows it.
+    /// Maps each path to its symlink target, if any. Paths are ordered by component, so a
+    /// directory's contents directly follow it.
     paths: BTreeMap<PathBuf, Option<PathBuf>>,
 }
 
 impl Listing {
-    /// Lines that are none are left out.
+    /// Parses a listing, skipping malformed lines.
     pub(crate) fn read(text: &str, id: &str) -> Self {
         let entry = |line: &str| {
             let (path, target) = line.split_once('\t')?;

@@ -1,7 +1,9 @@
-//! The read-only root that programs see: a plan made from this host's toolchains, as data.
+//! Plans the read-only root file system of sandboxes from the host's toolchains.
 //!
-//! A back end builds the tree; this module only decides what is in it. **Invariant:** nothing from a home directory under its own
-//! name, no variable data, and of the host's configuration only what a toolchain cannot start without.
+//! This module only decides what the root contains. A backend builds it.
+//!
+//! **Invariant:** the root contains nothing from a home directory under its original path, and no
+//! variable data. It includes only the host configuration that a toolchain needs in order to start.
 
 mod copies;
 mod host;

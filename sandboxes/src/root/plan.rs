@@ -1,28 +1,31 @@
-//! The shape of a root: four lists, in no particular order except that no entry lies below a bind or a symlink of another.
+//! The description of a sandbox root: four lists in no particular order. No entry is below another
+//! entry's bind mount or symlink.
 
 use std::path::PathBuf;
 
-/// What the read-only root holds. [`crate::sandbox::BOX_DIR`], [`crate::sandbox::WORK_DIR`], `/proc` and `/dev` are the back end's own.
+/// The contents of the read-only root. The backend adds [`crate::sandbox::BOX_DIR`],
+/// [`crate::sandbox::WORK_DIR`], `/proc` and `/dev`.
 ///
-/// Missing parent directories are made with mode 755. Every bind is read-only, nosuid, nodev.
+/// Missing parent directories are created with mode 755. Every bind mount is read-only, nosuid and
+/// nodev.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RootPlan {
-    /// Host directories or files made visible, parents before children.
+    /// Bind mounts of host directories or files, parents before children.
     pub binds: Vec<Bind>,
     /// Symbolic links.
     pub symlinks: Vec<Symlink>,
-    /// Files with content of our own.
+    /// Generated or copied files.
     pub files: Vec<SynthFile>,
     /// Empty directories, mode 755.
     pub directories: Vec<PathBuf>,
 }
 
-/// A host path made visible inside, read-only.
+/// A read-only bind mount of a host path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bind {
-    /// Where it is on the host, links resolved.
+    /// The path on the host, with symlinks resolved.
     pub host: PathBuf,
-    /// Where it appears; absolute.
+    /// The absolute path in the sandbox.
     pub inside: PathBuf,
     /// Whether `host` is a directory (else a regular file).
     pub is_directory: bool,
@@ -31,16 +34,16 @@ pub struct Bind {
 /// A symbolic link of the root.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Symlink {
-    /// Where the link is; absolute.
+    /// The absolute path of the link.
     pub inside: PathBuf,
-    /// What it says; absolute or relative to its own directory.
+    /// The target, either absolute or relative to the link's directory.
     pub target: PathBuf,
 }
 
-/// A file of the root that exists nowhere on the host.
+/// A file that is written into the root instead of mounted from the host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SynthFile {
-    /// Where it is; absolute.
+    /// The absolute path in the sandbox.
     pub inside: PathBuf,
     /// Its content.
     pub bytes: Vec<u8>,

@@ -1,4 +1,4 @@
-//! Makes the [`RootPlan`] of a host for a set of languages.
+//! Creates the [`RootPlan`] of a host for a set of languages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -13,20 +13,22 @@ use crate::languages::{Catalogue, Mount};
 /// Directories whose links may lead through `/etc/alternatives`.
 const LINKED_FROM: [&str; 3] = ["/usr/bin", "/usr/lib", "/usr/share/java"];
 
-/// Where a toolchain's own files are copied from instead of mounted: small, and a mount costs every sandbox.
+/// Toolchain files in these directories are copied instead of mounted. They are small, and each
+/// mount slows down every sandbox.
 const COPIED: [&str; 2] = ["/etc", "/var/lib"];
 
-/// One entry of the synthesized passwd and group.
+/// An entry in the generated `/etc/passwd` and `/etc/group`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Account {
-    /// Its name, also that of its group.
+    /// The user and group name.
     pub name: String,
-    /// Its uid and gid.
+    /// The uid and gid.
     pub id: u32,
 }
 
 impl RootPlan {
-    /// What the languages of `catalogue` need of `host`; `accounts` are the users programs run as.
+    /// Plans a root with the files of `host` that the languages in `catalogue` need. `accounts` are
+    /// the users that programs run as.
     #[must_use]
     pub fn of_host(host: &Host, catalogue: &Catalogue, accounts: &[Account]) -> Self {
         let mut binds: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
@@ -80,7 +82,8 @@ impl RootPlan {
     }
 }
 
-/// `/usr/...`, and `/bin`, `/lib`, ... as this host has them: links on a merged `/usr`, directories on an unmerged one.
+/// Adds the `/usr` directories and `/bin`, `/lib` and so on. The latter are symlinks on a host with
+/// a merged `/usr`, and directories otherwise.
 fn common(
     host: &Host,
     binds: &mut BTreeMap<PathBuf, PathBuf>,
@@ -125,7 +128,7 @@ fn neutral(host: &Host, mount: &Mount, binds: &mut BTreeMap<PathBuf, PathBuf>) {
     }
 }
 
-/// A bind below another bind of the same tree shows nothing new.
+/// Removes bind mounts that a parent's bind mount already covers.
 fn drop_covered(binds: &mut BTreeMap<PathBuf, PathBuf>) {
     let all = binds.clone();
     binds.retain(|inside, resolved| {
@@ -139,7 +142,8 @@ fn drop_covered(binds: &mut BTreeMap<PathBuf, PathBuf>) {
     });
 }
 
-/// The entries of `/etc/alternatives` that something shown links to, each leading straight to its final file.
+/// Adds the entries of `/etc/alternatives` that visible files link to. Each points directly to its
+/// final target.
 fn alternatives(host: &Host, shown: &[PathBuf], symlinks: &mut BTreeMap<PathBuf, PathBuf>) {
     let directory = Path::new("/etc/alternatives");
     let mut wanted: BTreeSet<OsString> = BTreeSet::new();
@@ -167,7 +171,7 @@ fn alternatives(host: &Host, shown: &[PathBuf], symlinks: &mut BTreeMap<PathBuf,
     }
 }
 
-/// `/usr/lib/x86_64-linux-gnu` and its like.
+/// Lists the multiarch directories, such as `/usr/lib/x86_64-linux-gnu`.
 fn library_directories(host: &Host) -> impl Iterator<Item = PathBuf> {
     host.names("/usr/lib")
         .into_iter()
@@ -217,7 +221,7 @@ fn files(host: &Host, shown: &[PathBuf], accounts: &[Account]) -> Vec<SynthFile>
         shown.iter().any(|above| path.starts_with(above))
             || usual.iter().any(|above| path.starts_with(above))
     };
-    // Without a cache the loader still searches its own directories; one we cannot read is left out.
+    // An unreadable cache is omitted. The loader then searches its default directories.
     if let Some(cache) = ld_cache::keep_only(&cache, is_shown) {
         files.push(readable("/etc/ld.so.cache", cache));
     }
@@ -230,7 +234,7 @@ mod tests {
 
     use super::*;
 
-    /// A small host: `(path, link target or "" for a file)`.
+    /// Plans the root of a fake host, given as `(path, link target or "" for a file)`.
     fn plan(entries: &[(&str, &str)]) -> RootPlan {
         let directory = tempfile::tempdir().unwrap();
         for (path, target) in entries {
@@ -359,7 +363,8 @@ mod tests {
         ");
     }
 
-    /// On this machine: nothing of a home directory, of `/var`, `/srv`, `/etc` beyond toolchains' own, of `/usr/local`.
+    /// The plan for the real host must not expose home directories, `/var`, `/srv`, `/etc` or
+    /// `/usr/local`, except for toolchain files.
     #[test]
     fn this_host_shows_nothing_private() {
         let plan = RootPlan::of_host(&Host::this(), &Catalogue::load().unwrap(), &[]);

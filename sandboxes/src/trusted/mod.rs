@@ -1,4 +1,4 @@
-//! The trusted back end: a process group with resource limits, for programs of people who are trusted.
+//! The trusted backend: a process group with resource limits, for programs from trusted authors.
 
 mod wall;
 

@@ -1,8 +1,9 @@
-//! The trusted back end: the same runner without namespaces, control groups or filter. It bounds and measures programs, but hides
-//! nothing of the host from them.
+//! The trusted backend uses the same runner without namespaces, cgroups or seccomp. It limits and
+//! measures programs, but does not isolate them from the host.
 //!
-//! The box and the work directory cannot be where programs expect them, so their names are rewritten in arguments, variables and
-//! the executable's path: see [`relocated`].
+//! The box and work directories cannot be mounted at their standard paths. Those paths are
+//! therefore rewritten in arguments, environment variables and the executable's path; see
+//! [`relocated`].
 
 use std::collections::HashMap;
 use std::fs::Permissions;
@@ -22,15 +23,16 @@ use crate::link::sandbox::RunnerSandbox;
 use crate::link::shim::Shim;
 use crate::sandbox::{BOX_DIR, Sandbox, Slot, WORK_DIR, Wall, WallError};
 
-/// How private directories are called; the process and the time follow.
+/// The name prefix of private directories. The process id and a timestamp follow it.
 const PREFIX: &str = "gavel-trusted-";
 
-/// Settings of the trusted back end.
+/// Configuration of the trusted backend.
 #[derive(Clone, Debug)]
 pub struct TrustedConfig {
-    /// Where private directories are made; must exist. `None` is the system's temporary directory.
+    /// An existing directory in which to create the private directory. `None` means the system's
+    /// temporary directory.
     pub base: Option<PathBuf>,
-    /// Programs of slot `n` run as this user and group plus `n`, if the daemon is root.
+    /// If the server is root, programs on slot `n` run with this uid and gid plus `n`.
     pub first_uid: u32,
 }
 
@@ -43,25 +45,25 @@ impl Default for TrustedConfig {
     }
 }
 
-/// Makes sandboxes for programs that are trusted.
+/// The sandbox backend for trusted programs.
 pub struct TrustedWall {
     base: PathBuf,
-    /// The lock on the directory, which says that it is in use.
+    /// The lock that marks the directory as in use.
     _held: OwnedFd,
     first_uid: Option<u32>,
     shims: Mutex<HashMap<u32, Arc<Shim>>>,
 }
 
 impl TrustedWall {
-    /// Makes the private directory.
+    /// Creates the backend and its private directory.
     ///
     /// # Errors
-    /// [`WallError::Step`] when it cannot be made.
+    /// [`WallError::Step`] if the directory cannot be created.
     pub fn new(config: TrustedConfig) -> Result<Self, WallError> {
         let parent = config.base.unwrap_or_else(std::env::temp_dir);
         let base = parent.join(format!("{PREFIX}{}-{:x}", std::process::id(), unique()));
         sweep(&parent);
-        directory(&base).map_err(step("make the private directory"))?;
+        directory(&base).map_err(step("create the private directory"))?;
         let held = lock(&base).map_err(step("lock the private directory"))?;
         let first_uid = rustix::process::geteuid()
             .is_root()
@@ -80,7 +82,7 @@ impl TrustedWall {
             return Ok(Arc::clone(shim));
         }
         let base = self.base.join(slot.index.to_string());
-        directory(&base).map_err(step("make the slot's directory"))?;
+        directory(&base).map_err(step("create the slot's directory"))?;
         let base = text(&base)?;
         let setup = Setup {
             cpu: slot.cpu,
@@ -111,7 +113,7 @@ impl TrustedWall {
     }
 }
 
-/// A directory that other users may enter, whatever the umask is; fine if it is there.
+/// Creates a directory if necessary, and lets other users enter it regardless of the umask.
 fn directory(path: &Path) -> std::io::Result<()> {
     std::fs::create_dir_all(path)?;
     std::fs::set_permissions(path, Permissions::from_mode(0o755))
@@ -129,7 +131,7 @@ impl Wall for TrustedWall {
 
 impl Drop for TrustedWall {
     fn drop(&mut self) {
-        // Shims first: each removes the directories of its sandboxes.
+        // Drop the shims first, because each removes the directories of its sandboxes.
         self.shims.get_mut().clear();
         if let Err(error) = std::fs::remove_dir_all(&self.base) {
             tracing::warn!(path = %self.base.display(), %error, "failed to remove the private directory");
@@ -155,17 +157,17 @@ fn sweep(parent: &Path) {
             pid.parse::<u32>().ok()
         });
         let ours = entry.metadata().is_ok_and(|about| about.uid() == own);
-        // Both the process and the lock are checked: a directory that is being made has no lock yet, and the owner of one with a lock may
-        // be in another process-id namespace, where its number means nothing here.
+        // Check both the process and the lock. A new directory is not locked yet, and the owner of
+        // a locked one may be in another PID namespace, so its process id means nothing here.
         let dead = owner.is_some_and(|pid| !Path::new(&format!("/proc/{pid}")).exists());
         if !(ours && dead) {
             continue;
         }
         let path = entry.path();
         if let Ok(_held) = lock(&path) {
-            tracing::info!(path = %path.display(), "removing what a dead instance left");
+            tracing::info!(path = %path.display(), "removing the directory of a dead instance");
             if let Err(error) = std::fs::remove_dir_all(&path) {
-                tracing::warn!(path = %path.display(), %error, "failed to remove what a dead instance left");
+                tracing::warn!(path = %path.display(), %error, "failed to remove the directory of a dead instance");
             }
         }
     }
@@ -183,8 +185,9 @@ fn unique() -> u128 {
         .map_or(0, |time| time.as_nanos())
 }
 
-/// Replaces [`BOX_DIR`] and [`WORK_DIR`] in `text` by this sandbox's own directories, wherever one of them begins a path (at the
-/// start, or after a character that cannot be part of a path) and is a whole component.
+/// Replaces [`BOX_DIR`] and [`WORK_DIR`] in `text` by this sandbox's own directories, wherever one
+/// of them begins a path (at the start, or after a character that cannot be part of a path) and is
+/// a whole component.
 fn relocated(text: &str, own: &str) -> String {
     let mut result = String::with_capacity(text.len());
     let mut rest = text;

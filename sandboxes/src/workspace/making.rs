@@ -1,4 +1,4 @@
-//! Makes lasting sandboxes, native ones and containers, and removes what they leave.
+//! Creates long-lived sandboxes, either native or as containers, and cleans up after them.
 
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
@@ -18,25 +18,25 @@ use crate::native::{Mode, WorkspaceGroups, entries};
 use crate::root::{Bind, RootPlan, Symlink};
 use crate::sandbox::WallError;
 
-/// Above the users of all pools.
+/// The first uid for workspaces. It is above the uids of all pools.
 const FIRST_UID: u32 = 80_000;
 const CERTIFICATES: &str = "/etc/ssl/certs";
 
-/// What all lasting sandboxes of a process share.
+/// The configuration that all workspace sandboxes of a process share.
 pub struct SiteConfig {
-    /// Of native ones.
+    /// The root file system of native sandboxes.
     pub root: RootPlan,
-    /// Of all together.
+    /// The memory limit of all workspaces together.
     pub memory_bytes: u64,
-    /// Whether they get only the CPU time that nothing else wants.
+    /// Whether workspaces get only otherwise idle CPU time.
     pub gives_way: bool,
-    /// Where Docker answers, if not where it usually does.
+    /// The Docker daemon's address, if it is not the default.
     pub docker: Option<String>,
-    /// A directory of its own, for what is mounted into containers.
+    /// A dedicated directory for the files that are mounted into containers.
     pub directory: PathBuf,
 }
 
-/// Where lasting sandboxes are made.
+/// Creates workspace sandboxes.
 pub struct Site {
     config: SiteConfig,
     mode: Mode,
@@ -46,7 +46,7 @@ pub struct Site {
     groups: WorkspaceGroups,
 }
 
-/// Dropping it ends a sandbox, and blocks.
+/// The resources of a sandbox. Dropping them destroys it, which blocks.
 pub(super) struct Remains {
     socket: OwnedFd,
     child: Option<Child>,
@@ -56,7 +56,8 @@ pub(super) struct Remains {
 }
 
 impl Site {
-    /// Makes the control groups of all, and removes those that dead instances left. Blocks, and needs a runtime.
+    /// Creates the parent cgroup of all workspaces and removes those of dead instances. Blocks, and
+    /// must be called within a tokio runtime.
     pub fn open(mut config: SiteConfig) -> Result<Arc<Self>, WallError> {
         let mode = Mode::detect();
         crate::native::require(&mode)?;
@@ -95,12 +96,13 @@ impl Site {
         }))
     }
 
-    /// What of the host native ones see.
+    /// Returns the host paths that native sandboxes can see.
     pub fn shown(&self) -> &[Bind] {
         &self.config.root.binds
     }
 
-    /// A sandbox that also sees `binds`, and the master of its terminal. With an `image` it is a container.
+    /// Creates a sandbox with the additional mounts `binds`, and returns it with its pseudoterminal
+    /// master. If `image` is given, the sandbox is a container.
     pub async fn make(
         self: &Arc<Self>,
         image: Option<String>,
@@ -132,10 +134,11 @@ impl Site {
         binds: Vec<Bind>,
     ) -> Result<(Plan, Remains), WallError> {
         let number = self.made.fetch_add(1, Ordering::Relaxed);
-        // Users come round again: namespaces keep workspaces apart, and users only spread what the kernel counts for each.
+        // Uids are reused. Namespaces isolate the workspaces, and different uids only spread the
+        // kernel's per-user limits.
         let uid = FIRST_UID
             + match self.mode {
-                // Slots have the first ones.
+                // Slots use the start of the range.
                 Mode::Subordinate { count, .. } => count - 1 - number % (count / 2),
                 _ => number % 4096,
             };
@@ -145,7 +148,7 @@ impl Site {
             (None, None, Some(container), socket)
         } else {
             let isolation = self.isolation(uid, binds)?;
-            let (ours, theirs) = UnixStream::pair().map_err(step("make the init's socket"))?;
+            let (ours, theirs) = UnixStream::pair().map_err(step("create the init's socket"))?;
             (
                 Some(isolation),
                 Some(embedded::spawn(&["workspace"], theirs).map_err(step("start the init"))?),
@@ -178,7 +181,7 @@ impl Site {
                 _ => {}
             }
         }
-        // The init makes no groups.
+        // The init process creates no cgroups.
         let groups = Groups::V2 {
             directory: String::new(),
         };

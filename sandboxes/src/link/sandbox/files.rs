@@ -1,4 +1,4 @@
-//! Files into a sandbox and out of it, beside frames as descriptors.
+//! Transfers files into and out of a sandbox. Files accompany protocol frames as descriptors.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -15,14 +15,14 @@ use crate::sandbox::{
     CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, WallError, WantedFile,
 };
 
-/// Content above this travels as a memory file.
+/// Larger content is sent as a memfd.
 const INLINE_BYTES: usize = 64 << 10;
-/// Files beside one frame.
+/// The maximum number of files per frame.
 const FILES_PER_FRAME: usize = 64;
-/// Files above this are shown in place: copying a smaller one costs less than a mount.
+/// Larger files are bind-mounted. For smaller ones, a copy is cheaper than a mount.
 const SHOWN_BYTES: u64 = 1 << 20;
 
-/// Files ready to travel.
+/// The files for one frame.
 #[derive(Default)]
 struct Batch {
     files: Vec<FileToPlace>,
@@ -42,7 +42,7 @@ impl Batch {
                 Blob::Inline(bytes)
             }
             Content::Bytes(bytes) => {
-                let file = sealed_file(&bytes).map_err(step("make a memory file"))?;
+                let file = sealed_file(&bytes).map_err(step("create a memory file"))?;
                 self.descriptors.push(file);
                 Blob::Descriptor
             }
@@ -70,8 +70,8 @@ impl Batch {
     }
 }
 
-/// A mount of a large file, if it can be had: a file that not everybody may read, or that is in no file system of ours, is
-/// copied as small ones are.
+/// Returns a detached mount of a large file, if possible. A file that is not world-readable, or is
+/// not on a file system mounted here, is copied like a small one.
 fn shown_in_place(file: &File) -> Option<File> {
     let metadata = file.metadata().ok()?;
     let readable = metadata.mode() & 0o004 != 0;
@@ -81,13 +81,13 @@ fn shown_in_place(file: &File) -> Option<File> {
     match shown::detached(file.as_fd()) {
         Ok(mount) => Some(File::from(mount)),
         Err(error) => {
-            tracing::debug!(%error, "a large file is copied into the box");
+            tracing::debug!(%error, "failed to mount a large file; copying it into the sandbox");
             None
         }
     }
 }
 
-/// The path below the work directory.
+/// Returns `dir` relative to the work directory.
 fn below_work(dir: &str) -> Result<String, WallError> {
     let outside = || WallError::Refused(format!("{dir:?} is not inside {WORK_DIR}"));
     let below = dir.strip_prefix(WORK_DIR).ok_or_else(outside)?;
@@ -114,7 +114,7 @@ impl RunnerSandbox {
         Ok(())
     }
 
-    /// In one frame: the directory is made whole.
+    /// Sends all files in one frame, because the directory is created in one step.
     pub(super) async fn furnish_all(
         &mut self,
         files: Vec<PlacedFile>,
@@ -126,7 +126,7 @@ impl RunnerSandbox {
         }
         if batch.inline > runner::frames::MAX_FRAME / 2 || batch.descriptors.len() > FILES_PER_FRAME
         {
-            let many = "more files than fit into a working directory at once";
+            let many = "too many files for the working directory";
             return Err(WallError::Refused(many.to_owned()));
         }
         let Batch {
@@ -169,7 +169,8 @@ impl RunnerSandbox {
         self.collected(Request::Take { directory, files }).await
     }
 
-    /// The answer to a call that was dropped may still be on its way.
+    /// Sets the expected size of collected files, allowing for the pending response to a cancelled
+    /// call.
     fn expect_files(&mut self, bytes: u64) {
         let before = if self.unanswered > 0 {
             self.collecting
@@ -186,11 +187,11 @@ impl RunnerSandbox {
         loop {
             let (reply, descriptors) = self.answer().await?;
             let Reply::Collected { result, more } = reply else {
-                return Err(self.lose("an answer of the wrong kind".to_owned()));
+                return Err(self.lose("unexpected response type".to_owned()));
             };
             let taken = result.map_err(wall_error)?;
             if taken.len() != descriptors.len() {
-                return Err(self.lose("files without content".to_owned()));
+                return Err(self.lose("collected files arrived without their content".to_owned()));
             }
             for (file, content) in taken.into_iter().zip(descriptors) {
                 let protocol::FileTaken {

@@ -1,4 +1,4 @@
-//! Runs into a sandbox and outcomes out of it.
+//! Sends runs to a sandbox and receives their outcomes.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -19,10 +19,11 @@ use crate::link::wire::Wire;
 use crate::outcome::{Captured, Exit, Outcome, Stop};
 use crate::sandbox::{Executable, Run, WallError};
 
-/// Copies of files for queued runs, bytes; a larger one travels when the runs before it are over.
+/// The limit on input files copied for queued runs, in bytes. A larger file is sent once the
+/// earlier runs have finished.
 const MOST_TRAVELLING_BYTES: u64 = 64 << 20;
 
-/// A run under way.
+/// A queued or running run.
 pub(super) struct Unfinished {
     pub(super) number: u64,
     pub(super) memory_bytes: u64,
@@ -33,22 +34,22 @@ pub(super) struct Unfinished {
 
 /// Where a run's standard output goes.
 enum Connected {
-    /// It comes back over a socket: inside the outcome, or as a file beside it.
+    /// Returned over a socket, either inside the outcome or as a file with it.
     Inline,
-    /// It comes back over a stream, after the outcome.
+    /// Returned over a stream, after the outcome.
     Attached,
-    /// To another program; here it is watched.
+    /// Piped to another program. The meter receives the run's status.
     Dialogue(Arc<Meter>),
 }
 
-/// A run that is over.
+/// The result of a finished run.
 pub(super) struct Arrived {
     result: Result<Box<Measured>, Fault>,
     output: Option<OwnedFd>,
 }
 
 impl Arrived {
-    /// What is known of a run that took the whole sandbox with it.
+    /// Synthesises the result of a run that killed the whole sandbox.
     pub(super) fn with_the_sandbox(exhausted: Exhausted, limit_bytes: u64) -> Self {
         let (memory_bytes, oom_kills) = match exhausted {
             Exhausted::Memory => (limit_bytes, 1),
@@ -78,7 +79,7 @@ impl Arrived {
 }
 
 impl RunnerSandbox {
-    /// Where a run's standard input comes from and its output goes; what has to travel for it joins `files`.
+    /// Sets up a run's standard input and output. Appends the files to send to `files`.
     fn connect(
         &mut self,
         stdin: Option<Arc<File>>,
@@ -104,9 +105,10 @@ impl RunnerSandbox {
             return Ok((None, Output::Pumped { input }, meter));
         }
         if let Some(uid) = self.uid {
-            // The input too: its partner, for whom it is the output, may be started after a program that opens it again.
+            // Include the input: this program may reopen it before the partner, which writes to it,
+            // has been started.
             for end in stdin.iter().chain([&stdout]) {
-                dialogue::give_to(end, uid).map_err(step("give a pipe away"))?;
+                dialogue::give_to(end, uid).map_err(step("change the owner of a pipe"))?;
             }
         }
         let stdin = stdin.map(|file| {
@@ -117,7 +119,7 @@ impl RunnerSandbox {
         Ok((stdin, Output::Pipe, meter))
     }
 
-    /// Notes what the worker says about a run under way.
+    /// Records a status update for an unfinished run.
     pub(super) fn pulse(&self, pulse: Pulse) {
         let run = self
             .unfinished
@@ -128,7 +130,7 @@ impl RunnerSandbox {
         }
     }
 
-    /// How much the input of a run weighs, where it is copied.
+    /// Returns the size of a run's input if it has to be copied, or else 0.
     fn travelling(&self, run: &Run) -> u64 {
         let copied = self.is_over_stream() && run.dialogue.is_none();
         let input = run.stdin.as_ref().filter(|_| copied);
@@ -137,7 +139,7 @@ impl RunnerSandbox {
         })
     }
 
-    /// Waits until the copies of files queued for later runs leave room for these.
+    /// Waits until `bytes` more input can be queued without exceeding the limit.
     async fn make_room(&mut self, bytes: u64) -> Result<(), WallError> {
         while self.arrived.len() < self.unfinished.len() {
             let waiting = self.unfinished.iter().skip(self.arrived.len());
@@ -150,13 +152,13 @@ impl RunnerSandbox {
         Ok(())
     }
 
-    /// What the files of one reply may weigh.
+    /// Returns the maximum total size of the files in one reply.
     pub(super) fn expected_bytes(&self) -> u64 {
         let outputs = self.unfinished.iter().map(|run| run.output_bytes);
         outputs.max().unwrap_or(0).max(self.collecting)
     }
 
-    /// Notes how a run ended.
+    /// Records the result of a run.
     pub(super) fn arrive(
         &mut self,
         number: u64,
@@ -179,7 +181,7 @@ impl RunnerSandbox {
                 (Reply::Finished { number, result }, files) => self.arrive(number, result, files),
                 (Reply::Pulse(pulse), _) => self.pulse(pulse),
                 (Reply::Collected { more: true, .. }, _) => {}
-                // The answer to a call that was dropped.
+                // The response to a cancelled call.
                 _ => self.unanswered = self.unanswered.saturating_sub(1),
             }
         }
@@ -194,7 +196,8 @@ impl RunnerSandbox {
         self.send(&request, files).await
     }
 
-    /// Over a socket nothing is copied for a run, so there is nothing to wait for.
+    /// Buffers a run without sending it. Over a socket no input is copied, so this never has to
+    /// wait.
     pub(super) fn hold_run(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
         if self.is_over_stream() {
             return Ok(Some(run));
@@ -209,7 +212,7 @@ impl RunnerSandbox {
         Ok(None)
     }
 
-    /// Counts a run as unfinished, and returns what the worker has to get for it.
+    /// Registers a run as unfinished, and returns the request and files to send to the worker.
     fn request_of(
         &mut self,
         run: Run,
@@ -273,7 +276,7 @@ impl RunnerSandbox {
 
     pub(super) async fn next_outcome(&mut self) -> Result<Outcome, WallError> {
         if self.unfinished.is_empty() {
-            return Err(WallError::Lost("no run is unfinished".to_owned()));
+            return Err(WallError::Lost("no run is in progress".to_owned()));
         }
         if self.arrived.is_empty()
             && let Err(error) = self.wait_for_arrival().await
@@ -300,7 +303,8 @@ impl RunnerSandbox {
         }
     }
 
-    /// A run's output. What a runner says about itself is believed no further than it can be seen.
+    /// Returns a run's output. The size that the runner reports is checked against the received
+    /// data.
     fn captured(
         &mut self,
         connected: &Connected,
@@ -315,15 +319,15 @@ impl RunnerSandbox {
             (Connected::Inline, None) if measured.stdout.len() as u64 == said => {
                 Ok(Captured::of_bytes(std::mem::take(&mut measured.stdout)))
             }
-            (_, None) => Err(self.lose("an outcome without its output".to_owned())),
-            // The program's own file also holds what it wrote beyond the cap.
+            (_, None) => Err(self.lose("an outcome arrived without its output".to_owned())),
+            // The file also contains anything that the program wrote beyond the limit.
             (Connected::Inline, Some(file)) if size(&file) >= said => {
                 Ok(Captured::of_file(file, said))
             }
             (Connected::Attached, Some(file)) if size(&file) == said => {
                 Ok(Captured::of_file(file, said))
             }
-            (_, Some(_)) => Err(self.lose("an output of another size than said".to_owned())),
+            (_, Some(_)) => Err(self.lose("the output's size differs from the reported size".to_owned())),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The control groups of workspaces. They have a tree of their own, which gives way to everything else where CPUs are shared.
+//! The cgroups of workspaces. They form a separate tree, which has the lowest CPU priority if
+//! workspaces share CPUs with judging.
 
 use std::fs::File;
 use std::io;
@@ -9,27 +10,28 @@ use std::time::Duration;
 use super::{Hierarchy, InstanceGroups, JUDGING, make, remove_tree, step};
 use crate::sandbox::WallError;
 
-/// What the programs of a workspace have used.
+/// The resource usage of a workspace.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Usage {
-    /// Of all together.
+    /// The total CPU time of its programs.
     pub cpu: Duration,
-    /// The peak, files included.
+    /// The peak memory, including files.
     pub memory_bytes: u64,
-    /// Whether memory or processes were refused.
+    /// Whether the memory or process limit was reached.
     pub met_limit: bool,
-    /// Whether any of them lives.
+    /// Whether any process is still running.
     pub is_alive: bool,
 }
 
-/// The group of all workspaces of this process, or of one: a directory in each hierarchy.
+/// The cgroup of one workspace, or of all workspaces of this process. It has a directory in each
+/// hierarchy.
 pub(crate) struct WorkspaceGroups {
     directories: Vec<PathBuf>,
     instance: Arc<InstanceGroups>,
 }
 
 impl WorkspaceGroups {
-    /// That of all, with their memory together.
+    /// Creates the parent cgroup of all workspaces, with a limit on their total memory.
     pub(crate) fn of_all(memory_bytes: u64, gives_way: bool) -> Result<Self, WallError> {
         let instance = Arc::new(InstanceGroups::below(if gives_way {
             "gavel-idle"
@@ -56,10 +58,10 @@ impl WorkspaceGroups {
         all.directories
             .iter()
             .try_for_each(std::fs::create_dir_all)
-            .map_err(step("make the control group of workspaces"))?;
+            .map_err(step("create the control group of workspaces"))?;
         if let Hierarchy::V2 { unified } = &all.instance.hierarchy {
             for group in [unified, &parents[0], &all.directories[0]] {
-                // Whether it is needed is decided below.
+                // A missing controller is reported below if it is required.
                 let _ = std::fs::write(group.join("cgroup.subtree_control"), "+cpu");
             }
         }
@@ -74,7 +76,7 @@ impl WorkspaceGroups {
         Ok(all)
     }
 
-    /// That of one.
+    /// Creates the cgroup of one workspace.
     pub(crate) fn child(&self, number: u32) -> Result<Self, WallError> {
         let directories = self
             .directories
@@ -88,11 +90,11 @@ impl WorkspaceGroups {
         made.directories
             .iter()
             .try_for_each(|it| make(it))
-            .map_err(step("make the workspace's control groups"))?;
+            .map_err(step("create the workspace's control groups"))?;
         Ok(made)
     }
 
-    /// Once.
+    /// Sets the memory and process limits. Call this only once.
     pub(crate) fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), WallError> {
         write(
             &self.directories,
@@ -100,7 +102,8 @@ impl WorkspaceGroups {
             memory_bytes,
         )
         .map_err(step("limit the memory"))?;
-        // Not every kernel counts swap, and only version 1 counts the buffers of sockets apart.
+        // Not every kernel accounts for swap, and only cgroup v1 accounts for socket buffers
+        // separately.
         for (file, most) in [
             ("memory.swap.max", 0),
             ("memory.memsw.limit_in_bytes", memory_bytes),
@@ -112,7 +115,8 @@ impl WorkspaceGroups {
             .map_err(step("limit the processes"))
     }
 
-    /// What holds them to a fiftieth of a CPU, or lets them go. `None` where the kernel has no quotas.
+    /// Returns a function that turns a quota of 2% of a CPU on or off, or `None` if the kernel has
+    /// no CPU quotas.
     pub(crate) fn brake(&self) -> Option<impl Fn(bool) + use<>> {
         let file = find(&self.directories, &["cpu.max", "cpu.cfs_quota_us"])?;
         let free = if file.ends_with("cpu.max") {
@@ -127,7 +131,8 @@ impl WorkspaceGroups {
         })
     }
 
-    /// What tells the CPU time so far of the programs that other processes on this machine judge: another judgehost, `gavel verify`.
+    /// Returns a function that reads the total CPU time of programs judged by other processes on
+    /// this machine, such as another judgehost or `gavel verify`.
     pub(crate) fn judged_by_others(&self) -> impl Fn() -> Duration + use<> {
         let (Hierarchy::V1 { cpuacct: top, .. } | Hierarchy::V2 { unified: top }) =
             &self.instance.hierarchy;
@@ -141,7 +146,7 @@ impl WorkspaceGroups {
         }
     }
 
-    /// Who writes `0` into each of these is in the group.
+    /// Opens the files for joining the cgroup. A process joins by writing `0` to each of them.
     pub(crate) fn doors(&self) -> io::Result<Vec<Arc<File>>> {
         let open = |path| File::options().write(true).open(path);
         self.directories
@@ -179,7 +184,7 @@ fn cpu_of(directories: &[PathBuf]) -> Duration {
     Duration::from_nanos(nanos.unwrap_or(0))
 }
 
-/// What follows `key` at the beginning of a line.
+/// Reads the number that follows `key` at the start of a line.
 fn number(directories: &[PathBuf], files: &[&str], key: &str) -> Option<u64> {
     let text = std::fs::read_to_string(find(directories, files)?).ok()?;
     text.lines()
@@ -188,7 +193,7 @@ fn number(directories: &[PathBuf], files: &[&str], key: &str) -> Option<u64> {
         .ok()
 }
 
-/// The first of `files` that there is.
+/// Returns the first of `files` that exists.
 fn find(directories: &[PathBuf], files: &[&str]) -> Option<PathBuf> {
     files
         .iter()
