@@ -120,7 +120,7 @@ impl Topology {
         self.named("events")
     }
 
-    /// The queue that keeps a copy of each event until every gateway has it on disk. It survives a
+    /// The queue that keeps a copy of each event until a gateway has it on disk. It survives a
     /// power cut.
     pub fn journal(&self) -> String {
         self.named("journal")
