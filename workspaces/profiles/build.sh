@@ -1,4 +1,5 @@
-# Builds the repository in the current directory, and rings the bell when that went well. An argument names a tool to prefer.
+# Builds the repository in the current directory and rings the terminal bell on success. The
+# optional argument names the preferred build tool.
 # shellcheck shell=sh
 set -eu
 
@@ -18,7 +19,7 @@ usual() {
   elif [ -f CMakeLists.txt ]; then run sh -c 'cmake -B build && cmake --build build'
   elif [ -f pyproject.toml ]; then run python3 -m compileall .
   else
-    echo "Nothing here says how to build: add a build.sh or a Makefile."
+    echo "No build configuration found: add a build.sh or a Makefile."
     exit 1
   fi
 }
@@ -28,7 +29,7 @@ if [ $# = 0 ]; then
 elif command -v "$1" >/dev/null; then
   run "$1" build
 else
-  echo "$1 is not among workspaces.tools, so the usual tool builds."
+  echo "$1 is not in workspaces.tools; using the default build tool."
   usual
 fi
 printf '\033[32mBuilt.\033[0m\a\n'

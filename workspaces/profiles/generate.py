@@ -1,4 +1,4 @@
-"""Makes a page of the prompt: its first clause is the heading, the others are cards."""
+"""Generates a page from the prompt. The first clause is the heading, the others are cards."""
 
 import html
 import json
@@ -16,7 +16,7 @@ def report(progress: int, line: str) -> None:
     urllib.request.urlopen(os.environ["GAVEL_PROGRESS_URL"], body.encode()).close()
 
 
-report(65, "Reading the wish")
+report(65, "Reading the prompt")
 prompt = Path(os.environ["GAVEL_PROMPT_FILE"]).read_text()
 clauses = [part.strip() for part in re.split(r"[.,:;](?:\s|$)|\n", prompt) if part.strip()] or ["Hello"]
 title, *rest = (html.escape(part[0].upper() + part[1:]) for part in clauses)

@@ -1,4 +1,4 @@
-"""Serves the current directory on $PORT. A WebSocket is told how many are open."""
+"""Serves the current directory on $PORT. Each WebSocket receives the number of open ones."""
 
 import base64
 import contextlib
@@ -11,7 +11,7 @@ ACCEPT = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455
 visitors: set[socket.socket] = set()
 
 
-def tell() -> None:
+def broadcast_count() -> None:
     count = str(len(visitors)).encode()
     for visitor in list(visitors):
         with contextlib.suppress(OSError):
@@ -24,7 +24,7 @@ class Handler(SimpleHTTPRequestHandler):
     wbufsize = 65536
 
     def log_request(self, *_: object) -> None:
-        """Only errors are worth the terminal."""
+        """Disables the request log, so that the terminal shows only errors."""
 
     def do_GET(self) -> None:
         key = self.headers["Sec-WebSocket-Key"]
@@ -37,13 +37,13 @@ class Handler(SimpleHTTPRequestHandler):
         self.end_headers()
         self.wfile.flush()
         visitors.add(self.connection)
-        tell()
+        broadcast_count()
         with contextlib.suppress(OSError):
             while self.connection.recv(65536)[:1] not in (b"", b"\x88"):
                 pass
         visitors.remove(self.connection)
         self.close_connection = True
-        tell()
+        broadcast_count()
 
 
 ThreadingHTTPServer.request_queue_size = 128

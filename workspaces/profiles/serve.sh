@@ -1,4 +1,4 @@
-# Starts what the current directory holds, on $PORT.
+# Starts the app in the current directory on $PORT.
 # shellcheck shell=sh
 if [ -f start.sh ]; then exec bash start.sh; fi
 if [ -f app.py ]; then exec python3 app.py; fi

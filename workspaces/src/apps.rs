@@ -1,6 +1,8 @@
-//! The listener of apps: passes HTTP and WebSocket to the port of the workspace that `Host` names.
+//! The reverse proxy for apps. It forwards HTTP and WebSocket requests to the port of the workspace
+//! that the `Host` header names.
 //!
-//! **Invariant:** apps are strangers' pages. No other host name gets a byte of one, and nothing of the judge is served here.
+//! **Invariant:** apps are untrusted. An app's content is served only under its own host name, and
+//! this listener serves nothing of the judge itself.
 
 mod address;
 
@@ -28,12 +30,12 @@ use crate::http::{self, Answer, said};
 use crate::link::Door;
 use crate::state::{State, Workspace};
 
-/// In the address of a signed app, then in a cookie.
+/// The name of the query parameter, and later the cookie, that holds the token of a signed app.
 const TOKEN: &str = "gavel_token";
-/// Further ones wait to be accepted.
+/// The maximum number of open connections. Further ones wait to be accepted.
 const CONNECTIONS: usize = 2048;
 const MOST_BODY: usize = 32 << 20;
-/// Until the head of an answer.
+/// How long an app may take to send the response headers.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 const CLEAR_SITE_DATA: HeaderName = HeaderName::from_static("clear-site-data");
@@ -42,28 +44,28 @@ const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
-/// What the listener needs.
+/// The settings and dependencies of the app listener.
 pub struct Apps {
-    /// Where apps are found.
+    /// The directory in which apps are looked up.
     pub directory: Arc<Directory>,
-    /// Their names.
+    /// The pattern of the apps' host names.
     pub addresses: Addresses,
-    /// Whether a peer's `X-Forwarded-For` is believed.
+    /// Whether a peer is a trusted proxy, whose `X-Forwarded-For` header is kept.
     pub is_proxy: Box<dyn Fn(IpAddr) -> bool + Send + Sync>,
 }
 
-/// One connection of a visitor.
+/// One client connection.
 struct Visit {
     apps: Arc<Apps>,
-    /// Its address, and whether it may name another.
+    /// The client's IP address.
     peer: HeaderValue,
     is_proxy: bool,
-    /// The app that it asked last.
+    /// The app that the previous request was for.
     last: Mutex<Option<Asked>>,
     upgraded: Mutex<Option<(OnUpgrade, OnUpgrade, watch::Receiver<Workspace>)>>,
 }
 
-/// An app, and the connection to it. A browser asks one app many times in a row.
+/// An app and the reusable connection to it. A browser sends many requests in a row to one app.
 struct Asked {
     host: HeaderValue,
     state: watch::Receiver<Workspace>,
@@ -71,7 +73,7 @@ struct Asked {
 }
 
 impl Apps {
-    /// Never returns.
+    /// Accepts and serves connections. Never returns.
     pub async fn serve(self: Arc<Self>, listener: TcpListener) {
         let mut visits = JoinSet::new();
         loop {
@@ -123,29 +125,30 @@ impl Visit {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => notice(
                 StatusCode::BAD_GATEWAY,
-                "This app does not answer",
+                "This app is not responding",
                 &error.to_string(),
             ),
             Err(_) => notice(
                 StatusCode::GATEWAY_TIMEOUT,
-                "This app does not answer",
-                "It was given two minutes.",
+                "This app is not responding",
+                "The request timed out after two minutes.",
             ),
         }
     }
 
-    /// The app that a request is for.
+    /// Looks up the app that a request is for.
     fn asked(&self, request: &Request<Incoming>) -> Option<Asked> {
         let host = request.headers().get(header::HOST);
         let host = host.filter(|_| request.method() != Method::CONNECT)?;
         let last = self.last.lock().take();
-        // Nobody tells of one that the directory has forgotten.
+        // A workspace that was removed from the directory gets no more updates, so look it up
+        // again.
         last.filter(|it| it.host == host && it.state.has_changed().is_ok())
             .or_else(|| {
                 let id = self.apps.addresses.app(host.to_str().ok()?)?;
                 let state = self.apps.directory.watch(id);
                 Some(Asked {
-                    // A copy, which does not hold the buffer that requests are read into.
+                    // Copy the value, so that it does not keep the connection's read buffer alive.
                     host: HeaderValue::from_bytes(host.as_bytes()).ok()?,
                     state: state.filter(|it| it.borrow().head.is_app)?,
                     kept: None,
@@ -153,7 +156,7 @@ impl Visit {
             })
     }
 
-    /// What is answered in place of the app.
+    /// Returns the proxy's own response if the request must not be forwarded to the app.
     fn instead(
         &self,
         request: &Request<Incoming>,
@@ -175,7 +178,7 @@ impl Visit {
             return Some(with(
                 notice(
                     StatusCode::SERVICE_UNAVAILABLE,
-                    "This app is being made",
+                    "This app is being created",
                     &format!("{} %", status.progress),
                 ),
                 "refresh",
@@ -185,11 +188,11 @@ impl Visit {
         if request.body().size_hint().lower() > MOST_BODY as u64 {
             return Some(said(
                 StatusCode::PAYLOAD_TOO_LARGE,
-                "a body has at most 32 MiB\n",
+                "the request body exceeds the limit of 32 MiB\n",
             ));
         }
         let pair = format!("{TOKEN}={}", head.token?);
-        // How long hashes take to compare tells nothing of the token.
+        // Compare hashes, so that the timing reveals nothing about the token.
         let is_it =
             |given: &[u8]| ContentHash::of(given.trim_ascii()) == ContentHash::of(pair.as_bytes());
         if request.uri().query().is_some_and(|it| is_it(it.as_bytes())) {
@@ -213,7 +216,7 @@ impl Visit {
             notice(
                 StatusCode::FORBIDDEN,
                 "This app is private",
-                "Open it by its whole link.",
+                "Open it with the full link, including the token.",
             )
         })
     }
@@ -228,7 +231,7 @@ impl Visit {
         let mut answer = self
             .send(asked, request.map(|body| Limited::new(body, MOST_BODY)))
             .await?;
-        // An app's cookies are its own host's, and it clears no others.
+        // An app may set cookies only for its own host, and must not clear those of other hosts.
         without(answer.headers_mut(), header::SET_COOKIE, |at, name| {
             at > 0 && name.eq_ignore_ascii_case(b"domain")
         });
@@ -237,7 +240,7 @@ impl Visit {
             ORIGIN_AGENT_CLUSTER,
             const { HeaderValue::from_static("?1") },
         );
-        // Its address is its key.
+        // The URL is what grants access to the app, so it must not leak through `Referer`.
         answer
             .headers_mut()
             .entry(header::REFERRER_POLICY)
@@ -270,7 +273,7 @@ impl Visit {
                 }
                 None => {
                     let head = asked.state.borrow().head.clone();
-                    // Boxed: it is rare, and large.
+                    // This future is large and rarely needed, so it is boxed.
                     let door = Box::pin(self.apps.directory.open_door(&head, Door::Port));
                     Box::pin(http::client(door.await?)).await?
                 }
@@ -280,7 +283,7 @@ impl Visit {
                     asked.kept = Some(app);
                     return Ok(answer);
                 }
-                // It comes back only where nothing of it was sent.
+                // hyper returns the request only if none of it was sent, so a retry is safe.
                 Err(mut error) => {
                     request = error
                         .take_message()
@@ -310,7 +313,7 @@ impl Visit {
     }
 }
 
-/// Takes pairs out of a header of cookies, by their places and names.
+/// Removes name-value pairs from a cookie header. `goes` selects them by position and name.
 fn without(headers: &mut HeaderMap, header: HeaderName, goes: impl Fn(usize, &[u8]) -> bool) {
     for (_, line) in headers.iter_mut().filter(|it| *it.0 == header) {
         let pairs = line.as_bytes().split(|it| *it == b';').enumerate();
@@ -326,7 +329,7 @@ fn without(headers: &mut HeaderMap, header: HeaderName, goes: impl Fn(usize, &[u
             })
             .map(|it| it.1);
         *line = HeaderValue::from_bytes(Vec::from_iter(kept).join(&b';').trim_ascii())
-            .expect("parts of a value are one");
+            .expect("parts of a valid header value are valid");
     }
 }
 
@@ -348,6 +351,6 @@ fn notice(status: StatusCode, title: &str, text: &str) -> Answer {
 fn with(mut answer: Answer, name: &'static str, value: &str) -> Answer {
     answer
         .headers_mut()
-        .insert(name, value.parse().expect("it is ASCII of ours"));
+        .insert(name, value.parse().expect("callers pass only ASCII"));
     answer
 }

@@ -1,51 +1,51 @@
-//! What the operator says about the workspaces of a machine.
+//! The operator's settings for the workspaces of one machine.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What a host is started with; `docs/guides/workspaces.md` explains the keys behind it.
+/// The settings of a workspace host. `docs/guides/workspaces.md` explains the configuration keys.
 #[derive(Clone)]
 pub struct HostConfig {
-    /// Unique in its cluster.
+    /// The host's name, unique in its cluster.
     pub name: String,
-    /// For recordings.
+    /// The directory for recordings.
     pub directory: PathBuf,
-    /// Of the operator's profiles.
+    /// The directory with the operator's profiles.
     pub profiles: Option<PathBuf>,
-    /// Where programs run.
+    /// The CPUs on which workspaces run.
     pub cpus: Vec<u32>,
-    /// Whether judging uses them too.
+    /// Whether judging also uses these CPUs.
     pub shares_cpus: bool,
-    /// Of all workspaces together.
+    /// The memory limit of all workspaces together.
     pub memory_bytes: u64,
-    /// More wait.
+    /// The maximum number of concurrent workspaces. Further ones are queued.
     pub at_once: usize,
-    /// Beginnings of addresses, and directories.
+    /// The URL prefixes and local directories from which repositories may be cloned.
     pub repositories: Vec<String>,
-    /// Directories with programs.
+    /// Directories with programs that workspaces can run.
     pub tools: Vec<PathBuf>,
-    /// Hosts and networks that may be reached although they are not public.
+    /// Non-public hosts and networks that workspaces may connect to.
     pub allow: Vec<String>,
-    /// What profiles may use.
+    /// The secrets that profiles may use.
     pub secrets: Vec<Secret>,
-    /// Where Docker answers.
+    /// The address of the Docker daemon.
     pub docker: Option<String>,
-    /// How long recordings stay.
+    /// How long recordings are kept.
     pub keep: Duration,
 }
 
-/// What `http://NAME.internal/` stands for.
+/// A credential that the egress proxy adds to requests for `http://NAME.internal/`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Secret {
-    /// As profiles name it.
+    /// The name by which profiles refer to the secret.
     pub name: String,
-    /// Where requests go.
+    /// The URL that requests are forwarded to.
     pub url: String,
-    /// The header that they get.
+    /// The name of the header that is added to requests.
     pub header: String,
-    /// Holds its value; read for each request.
+    /// The file that contains the header's value. It is read for each request.
     pub file: PathBuf,
 }

@@ -1,7 +1,10 @@
-//! What a gateway knows of all workspaces: what their records say, and what hosts have told since.
+//! A gateway's view of all workspaces: their stored records plus later updates from hosts.
 //!
-//! **Invariants:** of two states of a workspace the higher revision counts, so gateways agree in whatever order they hear; a host speaks
-//! of its own workspaces only; an order is answered when its result is durable.
+//! **Invariants:**
+//! - Of two states of a workspace, the higher revision wins. Gateways therefore agree regardless of
+//!   the order in which updates arrive.
+//! - A host can update only its own workspaces.
+//! - An order returns only after its result is durable.
 
 mod following;
 mod keeping;
@@ -24,35 +27,35 @@ use crate::link::{Door, Greeting, HostOrder, Io, Link, Refused, Wish};
 use crate::profiles::Offer;
 use crate::state::{Head, Status, Workspace};
 
-/// Why an order did not count.
+/// Why an order failed.
 #[derive(Debug, thiserror::Error)]
 pub enum OrderError {
-    /// By its host, or for want of one.
+    /// The host refused the order, or no host is available.
     #[error(transparent)]
     Refused(#[from] Refused),
-    /// Its result is not durable.
+    /// The result could not be stored.
     #[error(transparent)]
     Record(#[from] RecordError),
 }
 
-/// All workspaces, and the hosts that can be reached.
+/// All workspaces and the connected hosts.
 pub struct Directory {
     records: Records,
     hosts: Mutex<HashMap<String, Arc<dyn Link>>>,
     entries: Mutex<HashMap<Uuid, Entry>>,
-    /// Something has to be written.
+    /// Signals that an entry has to be stored.
     changed: Notify,
 }
 
 struct Entry {
     now: watch::Sender<Workspace>,
     is_stored: bool,
-    /// Since when no host speaks of it.
+    /// Since when the entry has been waiting for an update from its host.
     unheard: Option<Instant>,
 }
 
 impl Directory {
-    /// With all that the records hold.
+    /// Creates the directory and loads all workspace records.
     pub fn open(records: Records) -> Result<Arc<Self>, RecordError> {
         let made = Self {
             records,
@@ -63,7 +66,7 @@ impl Directory {
         made.read_records().map(|()| Arc::new(made))
     }
 
-    /// Takes a host in. The future hears it, and ends with the link.
+    /// Registers a host. The returned future applies its updates until the link closes.
     pub fn hear(self: &Arc<Self>, link: Arc<dyn Link>) -> impl Future<Output = ()> + Send + use<> {
         let (this, name) = (Arc::clone(self), link.greeting().name.clone());
         self.await_word_from(&name);
@@ -74,7 +77,7 @@ impl Directory {
             while let Some(told) = changes.next().await {
                 let id = told.head.id;
                 if told.head.host == name && this.learn(told, true) {
-                    // It was given up while its host was away.
+                    // The workspace was marked as failed while its host was disconnected.
                     drop(link.order(HostOrder::Cancel(id)).await);
                 }
             }
@@ -95,7 +98,7 @@ impl Directory {
             .for_each(|it| it.unheard = Some(Instant::now()));
     }
 
-    /// Says whether it lives although it was given up.
+    /// Applies an update. Returns whether the workspace still runs although it was marked as lost.
     fn learn(&self, told: Workspace, is_from_host: bool) -> bool {
         let mut entries = self.entries.lock();
         let entry = entries
@@ -112,7 +115,7 @@ impl Directory {
             if new.revision <= old.revision {
                 return false;
             }
-            // Progress alone is not worth a write.
+            // A change of progress alone is not stored.
             if is_from_host
                 && (old.revision == 0
                     || (old.state, old.bell, old.expires_at)
@@ -127,7 +130,7 @@ impl Directory {
         is_stray
     }
 
-    /// One workspace, as it changes.
+    /// Subscribes to the changes of one workspace.
     pub fn watch(&self, id: Uuid) -> Option<watch::Receiver<Workspace>> {
         let known = || self.entries.lock().get(&id).map(|it| it.now.subscribe());
         known().or_else(|| {
@@ -136,12 +139,12 @@ impl Directory {
         })
     }
 
-    /// One workspace.
+    /// Returns the current state of one workspace.
     pub fn get(&self, id: Uuid) -> Option<Workspace> {
         Some(self.watch(id)?.borrow().clone())
     }
 
-    /// What `pick` makes of each.
+    /// Filters and maps all workspaces with `pick`.
     pub fn select<T>(&self, pick: impl Fn(&Workspace) -> Option<T>) -> Vec<T> {
         self.entries
             .lock()
@@ -150,7 +153,7 @@ impl Directory {
             .collect()
     }
 
-    /// Those of all hosts, by name.
+    /// Returns the profiles of all hosts, sorted by name.
     pub fn profiles(&self) -> Vec<Offer> {
         let mut all = Vec::from_iter(
             self.hosts
@@ -163,7 +166,8 @@ impl Directory {
         all
     }
 
-    /// A host that has all `profiles`: the `preferred` one, else the one with the fewest workspaces. Its greeting has just these.
+    /// Chooses a host that has all `profiles`: the `preferred` one if possible, otherwise the one
+    /// with the fewest workspaces. The returned greeting lists only these profiles.
     pub fn place(&self, profiles: &[String], preferred: Option<&str>) -> Result<Greeting, Refused> {
         let living = self.select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
         let mut hosts = Vec::from_iter(self.hosts.lock().values().map(|it| it.greeting().clone()));
@@ -174,14 +178,14 @@ impl Directory {
             )
         });
         let mut refusal = Refused::NotNow(
-            "no machine runs workspaces now; in a cluster, workspaces.host marks those that do"
+            "no workspace host is available; in a cluster, set workspaces.host on at least one machine"
                 .to_owned(),
         );
         for host in hosts {
             let offer = |name: &String| match host.profiles.iter().find(|it| it.name == *name) {
                 Some(offer) => offer.unavailable.clone().map_or(Ok(offer.clone()), Err),
                 None => Err(format!(
-                    "there is no profile {:?}; there are: {}",
+                    "there is no profile {:?}; available profiles: {}",
                     format!("{name:.64}"),
                     Vec::from_iter(host.profiles.iter().map(|it| &*it.name)).join(", ")
                 )),
@@ -194,7 +198,8 @@ impl Directory {
         Err(refusal)
     }
 
-    /// Starts workspaces of one host together. They count from this call on, and it goes on when nobody waits for it.
+    /// Starts workspaces together on one host. They are in the directory as soon as this returns,
+    /// and the start continues if the handle is dropped.
     pub fn start(
         self: &Arc<Self>,
         heads: Vec<Head>,
@@ -223,9 +228,9 @@ impl Directory {
         })
     }
 
-    /// Gives an order to the host of a workspace.
+    /// Sends an order to the host of a workspace and stores the result.
     pub async fn order(&self, head: &Head, order: HostOrder) -> Result<(), OrderError> {
-        let away = || Refused::NotNow(format!("the host {} does not answer", head.host));
+        let away = || Refused::NotNow(format!("the host {} is not responding", head.host));
         let link = self.link(head).ok_or_else(away)?;
         let concerned = tokio::time::timeout(Duration::from_secs(20), link.order(order))
             .await
@@ -245,7 +250,7 @@ impl Directory {
         Ok(())
     }
 
-    /// Connects to an app, or reads a recording.
+    /// Connects to an app or opens a recording.
     pub async fn open_door(&self, head: &Head, door: Door) -> io::Result<Box<dyn Io>> {
         self.link(head)
             .ok_or(io::ErrorKind::HostUnreachable)?

@@ -1,6 +1,9 @@
-//! The workspaces of this machine, on a thread of their own.
+//! Runs the workspaces of this machine on a dedicated thread.
 //!
-//! **Invariants:** each ends with a reason, whatever dies; it is said to have ended only when its sandbox is gone; none outlives the process.
+//! **Invariants:**
+//! - Every workspace ends with a reason, whichever component fails.
+//! - A workspace is reported as ended only after its sandbox is destroyed.
+//! - No workspace outlives the process.
 
 mod actor;
 mod cache;
@@ -34,18 +37,18 @@ use crate::link::{Attachment, Door, Greeting, HostOrder, Io, Link, Refused};
 use crate::profiles::{self, CLONE, Profile, ProfileError};
 use crate::state::{Reason, Workspace};
 
-/// Why a host does not start.
+/// Why a host failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum HostError {
-    /// A file is wrong.
-    #[error("failed to read the profiles of workspaces")]
+    /// A profile is unreadable or invalid.
+    #[error("failed to read the workspace profiles")]
     Profile(#[from] ProfileError),
-    /// The process is ending.
-    #[error("the thread of workspaces is gone")]
+    /// The process is shutting down.
+    #[error("the workspace thread has stopped")]
     Thread,
 }
 
-/// Runs workspaces. Until the first is asked for, it touches nothing of the kernel.
+/// Runs workspaces. It allocates no kernel resources until the first one is requested.
 pub struct Host {
     shared: Arc<Shared>,
     greeting: Greeting,
@@ -57,15 +60,16 @@ struct Shared {
     profiles: BTreeMap<String, Arc<Profile>>,
     supply: Arc<supply::Supply>,
     generated: cache::Cache,
-    /// Closed when the host stops.
+    /// One permit per concurrent workspace. Closed when the host stops.
     places: Arc<Semaphore>,
-    /// Also those that have ended lately, for gateways that were away.
+    /// Includes recently ended workspaces, for gateways that reconnect.
     all: Mutex<HashMap<Uuid, Arc<Running>>>,
     changed: watch::Sender<()>,
 }
 
 impl Host {
-    /// Reads the profiles and starts its actor on `thread`. Native sandboxes have the languages of `catalogue`.
+    /// Reads the profiles and starts the host's actor on `thread`. Native sandboxes provide the
+    /// languages in `catalogue`.
     pub async fn start(
         config: HostConfig,
         catalogue: Catalogue,
@@ -105,7 +109,7 @@ impl Host {
         }))
     }
 
-    /// Ends all workspaces and takes no more; says how many it knew.
+    /// Ends all workspaces and refuses new ones. Returns the number of known workspaces.
     pub async fn stop(&self) -> usize {
         self.shared.places.close();
         let all = Vec::from_iter(self.shared.all.lock().values().cloned());

@@ -1,4 +1,4 @@
-//! What the two proxies share: the way out, and the way to an app.
+//! HTTP helpers shared by the egress proxy and the reverse proxy for apps.
 
 use std::convert::Infallible;
 use std::io;
@@ -13,7 +13,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 
 use crate::link::Io;
 
-/// Also bounds the headers.
+/// The buffer size of a connection. It also limits the size of the headers.
 const BUFFER: usize = 64 << 10;
 
 static OF_ONE_HOP: [HeaderName; 6] = [
@@ -37,7 +37,7 @@ pub(crate) fn said(status: StatusCode, text: impl ToString) -> Answer {
     answer
 }
 
-/// Answers the requests of a connection until it ends or is upgraded.
+/// Serves requests on a connection until it is closed or upgraded.
 pub(crate) async fn serve<F: Future<Output = Answer>>(
     stream: impl Io + 'static,
     answer: impl Fn(Request<Incoming>) -> F,
@@ -55,7 +55,7 @@ pub(crate) async fn serve<F: Future<Output = Answer>>(
         .with_upgrades()
         .await
     {
-        tracing::debug!(%error, "a connection broke off");
+        tracing::debug!(%error, "a proxy connection failed");
     }
 }
 
@@ -73,7 +73,7 @@ where
     Ok(sender)
 }
 
-/// Removes what concerns one connection only (RFC 9110, 7.6.1).
+/// Removes hop-by-hop headers (RFC 9110, 7.6.1).
 pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
     if !headers.keys().any(|name| OF_ONE_HOP.contains(name)) {
         return;
@@ -90,7 +90,7 @@ pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
     }
 }
 
-/// What came from the other side, for this one.
+/// Prepares an upstream response for forwarding to the client.
 pub(crate) fn passed_on(mut answer: Response<Incoming>) -> Answer {
     for_next_hop(answer.headers_mut());
     *answer.version_mut() = hyper::Version::HTTP_11;

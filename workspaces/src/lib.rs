@@ -1,7 +1,9 @@
-//! Workspaces: sandboxes that people and agents work in, with a terminal, perhaps a port, and an end.
+//! Workspaces are sandboxes in which people and agents work. Each has a terminal, an optional port
+//! and a limited lifetime.
 //!
-//! A [`host::Host`] runs them. A gateway's [`directory::Directory`] knows those of all hosts and keeps their records; it reaches each host by
-//! a [`link::Link`], which is the host itself or a [`tunnel`]. Who may see what is not decided here.
+//! A [`host::Host`] runs them. A gateway's [`directory::Directory`] tracks the workspaces of all
+//! hosts and stores their records. It reaches each host through a [`link::Link`], which is either
+//! the local host or a [`tunnel`]. This crate does not do authorisation.
 
 #![forbid(unsafe_code)]
 

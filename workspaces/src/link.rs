@@ -1,4 +1,4 @@
-//! What a gateway can ask of a host, wherever that is.
+//! The interface between a gateway and a local or remote workspace host.
 
 use std::io;
 use std::time::Duration;
@@ -12,113 +12,114 @@ use uuid::Uuid;
 use crate::profiles::Offer;
 use crate::state::{Head, Workspace};
 
-/// A host.
+/// A connection to a workspace host.
 pub trait Link: Send + Sync {
-    /// Who it is.
+    /// Returns the host's identity and profiles.
     fn greeting(&self) -> &Greeting;
-    /// Each of its workspaces as it is, and again after changes. Ends with the link.
+    /// Streams each workspace of the host, initially and after changes, until the link closes.
     fn changes(&self) -> BoxStream<'static, Workspace>;
-    /// Answers with the workspaces that it concerns, as they are after it.
+    /// Executes an order and returns the new states of the affected workspaces.
     fn order(&self, order: HostOrder) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>>;
-    /// Joins a terminal.
+    /// Attaches to the terminal of a workspace.
     fn attach(&self, id: Uuid) -> Option<Attachment>;
-    /// Connects to an app, or reads a recording.
+    /// Connects to an app or opens a recording.
     fn open(&self, id: Uuid, door: Door) -> BoxFuture<'_, io::Result<Box<dyn Io>>>;
 }
 
-/// Bytes both ways.
+/// A bidirectional byte stream.
 pub trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
 
-/// What a host says of itself.
+/// A host's identity and profiles.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Greeting {
-    /// Unique in its cluster.
+    /// The host's name, unique in its cluster.
     pub name: String,
-    /// New with each start.
+    /// A random id that changes each time the host starts.
     pub boot: Uuid,
-    /// What it can run.
+    /// The profiles that the host can run.
     pub profiles: Vec<Offer>,
 }
 
-/// Something for a host to do.
+/// A command for a host.
 #[derive(Serialize, Deserialize)]
 pub enum HostOrder {
-    /// Start these together.
+    /// Starts these workspaces together.
     Start(Vec<Head>, Wish),
-    /// Answered when it has ended.
+    /// Cancels a workspace and returns when it has ended.
     Cancel(Uuid),
-    /// Let it live so much longer, as far as its profile allows; by default for its profile's `ttl`.
+    /// Extends a workspace's lifetime, up to its profile's maximum. The default extension is the
+    /// profile's `ttl`.
     Extend(Uuid, Option<Duration>),
 }
 
-/// What the caller adds to a profile.
+/// The options that the caller adds to a profile when starting a workspace.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Wish {
-    /// For the generator.
+    /// The prompt for the generator.
     pub prompt: Option<String>,
-    /// Path, and content in base64.
+    /// The path and base64-encoded content of each file.
     pub files: Vec<(String, String)>,
-    /// To be cloned.
+    /// The repository to clone.
     pub repository: Option<String>,
-    /// In place of the profile's.
+    /// Overrides the profile's `ttl`.
     pub ttl: Option<Duration>,
-    /// Whether several may type at once.
+    /// Whether several clients may type concurrently.
     pub shared_input: bool,
 }
 
-/// Why an order was not carried out.
+/// Why an order was refused.
 #[derive(Debug, thiserror::Error, Serialize, Deserialize)]
 pub enum Refused {
-    /// It is wrong.
+    /// The order is invalid.
     #[error("{0}")]
     Never(String),
-    /// It may pass later.
+    /// The order may succeed if it is retried later.
     #[error("{0}")]
     NotNow(String),
 }
 
-/// What of a workspace is a stream of bytes.
+/// The byte streams that can be opened on a workspace.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub enum Door {
-    /// Its app.
+    /// A connection to its app.
     Port,
-    /// Its asciicast so far.
+    /// Its asciicast recording so far.
     Recording,
 }
 
-/// A seat at a terminal.
+/// One client's connection to a terminal.
 pub struct Attachment {
-    /// A screen first; ends with the terminal, or with the link.
+    /// Starts with a screen snapshot, and ends when the terminal or the link closes.
     pub frames: BoxStream<'static, Frame>,
-    /// Never waits.
+    /// Sends input without blocking.
     pub keyboard: Keyboard,
 }
 
-/// Takes what somebody types.
+/// A callback that receives terminal input.
 pub type Keyboard = Box<dyn Fn(Input) + Send + Sync>;
 
-/// What a seat is sent.
+/// A message from a terminal to a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Frame {
-    /// Whole characters and whole sequences, none of which reaches beyond the screen.
+    /// Output made of complete characters and escape sequences that affect only the screen.
     Output {
-        /// Counts the outputs of this terminal.
+        /// The sequence number of this output within the terminal.
         seq: u64,
-        /// For a terminal.
+        /// The text to write to the client's terminal.
         text: String,
-        /// Columns and rows, if this is the whole screen and replaces what was there.
+        /// The columns and rows, if this is a snapshot that replaces the whole screen.
         screen: Option<(u16, u16)>,
     },
-    /// Why its input was dropped.
+    /// Why the client's input was dropped.
     Refused(String),
 }
 
-/// What a seat sends.
+/// A message from a client to a terminal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Input {
-    /// Keys.
+    /// Typed text.
     Text(String),
-    /// Columns and rows.
+    /// A new size in columns and rows.
     Size(u16, u16),
 }

@@ -1,4 +1,4 @@
-//! Connections that are counted against what a workspace may have open and may move.
+//! Connections that count towards a workspace's connection and traffic limits.
 
 use std::io;
 use std::pin::Pin;
@@ -11,17 +11,17 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use uuid::Uuid;
 
-/// Open at once, in and out together.
+/// The maximum number of open connections, inbound and outbound together.
 const CONNECTIONS: usize = 256;
 
-/// The bytes that are left, and when the last one moved.
+/// The remaining traffic in bytes, and the time of the last transfer.
 pub(crate) struct Meter(Mutex<(u64, Instant)>);
 
 pub(crate) struct Metered {
     stream: TcpStream,
     meter: Arc<Meter>,
     bytes: u64,
-    /// Of one that leads out: it is logged when it ends.
+    /// The workspace and destination of an outbound connection, which are logged when it closes.
     pub(crate) to: Option<(Uuid, String)>,
 }
 
@@ -55,7 +55,7 @@ impl Metered {
         *meter = (meter.0.saturating_sub(bytes as u64), Instant::now());
         (meter.0 > 0)
             .then_some(bytes)
-            .ok_or_else(|| io::Error::other("this workspace has used up its traffic"))
+            .ok_or_else(|| io::Error::other("this workspace has reached its traffic limit"))
     }
 }
 
@@ -98,7 +98,7 @@ impl Drop for Metered {
     fn drop(&mut self) {
         metrics::counter!("gavel_workspace_bytes_total", "way" => if self.to.is_some() { "out" } else { "port" }).increment(self.bytes);
         if let Some((workspace, host)) = &self.to {
-            tracing::info!(%workspace, host, bytes = self.bytes, "a workspace reached out");
+            tracing::info!(%workspace, host, bytes = self.bytes, "an outbound workspace connection closed");
         }
     }
 }

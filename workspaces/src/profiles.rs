@@ -1,4 +1,5 @@
-//! Profiles: what workspaces are made of, a TOML file each. `docs/guides/workspaces.md#profiles` has their keys.
+//! Profiles are templates for workspaces, one TOML file each. Their keys are documented in
+//! `docs/guides/workspaces.md#profiles`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,32 +10,32 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::HostConfig;
 
-/// The profile of the sandbox in which repositories are cloned. Nobody can ask for it.
+/// The profile of the sandbox in which repositories are cloned. Callers cannot request it.
 pub(crate) const CLONE: &str = "clone";
 
 #[derive(rust_embed::RustEmbed)]
 #[folder = "profiles/"]
 struct Bundled;
 
-/// A profile as callers see it.
+/// A template for workspaces.
 #[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
 #[schema(as = Profile)]
 pub struct Offer {
-    /// That of its file.
+    /// The name of the profile's file, without `.toml`.
     pub name: String,
-    /// For people.
+    /// A human-readable description.
     pub description: String,
-    /// Whether it serves a port.
+    /// Whether the profile serves an app on a port.
     pub app: bool,
-    /// Whether it can be a contender.
+    /// Whether the profile can be used in a race.
     pub races: bool,
-    /// Whether the address of its app has a token.
+    /// Whether the URL of its app includes an access token.
     pub signed: bool,
-    /// Why it cannot be used.
+    /// Why the profile cannot be used, if it is unavailable.
     pub unavailable: Option<String>,
 }
 
-/// A profile that cannot be read: its file, and why.
+/// An unreadable or invalid profile: the file name and the reason.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}: {1}")]
 pub struct ProfileError(String, String);
@@ -67,7 +68,7 @@ pub(crate) struct Profile {
     pub(crate) requests: u64,
     pub(crate) spares: usize,
     pub(crate) record_input: bool,
-    /// Of `files`.
+    /// The names and contents of `files`.
     #[serde(skip)]
     pub(crate) contents: Vec<(String, Vec<u8>)>,
 }
@@ -137,7 +138,7 @@ impl Profile {
             (
                 name.chars()
                     .all(|it| it.is_ascii_alphanumeric() || "-_".contains(it)),
-                "the name of a profile has letters, digits, - and _",
+                "a profile name may contain only letters, digits, - and _",
             ),
             (
                 !profile.command.is_empty() || !profile.serve.is_empty(),
@@ -151,21 +152,21 @@ impl Profile {
                 profile
                     .port
                     .is_none_or(|it| it >= 1024 && it != crate::way_out::PORT),
-                "a port is 1024 or more, and not 3128",
+                "port must be at least 1024 and must not be 3128",
             ),
             (
                 profile.cpus > 0 && profile.processes > 0 && profile.memory.0 >= 8 << 20,
-                "the least limits are one CPU, one process and 8MiB",
+                "the limits must be at least one CPU, one process and 8MiB",
             ),
             (
                 profile.health.starts_with('/') && profile.health.parse::<hyper::Uri>().is_ok(),
-                "health is a path",
+                "health must be a URL path that starts with /",
             ),
             (
                 profile.hosts.iter().all(|it| !it.contains('/')),
-                "hosts are names: example.org, *.example.org, example.org:8443",
+                "hosts must be host names such as example.org, *.example.org or example.org:8443",
             ),
-            (profile.spares <= 16, "there are at most 16 spares"),
+            (profile.spares <= 16, "spares must be at most 16"),
         ];
         rules
             .iter()
@@ -178,7 +179,8 @@ impl Profile {
     }
 }
 
-/// The bundled profiles and those of `own`, whose files stand before bundled ones of the same name.
+/// Loads the bundled profiles and those in `own`. A file in `own` overrides a bundled file of the
+/// same name.
 pub(crate) fn load(own: Option<&Path>) -> Result<BTreeMap<String, Arc<Profile>>, ProfileError> {
     let mut names: Vec<String> = Bundled::iter().map(String::from).collect();
     if let Some(own) = own {
@@ -196,7 +198,7 @@ pub(crate) fn load(own: Option<&Path>) -> Result<BTreeMap<String, Arc<Profile>>,
         Some(path) => std::fs::read(path).map_err(|error| format!("{name}: {error}")),
         None => Bundled::get(name)
             .map(|it| it.data.into_owned())
-            .ok_or(format!("{name} is not beside it")),
+            .ok_or(format!("{name} is missing from the profile directory")),
     };
     let read = |name: &str| {
         Ok((

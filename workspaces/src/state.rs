@@ -1,4 +1,4 @@
-//! A workspace as hosts tell of it and as its record keeps it.
+//! The state of a workspace, as reported by hosts and stored in its record.
 
 use std::time::Duration;
 
@@ -8,25 +8,26 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-/// In the order in which they come. One without a port goes from `provisioning` to `ready`.
+/// The states of a workspace, in order. A workspace without a port goes directly from
+/// `provisioning` to `ready`.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
 )]
 #[serde(rename_all = "lowercase")]
 #[schema(as = WorkspaceState)]
 pub enum State {
-    /// It waits for room.
+    /// The workspace is waiting for capacity.
     #[default]
     Queued,
-    /// Its sandbox is made and filled.
+    /// The sandbox is being created and its files are being copied.
     Provisioning,
-    /// Its app is being written.
+    /// The app is being generated.
     Generating,
-    /// Its app does not answer yet.
+    /// The app is starting and does not respond yet.
     Deploying,
-    /// It runs.
+    /// The workspace is running.
     Ready,
-    /// Only its recording is left.
+    /// The workspace has ended. Only its recording remains.
     Ended,
 }
 
@@ -34,125 +35,125 @@ pub enum State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Reason {
-    /// Its command ended well.
+    /// The command finished successfully.
     Completed,
-    /// Somebody ended it.
+    /// A user cancelled the workspace.
     Cancelled,
-    /// Its time was up.
+    /// The time limit expired.
     Expired,
-    /// Nobody used it.
+    /// The workspace was idle for too long.
     Idle,
-    /// Its command failed after memory or processes were refused.
+    /// The command failed after reaching the memory or process limit.
     Limit,
-    /// Its command failed, or the machine.
+    /// The command or the host failed.
     Failed,
 }
 
-/// All that is known of one.
+/// A workspace with its current status.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Workspace {
-    /// What never changes.
+    /// The immutable properties.
     pub head: Head,
-    /// The rest.
+    /// The properties that change.
     pub status: Status,
 }
 
-/// What is settled when a workspace is asked for.
+/// The properties that are fixed when a workspace is created.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Head {
-    /// Unguessable: it is the host name of its app.
+    /// An unguessable id, which is also part of the app's host name.
     pub id: Uuid,
-    /// Of its owner.
+    /// The owner's tenant.
     pub tenant: TenantId,
-    /// Its owner.
+    /// The owner.
     pub user: UserId,
-    /// What it is made of.
+    /// The name of the profile.
     pub profile: String,
-    /// The beginning of its prompt, or its repository.
+    /// The beginning of the prompt, or the repository.
     pub title: String,
-    /// The race that it is a contender of.
+    /// The race in which the workspace is a contender.
     pub job: Option<Uuid>,
     /// Whether its port is served.
     pub is_app: bool,
-    /// What a visitor of its app must show besides the id.
+    /// The token that visitors of a signed app need in addition to the id.
     pub token: Option<Uuid>,
-    /// The `Idempotency-Key` of its request, and the hash of that.
+    /// The `Idempotency-Key` of the request that created the workspace, and the request's hash.
     pub request: Option<(String, String)>,
     /// The name of its host.
     pub host: String,
-    /// Which start of that host it belongs to.
+    /// The boot id of the host when the workspace was created.
     pub boot: Uuid,
-    /// When it was asked for.
+    /// When the workspace was requested.
     pub created_at: Timestamp,
 }
 
-/// How far a workspace has come.
+/// The current status of a workspace.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Status {
-    /// Of two, the higher one counts.
+    /// Increases with each change. Of two statuses, the one with the higher revision wins.
     pub revision: u64,
-    /// Never goes back.
+    /// The lifecycle state, which only moves forward.
     pub state: State,
-    /// Per cent.
+    /// The progress in per cent.
     pub progress: u8,
     /// The last lines that its generator reported.
     pub logs: Vec<String>,
-    /// Whether its files are those of an earlier generation.
+    /// Whether the files of an earlier generation were reused.
     pub reused: bool,
-    /// Of its repository.
+    /// The commit of the repository that was cloned.
     pub commit: Option<String>,
     /// When its command started.
     pub started_at: Option<Timestamp>,
-    /// When its time is up.
+    /// When its time limit expires.
     pub expires_at: Option<Timestamp>,
     /// When it ended.
     pub ended_at: Option<Timestamp>,
-    /// From the start to the first bell.
+    /// The time from the start to the first terminal bell.
     pub bell: Option<Duration>,
     /// Why it ended.
     pub reason: Option<Reason>,
-    /// The same in a sentence.
+    /// A human-readable description of the reason.
     pub message: Option<String>,
-    /// Of its command.
+    /// The exit code of the command.
     pub exit_code: Option<i32>,
-    /// Known at the end.
+    /// The CPU time used. Set when the workspace ends.
     pub cpu: Option<Duration>,
-    /// The peak, known at the end.
+    /// The peak memory use. Set when the workspace ends.
     pub memory_bytes: Option<u64>,
 }
 
 impl Status {
-    /// Goes on to a state, unless it is further.
+    /// Advances to `state`, unless the workspace is already in a later one.
     pub fn reach(&mut self, state: State) {
         self.state = self.state.max(state);
         self.progress = self.progress.max([10, 30, 60, 90, 100, 0][state as usize]);
     }
 
-    /// Ends it, as of now unless the moment is known.
+    /// Marks the workspace as ended. Sets `ended_at` to the current time unless it is already set.
     pub fn end(&mut self, reason: Reason, message: &str) {
         (self.state, self.reason, self.message) =
             (State::Ended, Some(reason), Some(printable(message, 500)));
         self.ended_at.get_or_insert_with(wall_now);
     }
 
-    /// Whether it is over.
+    /// Whether the workspace has ended.
     pub fn has_ended(&self) -> bool {
         self.state == State::Ended
     }
 
-    /// From its start to its end.
+    /// Returns the time from start to end, in seconds.
     pub fn seconds(&self) -> Option<f64> {
         Some((self.ended_at?.0 - self.started_at?.0) as f64 / 1e3)
     }
 }
 
-/// The id of a race's contender, so that a race needs no record of its own.
+/// Derives the id of a race's contender, so that a race needs no record of its own.
 pub fn contender(job: Uuid, place: u8) -> Uuid {
     Uuid::new_v5(&job, &[place])
 }
 
-/// The beginning of a stranger's text, in one line that no terminal obeys.
+/// Truncates untrusted text to `most` characters and replaces control characters with spaces.
 pub fn printable(text: &str, most: usize) -> String {
     text.trim()
         .chars()

@@ -1,6 +1,7 @@
-//! The terminal of a workspace: its screen, its recording, and who sits at it.
+//! The terminal of a workspace: its screen, its recording and its attached clients.
 //!
-//! **Invariant:** a snapshot and the frames after it are made under one lock, so together they miss nothing and repeat nothing.
+//! **Invariant:** a client takes its snapshot and subscribes to later frames under one lock, so it
+//! neither misses nor repeats output.
 
 mod dump;
 mod filter;
@@ -24,13 +25,14 @@ use self::recording::Recording;
 use crate::link::{Attachment, Frame, Input};
 
 const USUAL_SIZE: (u16, u16) = (80, 24);
-/// A row of 80 cells has 1.3 kB.
+/// The number of scrollback rows. A row of 80 cells takes 1.3 kB.
 const SCROLLBACK: usize = 300;
-/// Frames that wait for the slowest reader, 4 MiB at most; one that is slower gets a snapshot.
+/// The number of frames buffered for the slowest client, at most 4 MiB. A client that falls further
+/// behind gets a snapshot.
 const BACKLOG: usize = 64;
-/// Input that the program has not read; a large paste fits.
+/// The limit on input that the program has not read yet. A large paste fits.
 const MOST_TYPED: usize = 256 << 10;
-/// For so long after a key nobody else may type.
+/// After a keystroke, other clients cannot type for this long.
 const TURN: Duration = Duration::from_secs(3);
 
 pub(crate) struct Terminal {
@@ -40,7 +42,7 @@ pub(crate) struct Terminal {
     records_input: bool,
 }
 
-/// Where a seat is told that its input was dropped.
+/// The channel that notifies a client that its input was dropped.
 type Seat = mpsc::Sender<Frame>;
 
 struct Inner {
@@ -50,7 +52,7 @@ struct Inner {
     size: (u16, u16),
     recording: Recording,
     seq: u64,
-    /// `None` once it is closed.
+    /// `None` once the terminal is closed.
     frames: Option<broadcast::Sender<Frame>>,
     typed: Vec<u8>,
     writer: Option<(Weak<Seat>, Instant)>,
@@ -86,7 +88,8 @@ impl Terminal {
         })
     }
 
-    /// Gives it its master, for [`Terminal::pump`]. What was typed before has waited for this.
+    /// Sets the pty master and returns it for [`Terminal::pump`]. Earlier input is buffered until
+    /// then.
     pub(crate) fn plug(&self, master: OwnedFd) -> std::io::Result<Arc<AsyncFd<OwnedFd>>> {
         let (master, mut inner) = (
             Arc::new(sandboxes::workspace::terminal(master)?),
@@ -115,7 +118,7 @@ impl Terminal {
         let (terminal, seat) = (Arc::clone(self), Arc::new(seat));
         let keyboard = move |input| {
             if let Err(why) = terminal.take(&seat, input) {
-                // One that waits says enough.
+                // If the channel is full, a refusal is already pending, which is enough.
                 let _ = seat.try_send(Frame::Refused(why.to_owned()));
             }
         };
@@ -164,13 +167,13 @@ impl Terminal {
         Ok(())
     }
 
-    /// When something was last shown, and last typed.
+    /// Returns the times of the last output and the last input.
     pub(crate) fn used_at(&self) -> (Instant, Option<Instant>) {
         let inner = self.inner.lock();
         (inner.shown_at, inner.writer.as_ref().map(|it| it.1))
     }
 
-    /// The lines that are not empty.
+    /// Returns the non-empty lines of the screen.
     pub(crate) fn lines(&self) -> Vec<String> {
         self.inner
             .lock()
@@ -186,7 +189,7 @@ impl Terminal {
         self.inner.lock().recording.flush();
     }
 
-    /// Ends frames and recording. The screen stays.
+    /// Ends the frame stream and the recording. The screen remains available.
     pub(crate) fn close(&self, exit_code: Option<i32>) {
         let mut inner = self.inner.lock();
         if let Some(code) = exit_code {
@@ -198,7 +201,8 @@ impl Terminal {
 }
 
 impl Inner {
-    /// Shows as much of `raw` as takes a few milliseconds. Says whether the first bell was in it.
+    /// Processes `raw` for up to a few milliseconds. Returns whether the processed part contained
+    /// the first bell.
     fn show(&mut self, raw: &mut &[u8]) -> bool {
         let mut passed = Passed::default();
         self.shown_at = Instant::now();
@@ -227,7 +231,7 @@ impl Inner {
         is_first
     }
 
-    /// Programs wait for these answers, whether anybody watches or not.
+    /// Replies to terminal queries. Programs wait for the replies even if no client is attached.
     fn answer(&mut self, passed: &Passed) {
         let cursor = self.screen.cursor();
         let position = passed
@@ -246,11 +250,11 @@ impl Inner {
     }
 
     fn send(&self, frame: Frame) {
-        // It fails while nobody watches.
+        // Sending fails if no client is attached.
         let _ = self.frames.as_ref().map(|it| it.send(frame));
     }
 
-    /// Whether all of it went.
+    /// Writes buffered input to the pty. Returns whether all of it was written.
     fn pass_typed(&mut self) -> bool {
         let written = self
             .master
@@ -281,7 +285,8 @@ impl Inner {
         }
     }
 
-    /// For an empty terminal of this size: the scrollback as plain text, then the screen as it is.
+    /// Renders the scrollback as plain text and then the screen, for an empty terminal of this
+    /// size.
     fn snapshot(&self) -> Frame {
         let (primary, rows) = (self.screen.primary_screen(), usize::from(self.size.1));
         let above = primary

@@ -1,5 +1,6 @@
-//! A host and a gateway on two machines. The host opens one WebSocket to the gateway, so it needs no port. Inside it yamux carries a stream
-//! for each call, with a window of its own: a slow reader holds up nobody else.
+//! Connects a host to a gateway on another machine. The host opens one WebSocket to the gateway, so
+//! it needs no listening port. Each call is a yamux stream with its own flow control window, so a
+//! slow reader does not block other calls.
 
 mod gateway;
 mod host;
@@ -24,12 +25,12 @@ pub use self::gateway::accept;
 pub use self::host::dial;
 use crate::link::{Door, HostOrder, Io};
 
-/// An order with the largest files fits.
+/// The maximum message size. An order with the largest allowed files fits.
 const LONGEST: u32 = 32 << 20;
 const PIECE: usize = 64 << 10;
-/// Three of them without a sign of life end the connection.
+/// The heartbeat interval. The connection is closed after three intervals without a message.
 const BEAT: Duration = Duration::from_secs(4);
-/// Of one host and one gateway.
+/// The maximum number of streams between one host and one gateway.
 const STREAMS: usize = 2048;
 
 type Stream = Compat<yamux::Stream>;
@@ -59,7 +60,8 @@ async fn receive<T: DeserializeOwned>(from: &mut (impl AsyncRead + Unpin)) -> io
     Ok(serde_json::from_slice(&body)?)
 }
 
-/// Runs a connection until it breaks: opens the streams that are `wanted`, and hands on those that the other side has `opened`.
+/// Runs a connection until it closes. Opens a stream for each request on `wanted`, and passes
+/// streams that the peer opens to `opened`.
 async fn drive(
     socket: WebSocketStream<impl Io>,
     mode: yamux::Mode,
@@ -67,7 +69,7 @@ async fn drive(
     mut opened: impl FnMut(Stream),
 ) -> io::Result<()> {
     let ((ours, theirs), mut config) = (tokio::io::duplex(PIECE), yamux::Config::default());
-    // Beyond its bound yamux ends the connection, so callers are held to half of it.
+    // yamux closes the connection if its stream limit is exceeded, so callers get only half of it.
     config.set_max_num_streams(2 * STREAMS);
     let (mut connection, mut waiting) = (yamux::Connection::new(ours.compat(), config, mode), None);
     let streams = poll_fn(|cx| {
@@ -92,7 +94,7 @@ async fn drive(
     tokio::select! { end = streams => end.map_err(io::Error::other), end = carry(socket, theirs) => end }
 }
 
-/// Bytes as binary messages.
+/// Transports a byte stream as binary WebSocket messages.
 async fn carry(socket: WebSocketStream<impl Io>, bytes: DuplexStream) -> io::Result<()> {
     let ((mut sink, mut messages), (mut reader, mut writer)) =
         (socket.split(), tokio::io::split(bytes));

@@ -1,6 +1,8 @@
-//! The only way out of a workspace: a forward proxy of the server that listens on the workspace's loopback.
+//! The egress proxy, a workspace's only access to the network. It runs in the server and listens on
+//! the workspace's loopback interface.
 //!
-//! **Invariant:** a secret is added after a request has left the sandbox, and goes to its configured address alone.
+//! **Invariant:** a secret is added only after a request has left the sandbox, and is sent only to
+//! its configured URL.
 
 mod guard;
 mod secrets;
@@ -33,7 +35,7 @@ use crate::profiles::Profile;
 
 pub(crate) const PORT: u16 = 3128;
 pub(crate) const PROGRESS_URL: &str = "http://gavel.internal/progress";
-/// Further ones wait to be accepted.
+/// The maximum number of open connections. Further ones wait to be accepted.
 const CONNECTIONS: usize = 64;
 
 pub(crate) struct WayOut {
@@ -45,11 +47,12 @@ pub(crate) struct WayOut {
     pub(crate) progress: Box<dyn Fn(&Value) + Send + Sync>,
 }
 
-/// After a `CONNECT`: the connection, and where it leads unless that is this proxy again.
+/// The client and upstream connections after a `CONNECT`. There is no upstream connection if this
+/// proxy handles the tunnelled requests itself.
 type Tunnel = Mutex<Option<(hyper::upgrade::OnUpgrade, Option<Metered>)>>;
 
 impl WayOut {
-    /// All its connections end when this is dropped.
+    /// Serves proxy connections. Dropping the future closes all of them.
     pub(crate) async fn serve(self, listener: TcpListener) {
         let (this, mut open) = (Arc::new(self), JoinSet::new());
         loop {
@@ -59,7 +62,7 @@ impl WayOut {
             if let Ok((stream, _)) = listener.accept().await {
                 open.spawn(Arc::clone(&this).converse(Box::new(stream), true));
             }
-            // What a workspace can make the server do costs judging's CPUs.
+            // Limit the connection rate, because the proxy's work takes CPU time from judging.
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     }
@@ -91,14 +94,14 @@ impl WayOut {
             tokio::time::sleep(Duration::from_secs(1)).await;
             return said(
                 StatusCode::TOO_MANY_REQUESTS,
-                "this workspace has used up its requests\n",
+                "this workspace has reached its request limit\n",
             );
         }
         let answer = self.pass(request, tunnel).await;
         metrics::counter!("gavel_workspace_requests_total", "passed" => answer.is_ok().to_string())
             .increment(1);
         answer.unwrap_or_else(|error| {
-            tracing::info!(workspace = %self.id, error = %format_args!("{:.300}", error.to_string()), "a workspace did not get out");
+            tracing::info!(workspace = %self.id, error = %format_args!("{:.300}", error.to_string()), "an outbound workspace request failed");
             let status = if error.kind() == ErrorKind::PermissionDenied { StatusCode::FORBIDDEN } else { StatusCode::BAD_GATEWAY };
             said(status, format!("{error}\n"))
         })
@@ -109,7 +112,7 @@ impl WayOut {
         mut request: Request<Incoming>,
         tunnel: Option<&Tunnel>,
     ) -> io::Result<Answer> {
-        // TRACE would show a request as it arrived, secret and all.
+        // TRACE would echo the request, including the secret.
         let is_echo = ["TRACE", "TRACK"]
             .iter()
             .any(|it| it.eq_ignore_ascii_case(request.method().as_str()));

@@ -1,19 +1,19 @@
-//! The addresses of apps: a host name for each.
+//! The URLs of apps. Each app has its own host name.
 
 use uuid::Uuid;
 
 use crate::state::Head;
 
-/// `http://*.localhost:8081`, `https://*.apps.example.org`.
+/// A URL pattern for apps, such as `http://*.localhost:8081` or `https://*.apps.example.org`.
 #[derive(Clone, Debug)]
 pub struct Addresses {
     pub(super) scheme: &'static str,
-    /// With its port.
+    /// Includes the port, if there is one.
     domain: String,
 }
 
 impl Addresses {
-    /// `None` where it is no such pattern.
+    /// Parses a pattern. Returns `None` if it is invalid.
     pub fn of(pattern: &str) -> Option<Self> {
         let (scheme, domain) = pattern.trim_end_matches('/').split_once("://*.")?;
         let scheme = ["http", "https"].into_iter().find(|it| *it == scheme)?;
@@ -26,7 +26,7 @@ impl Addresses {
             })
     }
 
-    /// Where an app is opened.
+    /// Returns the URL of an app, including its token if it has one.
     pub fn url(&self, head: &Head) -> String {
         let token = head
             .token
@@ -35,7 +35,7 @@ impl Addresses {
         format!("{}://{}.{}/{token}", self.scheme, head.id, self.domain)
     }
 
-    /// The app that a `Host` names, on whatever port.
+    /// Extracts the app id from a `Host` header, ignoring the port.
     pub(super) fn app(&self, host: &str) -> Option<Uuid> {
         let (id, domain) = host.split(':').next()?.split_once('.')?;
         id.parse().ok().filter(|_| {
@@ -47,7 +47,7 @@ impl Addresses {
     }
 }
 
-/// Whether an origin is that of an app, of this server or another.
+/// Whether an origin has the form of an app's origin, on this server or any other.
 pub fn is_app(origin: &str) -> bool {
     origin
         .split_once("://")

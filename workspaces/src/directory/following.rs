@@ -1,4 +1,4 @@
-//! Following one workspace: its states and its terminal, over lost links too.
+//! Streams the states and terminal output of one workspace, reattaching after a lost link.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use super::Directory;
 use crate::link::{Frame, Keyboard};
 use crate::state::Workspace;
 
-/// What a follower hears. The end of a workspace comes last, after all its output.
+/// An update for a subscriber. The final state of a workspace comes last, after all its output.
 pub enum News {
-    /// How it stands.
+    /// The current state of the workspace.
     State(Box<Workspace>),
-    /// Of its terminal.
+    /// A frame from its terminal.
     Frame(Frame),
 }
 
@@ -24,12 +24,13 @@ struct Follower {
     directory: Arc<Directory>,
     state: watch::Receiver<Workspace>,
     frames: Option<BoxStream<'static, Frame>>,
-    /// `None` for who wants no terminal.
+    /// `None` if the subscriber did not ask for the terminal.
     keyboard: Option<Arc<Mutex<Option<Keyboard>>>>,
 }
 
 impl Directory {
-    /// The news of a workspace, and its keyboard. What is typed while its host is away is lost.
+    /// Returns the updates of a workspace and a callback for input. Input is lost while the host is
+    /// disconnected.
     pub fn follow(
         self: &Arc<Self>,
         id: Uuid,

@@ -1,4 +1,5 @@
-//! Writes what hosts tell into records, ends the workspaces whose hosts are gone, and forgets old ones. Every gateway does all of it.
+//! Background maintenance: stores updates from hosts, ends workspaces whose host is lost and
+//! deletes old records. Every gateway runs all three.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,14 +13,17 @@ use super::Directory;
 use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
 
-/// The revision of an end that no host has told.
+/// The revision of a final state that a gateway set because the host no longer reports the
+/// workspace.
 pub(super) const GIVEN_UP: u64 = 1 << 50;
-/// A host that has lost a gateway is back within seconds.
+/// How long to wait for an update from a host. A disconnected host reconnects within seconds.
 const PATIENCE: Duration = Duration::from_secs(15);
 const RARELY: Duration = Duration::from_secs(60);
 
 impl Directory {
-    /// Never returns. `may_live` says of a host that cannot be reached from here whether the cluster still hears it, or cannot tell.
+    /// Runs the maintenance loop and never returns. `may_live` is called for a host that is not
+    /// connected to this gateway. It returns true if the cluster still sees the host, or if that is
+    /// unknown.
     pub async fn keep(self: Arc<Self>, keep: Duration, may_live: impl Fn(&str) -> bool) {
         let mut swept = Instant::now();
         loop {
@@ -35,18 +39,19 @@ impl Directory {
                 done = done.and(self.sweep(keep).await);
             }
             if let Err(error) = done {
-                tracing::warn!(%error, "the records of workspaces are behind");
+                tracing::warn!(%error, "failed to update workspace records; retrying");
                 tokio::time::sleep(Duration::from_secs(5)).await;
             }
             let changed = tokio::time::timeout(Duration::from_secs(2), self.changed.notified());
             if changed.await.is_ok() {
-                // A workspace that starts goes through several states at once.
+                // Batch the writes: a starting workspace goes through several states in quick
+                // succession.
                 tokio::time::sleep(Duration::from_millis(30)).await;
             }
         }
     }
 
-    /// Writes all that has changed.
+    /// Stores all workspaces that have changed.
     pub async fn store_all(&self) -> Result<(), RecordError> {
         let changed = Vec::from_iter(
             self.entries
@@ -66,14 +71,14 @@ impl Directory {
             return Ok(());
         };
         self.write(&now).await?;
-        // An older write may have come after a newer one: then it is written again.
+        // An older write may have overtaken a newer one. In that case the entry is stored again.
         if let Some(entry) = self.entries.lock().get_mut(&id) {
             entry.is_stored = entry.now.borrow().status.revision == now.status.revision;
         }
         Ok(())
     }
 
-    /// Unless another gateway has written the same, or an end.
+    /// Writes the record, unless the stored one is final or at least as recent.
     async fn write(&self, now: &Workspace) -> Result<(), RecordError> {
         let key = now.head.id.to_string();
         let stored = self.records.get::<Workspace>(WORKSPACE, &key)?;
@@ -91,7 +96,8 @@ impl Directory {
         Ok(())
     }
 
-    /// One that another gateway has given up must not run on unseen.
+    /// Applies a stored record. If another gateway marked the workspace as lost, cancels it so that
+    /// it does not keep running unnoticed.
     fn take_record(&self, stored: Workspace) {
         let id = stored.head.id;
         let lived = self
@@ -127,7 +133,7 @@ impl Directory {
                     Some((it, "its server was restarted"))
                 }
                 _ if unheard?.elapsed() < PATIENCE => None,
-                Some(_) => Some((it, "its host knows nothing of it")),
+                Some(_) => Some((it, "its host no longer reports it")),
                 _ if is_overdue || !may_live(&it.head.host) => Some((it, "its host was lost")),
                 _ => None,
             }

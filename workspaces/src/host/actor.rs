@@ -1,4 +1,4 @@
-//! An actor for each workspace, and their parent, which ends the workspace of one that panics.
+//! One actor per workspace, and a parent actor that ends a workspace if its actor panics.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::link::{Refused, Wish};
 use crate::state::{Head, Reason, Workspace, after, until};
 use crate::terminal::recording;
 
-/// Orders are answered at once, so few wait.
+/// Orders are handled immediately, so a small mailbox is enough.
 const MAILBOX: usize = 32;
 /// How long the screen of an ended workspace is kept.
 const LINGERS: Duration = Duration::from_secs(120);
@@ -91,7 +91,7 @@ impl Handler<StartWorkspaces> for Workspaces {
     ) -> Self::Result {
         if self.shared.places.is_closed() || self.children.len() >= 2 * self.shared.config.at_once {
             return Err(Refused::NotNow(
-                "there is no room for more workspaces now".to_owned(),
+                "the host has no capacity for more workspaces; retry later".to_owned(),
             ));
         }
         let mut started = Vec::new();
@@ -133,7 +133,7 @@ impl Handler<ChildDown> for Workspaces {
                 running
                     .end(
                         Reason::Failed,
-                        "the server failed; its log says why",
+                        "internal error; see the server log",
                         async {},
                     )
                     .await

@@ -1,4 +1,4 @@
-//! What generators have made, for the same prompt within an hour. Tenants share nothing.
+//! Caches generated files for an hour, for reuse with the same prompt. Tenants share no entries.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -11,10 +11,10 @@ pub(super) const MOST_EACH: usize = 64 << 20;
 const MOST: usize = 256 << 20;
 const LASTS: Duration = Duration::from_secs(3600);
 
-/// With the profile, and the hash of prompt and files.
+/// The tenant, the profile name, and the hash of the prompt and files.
 pub(super) type Key = (TenantId, String, ContentHash);
 
-/// The newest first.
+/// Entries are ordered newest first.
 #[derive(Default)]
 pub(super) struct Cache(Mutex<VecDeque<(Key, Instant, Bytes)>>);
 

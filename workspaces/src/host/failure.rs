@@ -1,4 +1,4 @@
-//! Why a workspace could not go on.
+//! The errors that end a workspace.
 
 use std::error::Error;
 use std::io;
@@ -20,7 +20,7 @@ impl Failure {
         move |source| Self::Step(name, source)
     }
 
-    /// With its causes.
+    /// Formats the error with its chain of causes.
     pub(super) fn sentence(&self) -> String {
         Vec::from_iter(
             std::iter::successors(Some(self as &dyn Error), |it| (*it).source())

@@ -1,4 +1,5 @@
-//! Workspaces that start together, one or the contenders of a race: the same limits, the same commit, the same moment, and CPUs of their own.
+//! Plans a group of workspaces: a single one, or the contenders of a race. All members get the same
+//! limits, commit and start time, and separate CPUs if there are enough.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::link::{Refused, Wish};
 use crate::profiles::Profile;
 use crate::state::Head;
 
-/// `turn` spreads groups over the CPUs.
+/// Validates a start order and prepares its workspaces. `turn` spreads groups over the CPUs.
 pub(super) fn plan(
     shared: &Arc<Shared>,
     heads: Vec<Head>,
@@ -33,7 +34,7 @@ pub(super) fn plan(
         .collect::<Result<Vec<_>, _>>()?;
     if !(1..=config.at_once).contains(&heads.len()) {
         return Err(Refused::Never(format!(
-            "at most {} workspaces run at once here",
+            "this host runs at most {} workspaces concurrently",
             config.at_once
         )));
     }
@@ -46,7 +47,7 @@ pub(super) fn plan(
         .collect::<Result<Vec<_>, _>>()?;
     std::fs::create_dir_all(&config.directory).map_err(|error| {
         Refused::NotNow(format!(
-            "failed to make the directory of recordings: {error}"
+            "failed to create the recordings directory: {error}"
         ))
     })?;
 
@@ -95,7 +96,7 @@ pub(super) fn plan(
         .collect())
 }
 
-/// The time and the limits of each: the least that any of them has.
+/// Returns the lifetime and each member's limits. Every value is the minimum over all profiles.
 fn terms(
     config: &HostConfig,
     profiles: &[Arc<Profile>],
@@ -122,7 +123,7 @@ fn terms(
     )
 }
 
-/// A profile's own needs to be on no list.
+/// Selects the repository. One that the profile names does not have to be on the allowlist.
 fn repository(
     config: &HostConfig,
     wish: &Wish,
@@ -140,17 +141,17 @@ fn profile(shared: &Shared, head: &Head, ttl: Option<Duration>) -> Result<Arc<Pr
     match shared.profiles.get(name) {
         None => Err(Refused::Never(format!("there is no profile {name}"))),
         Some(it) if ttl > Some(it.max_ttl.0) => Err(Refused::Never(format!(
-            "a workspace of {name} lives for at most {}",
+            "the ttl is too long: the profile {name} allows at most {}",
             it.max_ttl
         ))),
         Some(it) if head.job.is_some() && !it.offer(name, &shared.config).races => {
-            Err(Refused::Never(format!("{name} does not race")))
+            Err(Refused::Never(format!("the profile {name} cannot be used in a race")))
         }
         Some(it) => Ok(Arc::clone(it)),
     }
 }
 
-/// The profile's files, the prompt and the caller's files, as an archive from the root.
+/// Packs the profile's files, the prompt and the caller's files into an archive to unpack at `/`.
 fn files(profile: &Profile, wish: &Wish) -> Result<Vec<u8>, Refused> {
     let own = profile.contents.iter().cloned().chain(
         wish.prompt
@@ -161,13 +162,13 @@ fn files(profile: &Profile, wish: &Wish) -> Result<Vec<u8>, Refused> {
     for (name, content) in &wish.files {
         let content = BASE64_STANDARD
             .decode(content)
-            .map_err(|_| Refused::Never(format!("the content of {name} is no base64")))?;
+            .map_err(|_| Refused::Never(format!("the content of {name} is not valid base64")))?;
         all.push((format!("{}/{name}", sandboxes::workspace::WORK), content));
     }
     pack(&all).map_err(|error| Refused::Never(error.to_string()))
 }
 
-/// Sets of one size. Where there are too few CPUs for one each, all share the same ones.
+/// Returns CPU sets of equal size. With fewer CPUs than members, all members share all CPUs.
 fn cpu_sets(cpus: &[u32], members: usize, most: usize, turn: usize) -> Vec<Vec<u32>> {
     let each = (cpus.len() / members).min(most);
     let size = if each == 0 { cpus.len() } else { each };

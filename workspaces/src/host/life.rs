@@ -1,4 +1,4 @@
-//! One workspace from its queue to its end.
+//! The lifecycle of one workspace, from being queued to its end.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -24,18 +24,18 @@ use super::{Shared, cache};
 use crate::state::{Reason, State, after, until};
 use crate::way_out::WayOut;
 
-/// For room, sandbox and repository together.
+/// The total time allowed for queueing, creating the sandbox and cloning the repository.
 const START_WITHIN: Duration = Duration::from_secs(900);
 const TICK: Duration = Duration::from_secs(1);
 
-/// Work that the members of a group share. It ends when none of them waits for it.
+/// A future that the members of a group share. It is cancelled when the last of them drops it.
 type Once<T> = future::Shared<LocalBoxFuture<'static, T>>;
 type End = (Reason, String);
 
 pub(super) struct Life {
     pub(super) shared: Arc<Shared>,
     pub(super) running: Arc<Running>,
-    /// Of what is generated, where that may be used again.
+    /// The cache key of the generated files, if they can be reused.
     pub(super) key: Option<cache::Key>,
     pub(super) has_prompt: bool,
     pub(super) ttl: Duration,
@@ -44,13 +44,13 @@ pub(super) struct Life {
     pub(super) started: Cell<Option<Instant>>,
 }
 
-/// What is needed only until the command starts.
+/// State that is needed only until the command starts.
 pub(super) struct Beginning {
     pub(super) places: Once<Option<Rc<OwnedSemaphorePermit>>>,
     pub(super) clone: Option<Once<Result<Cloned, String>>>,
     pub(super) files: Vec<u8>,
     pub(super) limits: Limits,
-    /// Held by each member that is not ready; `line` is closed when none is.
+    /// The start barrier. Each member drops this when it is ready, and the last drop closes `line`.
     pub(super) late: watch::Receiver<()>,
     pub(super) line: watch::Sender<()>,
 }
@@ -95,7 +95,7 @@ impl Life {
         &self,
         plug: impl FnOnce(std::os::fd::OwnedFd) -> std::io::Result<()>,
     ) -> Result<Room, Failure> {
-        let (running, beginning) = (&self.running, self.beginning.take().expect("it lives once"));
+        let (running, beginning) = (&self.running, self.beginning.take().expect("a workspace is provisioned only once"));
         self.places.set(beginning.places.await);
         running.change(|it| it.reach(State::Provisioning));
         let cloned = future::OptionFuture::from(beginning.clone)
@@ -164,7 +164,7 @@ impl Life {
                     &profile.serve
                 })
                 .await?;
-            // It may have left its app behind.
+            // The command may have left the app running in the background.
             while code == 0 && room.sandbox.usage().is_alive {
                 sleep(TICK).await;
             }
@@ -187,7 +187,8 @@ impl Life {
         Ok(true)
     }
 
-    /// Waits until the app answers. Its files are kept before any visitor can change them, and not if somebody has typed.
+    /// Waits until the app responds. Its files are cached before any visitor can change them,
+    /// unless a user has typed in the terminal.
     async fn deploy(&self, room: &Room, is_reused: bool) {
         let mut pause = Duration::from_millis(10);
         while timeout(10 * TICK, self.is_healthy()).await != Ok(Some(true)) {
@@ -235,7 +236,7 @@ impl Life {
         }
     }
 
-    /// Returns when time ends it.
+    /// Returns when a time limit or the idle timeout ends the workspace.
     async fn watch(&self) -> (Reason, &'static str) {
         let (
             Running {
@@ -276,16 +277,16 @@ impl Life {
                     Reason::Completed,
                     "it rang the bell",
                 ),
-                (is_up, Reason::Expired, "its time is up"),
+                (is_up, Reason::Expired, "its time limit expired"),
                 (
                     status.state < State::Ready && age > profile.ready_within.0,
                     Reason::Failed,
-                    "its app did not answer in time",
+                    "its app did not respond in time",
                 ),
                 (
                     profile.idle.is_some_and(|it| unused > it.0),
                     Reason::Idle,
-                    "nobody used it",
+                    "it was idle for too long",
                 ),
             ];
             if let Some((_, reason, message)) = ends.into_iter().find(|it| it.0) {

@@ -1,4 +1,5 @@
-//! Repositories: which may be cloned, and cloning one in a sandbox of its own. The host only carries the archive.
+//! Checks repositories against the allowlist and clones them in a separate sandbox. The host only
+//! passes on the resulting archive.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use crate::terminal::Terminal;
 use crate::way_out::WayOut;
 
 const MOST_BYTES: usize = 256 << 20;
-/// Each is in memory for a moment.
+/// Limits concurrent clones, because each archive is briefly held in memory.
 static AT_ONCE: Semaphore = Semaphore::const_new(4);
 
 pub(super) enum Repository {
@@ -40,7 +41,7 @@ impl Repository {
         let path = match Url::parse(asked) {
             Ok(url) if !url.username().is_empty() || url.password().is_some() => {
                 return Err(never(
-                    "the address of a repository holds no name or password: builders could read it",
+                    "the repository URL must not contain a user name or password, because builds could read it",
                 ));
             }
             Ok(url) if url.scheme() == "https" => {
@@ -55,13 +56,13 @@ impl Repository {
                     .any(below);
                 return is_listed
                     .then_some(Self::Remote(url))
-                    .ok_or(never("this address is not among workspaces.repositories"));
+                    .ok_or(never("this URL is not listed in workspaces.repositories"));
             }
             Ok(url) if url.scheme() == "file" => url.to_file_path().unwrap_or_default(),
             _ if asked.starts_with('/') => asked.into(),
             _ => {
                 return Err(never(
-                    "a repository is an address with https://, or an absolute path on the server",
+                    "the repository must be an https:// URL or an absolute path on the server",
                 ));
             }
         };
@@ -76,7 +77,7 @@ impl Repository {
                 .any(|it| real.starts_with(it))
         };
         real.filter(is_listed).map(Self::Local).ok_or(never(
-            "there is no such repository in the directories that workspaces.repositories names",
+            "there is no such repository in the directories listed in workspaces.repositories",
         ))
     }
 
@@ -121,7 +122,7 @@ impl Repository {
         };
         let mut room = Room::open(made, limits, way_out)?;
         room.set("REPOSITORY", &url);
-        // Remote ones need the proxy also where the operator allows a server on this machine.
+        // Remote repositories always need the proxy, even if the operator allows one on localhost.
         ["NO_PROXY", "no_proxy"]
             .iter()
             .for_each(|name| room.set(name, ""));

@@ -1,4 +1,5 @@
-//! A sandbox in use: its limits, its variables, its way out, and files in and out by a `tar` that runs inside.
+//! A workspace's active sandbox, with its limits, environment and egress proxy. Files are copied in
+//! and out by a `tar` process inside the sandbox.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use super::failure::Failure;
 use super::supply::Made;
 use crate::way_out::{self, WayOut};
 
-/// Where the profile's files and the prompt are.
+/// The directory for the profile's files and the prompt.
 pub(super) const OWN: &str = "/tmp/gavel";
 
 pub(super) struct Limits {
@@ -23,7 +24,7 @@ pub(super) struct Limits {
 
 pub(super) struct Room {
     pub(super) sandbox: Arc<LastingSandbox>,
-    /// Without its arguments.
+    /// The template for commands. It has no arguments.
     command: Command,
     way_out: JoinHandle<()>,
 }
@@ -75,7 +76,7 @@ impl Room {
         }
     }
 
-    /// On the terminal; its exit code.
+    /// Runs a command on the terminal and returns its exit code.
     pub(super) async fn run(&self, args: &[String]) -> Result<i32, Failure> {
         Ok(self
             .sandbox
@@ -93,18 +94,18 @@ impl Room {
             .sandbox
             .start_piped(self.command(&["tar", "-xf", "-", "-C", directory]))
             .await?;
-        // Where it stops reading, its exit code says whether that is a failure.
+        // If tar stops reading early, its exit code shows whether it failed.
         let _ = input.write_all(archive).await;
         drop(input);
         match tar.ended().await? {
             0 => Ok(()),
             code => Err(Failure::Described(format!(
-                "its files could not be unpacked (exit code {code}): they count as memory"
+                "its files could not be unpacked (exit code {code}): files count towards the memory limit"
             ))),
         }
     }
 
-    /// The work directory as an archive.
+    /// Returns the working directory as a tar archive.
     pub(super) async fn collect(&self, most: usize) -> Result<Bytes, Failure> {
         self.output(&["tar", "-cf", "-", "-C", WORK, "."], most)
             .await
@@ -140,7 +141,8 @@ impl Drop for Room {
     }
 }
 
-/// Files by their absolute paths; nothing for none. Scripts and programs may be executed.
+/// Packs files with absolute paths into a tar archive, or returns no bytes if there are no files.
+/// Scripts and ELF files are made executable.
 pub(super) fn pack(files: &[(String, Vec<u8>)]) -> io::Result<Vec<u8>> {
     if files.is_empty() {
         return Ok(Vec::new());
@@ -156,7 +158,7 @@ pub(super) fn pack(files: &[(String, Vec<u8>)]) -> io::Result<Vec<u8>> {
                 0o644
             },
         );
-        // Always the same, since the archive's hash names what is generated of it.
+        // The time is fixed because the archive's hash is the cache key of the generated files.
         header.set_mtime(1_700_000_000);
         archive.append_data(&mut header, path.trim_start_matches('/'), &content[..])?;
     }

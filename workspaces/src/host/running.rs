@@ -1,4 +1,4 @@
-//! What of a workspace is reached from other threads.
+//! The state of a workspace that is shared between threads.
 
 use std::io;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::profiles::Profile;
 use crate::state::{Head, Reason, State, Status, Workspace, after, printable};
 use crate::terminal::Terminal;
 
-/// Lines of a generator that are kept.
+/// The number of generator log lines to keep.
 const LOGS: usize = 20;
 
 pub(super) struct Running {
@@ -66,7 +66,7 @@ impl Running {
         }
     }
 
-    /// Nothing changes after the end.
+    /// Updates the status, unless the workspace has ended.
     pub(super) fn change(&self, change: impl FnOnce(&mut Status)) {
         self.status.send_if_modified(|status| {
             let is_open = !status.has_ended();
@@ -79,7 +79,7 @@ impl Running {
         self.changed.send_replace(());
     }
 
-    /// Takes what a generator says. That an app is ready, only its answer shows.
+    /// Applies a generator's progress report. Only the health check can mark an app as ready.
     pub(super) fn report(&self, report: &Value) {
         self.change(|status| {
             if matches!(report["status"].as_str(), Some("deploying" | "ready")) {
@@ -113,7 +113,7 @@ impl Running {
     }
 
     pub(super) async fn stop(&self, reason: Reason, message: &'static str) -> Workspace {
-        // The first reason counts; the sender of the status is in `self`.
+        // Only the first reason is kept. Waiting cannot fail, because `self` owns the sender.
         let _ = self.asked_to_stop.set((reason, message));
         let _ = self.status.subscribe().wait_for(Status::has_ended).await;
         self.whole()
@@ -129,7 +129,8 @@ impl Running {
         self.meter.count(sandbox.connect(port).await?)
     }
 
-    /// Removes the sandbox, waits until its last output is `shown`, and says that it has ended.
+    /// Destroys the sandbox, waits for `shown` to deliver the last output and marks the workspace
+    /// as ended.
     pub(super) async fn end(&self, mut reason: Reason, mut message: &str, shown: impl Future) {
         let (sandbox, now) = (self.sandbox.lock().take(), wall_now());
         let usage = sandbox.as_ref().map(|it| it.usage());
@@ -140,7 +141,7 @@ impl Running {
             .await
             .is_err()
         {
-            tracing::warn!(workspace = %self.head.id, "the last output of a terminal is not shown");
+            tracing::warn!(workspace = %self.head.id, "timed out waiting for the last output of a terminal");
         }
         let exit_code = self.status.borrow().exit_code;
         self.terminal.close(exit_code);

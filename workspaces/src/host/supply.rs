@@ -1,4 +1,5 @@
-//! Sandboxes for workspaces. A profile's spares are kept ready from its first use on.
+//! Creates sandboxes for workspaces. After a profile's first use, its spare sandboxes are kept
+//! ready.
 
 use std::collections::{HashMap, VecDeque};
 use std::os::fd::OwnedFd;
@@ -18,14 +19,14 @@ use crate::config::HostConfig;
 use crate::profiles::Profile;
 use crate::way_out;
 
-/// A spare is replaced after the workspace that took it has started.
+/// Delays replacing a spare sandbox, so that the workspace that took it starts first.
 const LATER: Duration = Duration::from_millis(50);
 
 pub(super) struct Made {
     pub(super) sandbox: Arc<LastingSandbox>,
-    /// Of the way out.
+    /// The listener of the egress proxy.
     pub(super) listener: TcpListener,
-    /// Its `PATH`.
+    /// The value of `PATH` in the sandbox.
     pub(super) path: String,
 }
 
@@ -48,12 +49,12 @@ impl Supply {
         })
     }
 
-    /// Where there were workspaces before, a crash may have left their empty control groups.
+    /// Removes empty cgroups that a crash may have left, if this machine has run workspaces before.
     pub(super) async fn clean_up(&self) {
         if self.config.directory.exists()
             && let Err(failure) = self.site().await
         {
-            tracing::warn!(why = failure.sentence(), "workspaces do not work here");
+            tracing::warn!(why = failure.sentence(), "workspaces are unavailable on this machine");
         }
     }
 
@@ -71,7 +72,7 @@ impl Supply {
             });
             spare
         };
-        // One that has died meanwhile has no sockets to give.
+        // Opening a socket checks that the spare is still alive.
         if let Some(spare) = spare
             && let Ok(Ok(made)) = spare.await
             && made.0.sandbox.listen(0).await.is_ok()
@@ -110,7 +111,7 @@ impl Supply {
                 .any(|it| file.starts_with(&it.host))
             {
                 return Err(Failure::Described(format!(
-                    "the file of the secret {} lies where workspaces could read it",
+                    "the file of the secret {} is in a directory that workspaces can read; move it elsewhere",
                     secret.name
                 )));
             }
@@ -119,7 +120,7 @@ impl Supply {
         let listener = sandbox
             .listen(way_out::PORT)
             .await
-            .map_err(Failure::step("open the way out"))?;
+            .map_err(Failure::step("start the egress proxy"))?;
         Ok((
             Made {
                 sandbox: Arc::new(sandbox),

@@ -1,4 +1,4 @@
-//! A screen as sequences that every terminal knows.
+//! Renders a screen using only escape sequences that every terminal supports.
 
 use std::sync::LazyLock;
 
@@ -6,10 +6,11 @@ use regex_lite::{Captures, Regex};
 
 use super::filter::{Filter, Passed};
 
-/// avt restores the cursor by DECRSPS and repeats characters by REP; xterm.js and tmux lack the one, the Linux console the other.
+/// avt restores the cursor with DECRSPS, which xterm.js and tmux lack. It repeats characters with
+/// REP, which the Linux console lacks.
 static RARE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\x{90}1\$t(?<cursor>\d+;\d+);[^\x{9c}]*\x{9c}|(?<letter>.)\x1b\[(?<more>\d+)b")
-        .expect("it is a pattern")
+        .expect("the pattern is valid")
 });
 
 pub(super) fn for_any_terminal(screen: &avt::Terminal) -> String {

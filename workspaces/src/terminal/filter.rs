@@ -1,15 +1,17 @@
-//! Lets through what draws on a screen, and nothing else: no title, clipboard, link, picture or change of the window, and no question, which
-//! a viewer's terminal would answer by typing. The states are those of a DEC terminal.
+//! Filters terminal output so that only sequences that draw on the screen pass. It drops titles,
+//! clipboard access, links, images and window changes. It also drops queries, to which a viewer's
+//! terminal would reply with input. The parser states are those of a DEC terminal.
 //!
-//! **Invariants:** what comes out is whole characters and whole sequences; memory is bounded whatever comes in.
+//! **Invariants:** the output consists of complete characters and sequences. Memory use is bounded
+//! for any input.
 
 use std::collections::BTreeSet;
 
-/// Private modes that the screen knows of.
+/// The private modes that the screen emulator supports.
 const OF_SCREEN: [u16; 9] = [1, 6, 7, 25, 47, 1047, 1048, 1049, 2004];
 const OF_MOUSE: [u16; 4] = [1000, 1002, 1003, 1006];
 const LONGEST: usize = 96;
-/// More than any screen has columns. A larger count would only cost time.
+/// The cap on numeric parameters. It exceeds the width of any screen, so more would only cost time.
 const HIGHEST: u16 = 512;
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -18,7 +20,7 @@ enum State {
     Ground,
     Escape,
     Control,
-    /// OSC, which a BEL ends too.
+    /// An OSC sequence, which BEL also terminates.
     Command,
     /// DCS, SOS, PM, APC.
     String,
@@ -28,7 +30,7 @@ enum State {
 pub(super) struct Filter {
     state: State,
     sequence: String,
-    /// The beginning of a character.
+    /// The bytes of an incomplete UTF-8 character.
     rest: Vec<u8>,
     pub(super) mouse: BTreeSet<u16>,
 }
@@ -143,7 +145,7 @@ impl Filter {
 mod tests {
     use super::*;
 
-    /// In pieces of every size.
+    /// Checks the filter's output with the input split into chunks of every size.
     fn check(input: &[u8], expected: &str) {
         for size in 1..=input.len() {
             let (mut filter, mut out) = (Filter::default(), Passed::default());

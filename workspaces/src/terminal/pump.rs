@@ -1,5 +1,6 @@
-//! Reads a terminal's master. A little is shown at once, more in frames of 16 ms. A program whose output costs the server more than its
-//! share is made to wait, so nothing is lost.
+//! Reads output from the pty master. Small amounts are sent immediately, and larger amounts in
+//! frames of 16 ms. If processing a program's output takes more than its share of the server's CPU,
+//! reading pauses. The program then blocks, so no output is lost.
 
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
@@ -13,15 +14,15 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::Terminal;
 
 const FRAME: Duration = Duration::from_millis(16);
-/// Bytes within one frame that are shown as they come: echoes, prompts.
+/// Up to this many bytes per frame, such as echoes and prompts, are sent immediately.
 const LITTLE: usize = 512;
 const FRAME_BYTES: usize = 64 << 10;
-/// One terminal gets one part in so many of a CPU, over [`SAVED`].
+/// A terminal may use `1 / SHARE` of a CPU, averaged over [`SAVED`].
 const SHARE: u32 = 20;
 const SAVED: Duration = Duration::from_secs(5);
 
 impl Terminal {
-    /// Returns when no process has the terminal any more and all is shown.
+    /// Runs until every process has closed the terminal and all output is processed.
     pub(crate) async fn pump(&self, master: Arc<AsyncFd<OwnedFd>>, rang: impl Fn()) {
         let typing = async {
             loop {
@@ -70,7 +71,7 @@ impl Terminal {
     }
 }
 
-/// Waits for some bytes; false at their end.
+/// Waits for output and appends it to `raw`. Returns false at the end of the output.
 async fn more(master: &AsyncFd<OwnedFd>, raw: &mut Vec<u8>) -> bool {
     loop {
         let Ok(mut ready) = master.readable().await else {

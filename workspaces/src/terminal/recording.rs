@@ -1,4 +1,4 @@
-//! Recordings, as asciicast v3.
+//! Terminal recordings in the asciicast v3 format.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 const MOST_BYTES: usize = 32 << 20;
-/// Of all together; the oldest go first.
+/// The size limit of all recordings together. The oldest are deleted first.
 const MOST_KEPT: u64 = 2 << 30;
 
-/// A full disk ends the recording, and nothing else.
+/// A write error, such as a full disk, stops the recording but not the workspace.
 pub(super) struct Recording {
     file: Option<BufWriter<File>>,
     bytes: usize,
@@ -22,7 +22,7 @@ impl Recording {
     pub(super) fn begin(path: Option<&Path>, (cols, rows): (u16, u16)) -> Self {
         let file = path.and_then(|path| {
             File::create(path)
-                .inspect_err(|error| tracing::warn!(%error, "a terminal is not recorded"))
+                .inspect_err(|error| tracing::warn!(%error, "failed to create a terminal recording"))
                 .ok()
         });
         let mut made = Self {
@@ -42,7 +42,7 @@ impl Recording {
         if self.bytes > MOST_BYTES && !["m", "x"].contains(&code) {
             return;
         }
-        // In whole milliseconds, whose errors do not add up.
+        // Advance by whole milliseconds, so that rounding errors do not accumulate.
         let millis = self.last.elapsed().as_millis() as u64;
         self.last += Duration::from_millis(millis);
         let had_room = self.bytes <= MOST_BYTES;
@@ -68,13 +68,13 @@ impl Recording {
 
     fn with_file(&mut self, work: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) {
         if let Some(Err(error)) = self.file.as_mut().map(work) {
-            tracing::warn!(%error, "a recording broke off");
+            tracing::warn!(%error, "failed to write a terminal recording; recording stopped");
             self.file = None;
         }
     }
 }
 
-/// Removes those that are too old or too many. Blocks.
+/// Deletes recordings that are too old or exceed the total size limit. This function blocks.
 pub(crate) fn sweep(directory: &Path, keep: Duration, is_open: impl Fn(&Path) -> bool) {
     let entries = directory.read_dir().into_iter().flatten().flatten();
     let mut all = Vec::from_iter(entries.filter_map(|it| {

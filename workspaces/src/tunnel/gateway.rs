@@ -1,4 +1,4 @@
-//! The gateway's end: a host far away as a [`Link`].
+//! The gateway's end of a tunnel, which implements [`Link`] for a remote host.
 
 use std::io;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::directory::Directory;
 use crate::link::{Attachment, Door, Greeting, HostOrder, Input, Io, Link, Refused};
 use crate::state::Workspace;
 
-/// Inputs on their way: as many as a session may send at once.
+/// The capacity of the input queue, equal to the largest burst that a session may send.
 const TYPED: usize = 1024;
 
 struct Remote {
@@ -32,7 +32,7 @@ struct Calls {
     room: Arc<Semaphore>,
 }
 
-/// Hears a host over a WebSocket whose handshake is done, until it breaks.
+/// Serves a host's WebSocket after the handshake, until the connection closes.
 pub async fn accept(socket: impl Io, directory: Arc<Directory>) {
     let socket = WebSocketStream::from_raw_socket(socket, Role::Server, None).await;
     let (wanted, asked) = mpsc::channel(1);
@@ -40,15 +40,16 @@ pub async fn accept(socket: impl Io, directory: Arc<Directory>) {
         wanted,
         room: Arc::new(Semaphore::new(STREAMS)),
     };
-    // By itself, so that it takes its host out of the directory when the connection has ended.
+    // This is a separate task so that it still removes the host from the directory after the
+    // connection has closed.
     let hearing = tokio::spawn(async move {
         let greeting: Greeting = receive(&mut calls.make(Call::Greeting).await?).await?;
-        tracing::info!(host = greeting.name, "a host of workspaces is there");
+        tracing::info!(host = greeting.name, "a workspace host connected");
         directory.hear(Arc::new(Remote { greeting, calls })).await;
         io::Result::Ok(())
     });
     let end = tokio::select! { end = drive(socket, yamux::Mode::Client, asked, drop) => end, end = hearing => end.unwrap_or(Ok(())) };
-    tracing::info!(?end, "a host of workspaces has left");
+    tracing::info!(?end, "a workspace host disconnected");
 }
 
 impl Calls {
@@ -63,13 +64,13 @@ impl Calls {
             .map_err(|_| io::ErrorKind::HostUnreachable)?;
         let mut stream = stream.await.map_err(|_| io::ErrorKind::HostUnreachable)?;
         send(&mut stream, &call).await?;
-        // The closure is what holds the place for as long as the stream lives.
+        // The closure holds the permit for as long as the stream exists.
         Ok(Box::new(InspectReader::new(stream, move |_| {
             let _held = &place;
         })))
     }
 
-    /// What the host tells after a call, while it is sent what is `typed`.
+    /// Makes a call and streams the host's messages, while forwarding input from `typed`.
     fn hear<T: DeserializeOwned + Send + 'static>(
         &self,
         call: Call,
@@ -109,7 +110,7 @@ impl Link for Remote {
             .map(|it| {
                 it.unwrap_or_else(|_| {
                     Err(Refused::NotNow(format!(
-                        "the host {} does not answer",
+                        "the host {} is not responding",
                         self.greeting.name
                     )))
                 })

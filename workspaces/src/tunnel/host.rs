@@ -1,4 +1,4 @@
-//! The host's end: it calls every gateway, and answers their calls.
+//! The host's end of a tunnel. It connects to every gateway and serves their calls.
 
 use std::collections::HashSet;
 use std::io;
@@ -15,7 +15,7 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use super::{BEAT, Call, Stream, drive, receive, send};
 use crate::link::{Input, Link};
 
-/// Keeps a tunnel to `path` of each of the `gateways`. Never returns.
+/// Maintains a tunnel to `path` on each of the `gateways`. Never returns.
 pub async fn dial(
     host: Arc<dyn Link>,
     gateways: watch::Receiver<Vec<String>>,
@@ -47,7 +47,7 @@ pub async fn dial(
                 called.remove(&gateway);
                 match end {
                     Ok(()) => drop(failing.remove(&gateway)),
-                    Err(error) if failing.insert(gateway.clone()) => tracing::warn!(gateway, %error, "workspaces cannot reach a gateway"),
+                    Err(error) if failing.insert(gateway.clone()) => tracing::warn!(gateway, %error, "the workspace host failed to connect to a gateway"),
                     Err(_) => {}
                 }
             }
@@ -55,7 +55,7 @@ pub async fn dial(
     }
 }
 
-/// Fails where no tunnel came about.
+/// Serves one tunnel until it closes. Fails only if the tunnel could not be established.
 async fn serve(host: &Arc<dyn Link>, url: String, proof: &HeaderValue) -> io::Result<()> {
     let mut request = url
         .as_str()
@@ -74,7 +74,7 @@ async fn serve(host: &Arc<dyn Link>, url: String, proof: &HeaderValue) -> io::Re
         calls.spawn(answer(Arc::clone(host), stream));
     })
     .await;
-    tracing::info!(url, ?end, "a tunnel of workspaces has ended");
+    tracing::info!(url, ?end, "a workspace tunnel closed");
     Ok(())
 }
 
@@ -96,7 +96,7 @@ async fn answer(host: Arc<dyn Link>, mut stream: Stream) -> io::Result<()> {
     stream.shutdown().await
 }
 
-/// Until there is no more, or the gateway leaves.
+/// Sends the items of `all` and receives input, until `all` ends or the gateway disconnects.
 async fn tell(
     stream: &mut Stream,
     mut all: BoxStream<'static, impl serde::Serialize>,

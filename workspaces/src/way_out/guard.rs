@@ -1,4 +1,5 @@
-//! Where a workspace may connect to. A name is resolved once, and what was checked is what is connected to.
+//! Decides which addresses a workspace may connect to. A name is resolved only once, so the
+//! connection uses the addresses that were checked.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -6,14 +7,15 @@ use std::net::{IpAddr, SocketAddr};
 use url::Host;
 
 pub(super) struct Guard<'a> {
-    /// The profile's.
+    /// The hosts that the profile allows.
     pub(super) hosts: &'a [String],
-    /// The operator's exceptions from "public only".
+    /// The non-public hosts and networks that the operator allows.
     pub(super) allow: &'a [String],
 }
 
 impl Guard<'_> {
-    /// A name that is not listed is not even looked up: the question would carry data out.
+    /// Returns the allowed addresses of a host. An unlisted name is not resolved, because the DNS
+    /// query could leak data.
     pub(super) async fn addresses<F: Future<Output = io::Result<Vec<IpAddr>>>>(
         &self,
         host: &str,
@@ -22,7 +24,7 @@ impl Guard<'_> {
     ) -> io::Result<Vec<SocketAddr>> {
         let refused =
             |why| io::Error::new(ErrorKind::PermissionDenied, format!("{host}:{port} {why}"));
-        let parsed = Host::parse(host.trim_end_matches('.')).map_err(|_| refused("is no host"))?;
+        let parsed = Host::parse(host.trim_end_matches('.')).map_err(|_| refused("is not a valid host"))?;
         let name = parsed.to_string();
         if !self.hosts.iter().any(|entry| lists(entry, &name, port)) {
             return Err(refused(
@@ -64,7 +66,8 @@ mod tests {
 
     use super::*;
 
-    /// Nothing is connected to. `found` is what the resolver says; it must not be asked where that is empty.
+    /// Checks a decision without connecting. `found` is the mock resolver's result. If it is empty,
+    /// the resolver must not be called.
     fn check(listed: &str, host: &str, port: u16, found: &str, expected: &str) {
         let guard = Guard {
             hosts: &[listed.to_owned()],

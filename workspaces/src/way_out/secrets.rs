@@ -1,4 +1,4 @@
-//! Requests to `NAME.internal`: where they go, and the header that they get on the way.
+//! Resolves the upstream URL and the secret header for requests to `NAME.internal`.
 
 use std::io;
 use std::sync::{Arc, LazyLock};
@@ -11,7 +11,7 @@ use crate::config::Secret;
 use crate::link::Io;
 
 impl Secret {
-    /// What is wrong with it; never a part of its value.
+    /// Validates the secret and returns an error message, which never includes the secret's value.
     pub fn mistake(&self) -> Option<String> {
         let is_name = self.name != "gavel"
             && self
@@ -19,7 +19,7 @@ impl Secret {
                 .chars()
                 .all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || it == '-');
         let named = is_name.then_some(()).ok_or(io::Error::other(
-            "a name has small letters, digits and -, and is not gavel",
+            "the name may contain only lowercase letters, digits and -, and must not be gavel",
         ));
         named
             .and(self.target("/"))
@@ -28,12 +28,12 @@ impl Secret {
             .map(|why| format!("{}: {why}", self.name))
     }
 
-    /// Where a path leads: never out of the configured one.
+    /// Appends `path` to the configured URL. Fails if the result is not below that URL.
     pub(super) fn target(&self, path: &str) -> io::Result<Url> {
         let base = Url::parse(&self.url)
             .ok()
             .filter(|it| ["http", "https"].contains(&it.scheme()));
-        let base = base.ok_or(io::Error::other("its url begins with https:// or http://"))?;
+        let base = base.ok_or(io::Error::other("its url must begin with https:// or http://"))?;
         let base = base.as_str().trim_end_matches('/');
         let url = Url::parse(&format!("{base}{path}"))
             .ok()
@@ -47,13 +47,13 @@ impl Secret {
         let value = HeaderValue::from_str(text.trim())
             .ok()
             .filter(|it| !it.is_empty());
-        let mut value = value.ok_or(io::Error::other("its file holds one line"))?;
+        let mut value = value.ok_or(io::Error::other("its file must contain exactly one non-empty line"))?;
         value.set_sensitive(true);
         Ok((self.header.parse().map_err(io::Error::other)?, value))
     }
 }
 
-/// With TLS, where `url` asks for it.
+/// Wraps the stream in TLS if `url` uses HTTPS.
 pub(super) async fn secured(stream: impl Io + 'static, url: &Url) -> io::Result<Box<dyn Io>> {
     static TLS: LazyLock<TlsConnector> = LazyLock::new(|| {
         let mut roots = rustls::RootCertStore::empty();
