@@ -1,4 +1,4 @@
-//! Where programs start, when that is not the work directory.
+//! Prepares the directory in which programs start, when that is not the work directory.
 
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 
@@ -9,11 +9,11 @@ use crate::faults::{Named, Step, broken};
 use crate::worker::Worker;
 use crate::{files, sys};
 
-/// The directory of `Request::Furnish`, in the work directory or in the box.
+/// The name of the directory that `Request::Furnish` creates in the work directory or the box.
 pub(crate) const HERE: &str = "here";
 
 impl Worker<'_> {
-    /// Makes a directory for programs to start in, other than the work directory itself.
+    /// Creates the directory in which programs start, and puts `files` into it.
     pub(crate) fn furnish(
         &mut self,
         files: &[FileToPlace],
@@ -26,10 +26,11 @@ impl Worker<'_> {
             .as_ref()
             .ok_or_else(|| broken("find the work directory"))?;
         let owner = self.uid.filter(|_| writable);
-        // In the work directory its owner could make it writable again; the box is mounted read-only for programs.
+        // In the work directory, a program with the same user could make the directory writable
+        // again. The box is mounted read-only for programs.
         let in_box = self.shares_user && !writable;
         let parent = if in_box { &self.place } else { work };
-        // A further call adds to it.
+        // Later calls add files to the existing directory.
         if self.here.is_none() {
             files::make_directories(parent, &[HERE.to_owned()], owner)?;
         }
@@ -38,7 +39,7 @@ impl Worker<'_> {
         let here = sys::open_beneath(parent.as_fd(), &name, flags, 0).step("open a directory")?;
         let shown = files::place(&here, files, &mut descriptors.into_iter(), owner)?;
         if !shown.is_empty() {
-            return Err(broken("show a file outside the box"));
+            return Err(broken("mount a file outside the box"));
         }
         // SAFETY: no pointers.
         let opened =
@@ -53,7 +54,7 @@ impl Worker<'_> {
         Ok(())
     }
 
-    /// The box, as a directory to start in.
+    /// Returns the box as programs see it, for use as their current directory.
     pub(crate) fn seen_box(&mut self) -> Step<RawFd> {
         if !self.shares_user {
             return Ok(self.place.as_raw_fd());

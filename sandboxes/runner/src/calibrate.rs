@@ -1,21 +1,21 @@
-//! A fixed piece of work, to compare processors by: run on the host and in a sandbox that emulates one.
+//! A fixed workload for comparing CPU speeds. It runs on the host and in an emulated sandbox.
 //!
-//! It mixes what programs of contestants do: arithmetic on registers, branches that cannot be foretold, walks through memory that fits the
-//! caches and through memory that does not, floating point, sorting, numbers as text. What it computes is of no use, but depends on all of
-//! it.
+//! It imitates contest programs: register arithmetic, unpredictable branches, memory accesses
+//! within and beyond the caches, floating point, sorting and number formatting. The checksum is
+//! meaningless, but depends on all of the work.
 
 use std::io::{Result, Write};
 
 use crate::sys;
 
-/// Rounds of each part, such that the whole takes about a tenth of a second on a processor of today.
+/// The iteration count, chosen so that the workload takes about 0.1 s on a current CPU.
 const ROUNDS: usize = 1 << 23;
 
-/// Eight-byte words walked through: 32 kB and 8 MB.
+/// The sizes of the two memory tests in 8-byte words: 32 kB and 8 MB.
 const NEAR: usize = 1 << 12;
 const FAR: usize = 1 << 20;
 
-/// `gavel-runner calibrate`: prints a checksum and the CPU time it took, nanoseconds.
+/// Implements `gavel-runner calibrate`, which prints a checksum and the CPU time in nanoseconds.
 pub(crate) fn run() -> Result<()> {
     let before = sys::own_cpu_ns();
     let mut sum = arithmetic() ^ floating();
@@ -36,7 +36,7 @@ fn arithmetic() -> u64 {
     let mut sum = 0_u64;
     for _ in 0..ROUNDS {
         state = next(state);
-        // Decided by the upper half of a random number: half of the guesses fail.
+        // The branch depends on a random bit, so half of the predictions fail.
         sum = if state >> 63 == 0 {
             sum.rotate_left(5) ^ state
         } else {

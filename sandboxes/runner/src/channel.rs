@@ -1,5 +1,5 @@
-//! The runner's end of a conversation: blocking frames, with descriptors over a Unix socket or with attachments over a stream of
-//! bytes. Whoever holds a [`Channel`] need not know which.
+//! The runner's end of a connection, with blocking I/O. Frames carry file descriptors over a Unix
+//! socket, or attachments over a byte stream. [`Channel`] hides the difference.
 
 mod socket;
 mod stream;
@@ -12,7 +12,7 @@ use bincode::{Decode, Encode};
 use self::socket::Socket;
 use self::stream::Stream;
 
-/// One conversation.
+/// A connection that carries frames.
 pub(crate) struct Channel {
     form: Form,
     held: usize,
@@ -23,16 +23,16 @@ enum Form {
     Stream(Stream),
 }
 
-/// A file that travels with a message.
+/// A file that is sent with a message.
 #[derive(Clone, Copy)]
 pub(crate) struct Enclosed {
     pub(crate) file: RawFd,
-    /// Over a stream not more than this is sent.
+    /// The maximum number of bytes to send over a stream.
     pub(crate) most_bytes: u64,
 }
 
 impl Channel {
-    /// Over a Unix socket, with descriptors.
+    /// Creates a channel over a Unix socket, which can pass descriptors.
     pub(crate) fn new(socket: OwnedFd) -> Self {
         Self {
             form: Form::Socket(Socket::new(socket)),
@@ -40,7 +40,7 @@ impl Channel {
         }
     }
 
-    /// Over two streams of bytes.
+    /// Creates a channel over a pair of byte streams.
     pub(crate) fn over_stream(reader: OwnedFd, writer: OwnedFd) -> Self {
         Self {
             form: Form::Stream(Stream::new(reader, writer)),
@@ -48,7 +48,7 @@ impl Channel {
         }
     }
 
-    /// Becomes readable when something arrives.
+    /// Returns the descriptor to poll for incoming data.
     pub(crate) fn raw(&self) -> RawFd {
         match &self.form {
             Form::Socket(socket) => socket.raw(),
@@ -56,7 +56,7 @@ impl Channel {
         }
     }
 
-    /// The next whole message and the files that came with it, if it has arrived; never blocks, never asks the kernel.
+    /// Returns the next complete buffered message and its files, without making a system call.
     pub(crate) fn buffered<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
         match &mut self.form {
             Form::Socket(socket) => socket.buffered(),
@@ -64,7 +64,7 @@ impl Channel {
         }
     }
 
-    /// Waits for the next message; `None` when the other end is gone.
+    /// Waits for the next message. Returns `None` if the peer has disconnected.
     pub(crate) fn receive<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
         loop {
             match self.buffered()? {
@@ -74,7 +74,7 @@ impl Channel {
         }
     }
 
-    /// Reads what is there. `Ok(false)` means the other end is gone.
+    /// Reads available data into the buffer. Returns `Ok(false)` if the peer has disconnected.
     pub(crate) fn fill(&mut self, block: bool) -> Result<bool> {
         match &mut self.form {
             Form::Socket(socket) => socket.fill(block),
@@ -82,7 +82,8 @@ impl Channel {
         }
     }
 
-    /// Sends one message with its files, after what was held back; blocks until the other end has room.
+    /// Flushes buffered messages, then sends one message with its files. Blocks until all is
+    /// written.
     pub(crate) fn send<M: Encode>(&mut self, message: &M, files: &[RawFd]) -> Result<()> {
         self.flush()?;
         match &mut self.form {
@@ -104,9 +105,10 @@ impl Channel {
         }
     }
 
-    /// Keeps a message for the next [`Channel::flush`] or [`Channel::send`]: waking the other end once for several messages
-    /// costs a fraction of waking it for each. Over a stream a file may come with it, which may change as soon as this returns;
-    /// what is too much to be kept is sent at once.
+    /// Buffers a message until the next [`Channel::flush`] or [`Channel::send`], because waking the
+    /// peer once for several messages is much cheaper. Over a stream, the message may include a
+    /// file, which may change as soon as this returns. If the buffer gets too large, it is flushed
+    /// immediately.
     pub(crate) fn hold_back<M: Encode>(
         &mut self,
         message: &M,
@@ -125,12 +127,12 @@ impl Channel {
         }
     }
 
-    /// How many messages are held back.
+    /// Returns the number of buffered outgoing messages.
     pub(crate) fn held(&self) -> usize {
         self.held
     }
 
-    /// Sends what was held back.
+    /// Sends the buffered messages.
     pub(crate) fn flush(&mut self) -> Result<()> {
         if self.held == 0 {
             return Ok(());

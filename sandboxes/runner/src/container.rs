@@ -1,9 +1,12 @@
-//! PID 1 of a container, which is also the worker of the container's one sandbox.
+//! PID 1 of a container, which is also the worker of the container's only sandbox.
 //!
-//! The engine makes namespaces, the read-only root with `/box` and `/tmp` in it, capabilities, a filter and limits. This process adds
-//! what the engine cannot do: groups for each run, the runner's own filter and Landlock rules, a user for the programs. It stays root
-//! inside the container, with the few capabilities that this takes: a program with the same user could write to the box, signal this
-//! process, or use up its limits. **Invariant:** its end is the end of the container.
+//! The container engine sets up namespaces, a read-only root with `/box` and `/tmp`, capabilities,
+//! a seccomp filter and limits. This process adds what the engine cannot: cgroups for each run, the
+//! runner's own seccomp filter and Landlock rules, and a separate user for programs. It remains
+//! root inside the container, with the few capabilities that this needs. A program with the same
+//! user could write to the box, signal this process or exhaust its limits.
+//!
+//! **Invariant:** the container ends when this process ends.
 
 use std::io::Result;
 use std::os::fd::OwnedFd;
@@ -21,11 +24,11 @@ use crate::sockets::Sockets;
 use crate::sys;
 use crate::worker::{Process, Worker};
 
-/// The group of the programs, inside the sandbox's own.
+/// The name of the programs' cgroup, below the sandbox's cgroup.
 const GROUP: &str = "run";
 
-/// Executes this program again without the environment variables that engines set: gVisor's kernel shows them to every program in
-/// `/proc/1/environ`.
+/// Re-executes this program without the environment variables that engines set, because gVisor
+/// shows them to every program in `/proc/1/environ`.
 pub(crate) fn forget_variables(args: &[String]) -> Result<()> {
     use std::os::unix::process::CommandExt;
     if std::env::vars_os().next().is_none() {
@@ -35,7 +38,7 @@ pub(crate) fn forget_variables(args: &[String]) -> Result<()> {
     Err(again.args(&args[1..]).env_clear().exec())
 }
 
-/// Serves the container's sandbox to its end.
+/// Serves the container's sandbox until the host closes the connection.
 pub(crate) fn run(reader: OwnedFd, writer: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-box");
     sys::outlive_readers()?;
@@ -54,7 +57,7 @@ pub(crate) fn run(reader: OwnedFd, writer: OwnedFd) -> Result<()> {
     };
     let mut worker = match Worker::assemble(&slot, channel, &process, jail, places) {
         Ok(worker) => worker,
-        // The channel was given to the worker and is gone; the answer goes out over the copy of its writing end.
+        // The worker consumed the channel, so send the error over the duplicate of its writing end.
         Err(fault) => {
             let mut channel = Channel::over_stream(sys::open("/dev/null", libc::O_RDONLY)?, spare);
             return channel.send(&ShimReply::Ready(Err(fault)), &[]);
@@ -68,14 +71,15 @@ pub(crate) fn run(reader: OwnedFd, writer: OwnedFd) -> Result<()> {
 
 fn prepare(setup: Setup) -> Step<Slot> {
     let Isolation::Container { groups, .. } = &setup.isolation else {
-        return Err(broken("be anything but a container's first process"));
+        return Err(broken("use a setup that is not for a container"));
     };
     let parents = match groups {
-        Some(groups) => Some(Parents::open(groups).step("open the sandbox's groups")?),
+        Some(groups) => Some(Parents::open(groups).step("open the sandbox's cgroups")?),
         None => None,
     };
-    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unreadable")?;
-    // Where the engine makes none, shared memory lives in the work directory: same caps, same wipe.
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
+    // If the engine provides no `/dev/shm`, shared memory goes into the work directory, which has
+    // size limits and is wiped.
     match std::os::unix::fs::symlink("/tmp", "/dev/shm") {
         Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => {
             return Err(error).step("link /dev/shm");
@@ -93,7 +97,7 @@ fn prepare(setup: Setup) -> Step<Slot> {
     })
 }
 
-/// This process once it is restricted, the mechanism that bounds programs, work directory and box.
+/// Restricts this process. Returns its state, the jail, the work directory and the box.
 fn build(slot: &Slot) -> Step<(Process, Jail<'_>, (OwnedFd, OwnedFd))> {
     let directory = libc::O_RDONLY | libc::O_DIRECTORY;
     sys::chdir("/tmp").step("enter the work directory")?;
@@ -101,8 +105,8 @@ fn build(slot: &Slot) -> Step<(Process, Jail<'_>, (OwnedFd, OwnedFd))> {
     let place = sys::open("/box", directory).step("open the box")?;
     let jail = match &slot.parents {
         Some(parents) => {
-            let mut group = Group::make(parents, GROUP).step("make the group")?;
-            group.enter().step("enter the group")?;
+            let mut group = Group::make(parents, GROUP).step("create the cgroup")?;
+            group.enter().step("enter the cgroup")?;
             Jail::Native {
                 group,
                 parents,

@@ -1,8 +1,10 @@
-//! One half of a dialogue, as the worker of its program sees it.
+//! One side of a dialogue (two programs connected by pipes), as seen by that program's worker.
 //!
-//! **Invariant:** the worker holds its program's ends of both pipes as long as the program lives. So the partner reads the end of its
-//! input, or fails to write, only after the worker has seen the program end. An end that no process of the program has open any more, at
-//! two looks in a row, is let go earlier: the writing end is closed, and what arrives at the reading end is thrown away.
+//! **Invariant:** the worker keeps the program's ends of both pipes open while the program runs.
+//! The partner therefore sees end of file or a failed write only after the worker has seen the
+//! program exit. The exception is an end that two consecutive checks find closed in all of the
+//! program's processes. The worker then closes the writing end, or discards what arrives at the
+//! reading end.
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
@@ -12,44 +14,44 @@ use crate::processes::read_proc;
 use crate::pump::Pump;
 use crate::{files, sys};
 
-/// Between two looks at a dialogue: short at first, because most end soon.
+/// The interval between checks of a dialogue starts short, because most dialogues end quickly.
 const FIRST_PULSE_NS: u64 = 5_000_000;
 const PULSE_NS: u64 = 50_000_000;
-/// Reads of one emptying: a full pipe, and what its partner adds meanwhile.
+/// The maximum number of reads to drain a pipe: enough for a full pipe plus concurrent writes.
 const READS: usize = 32;
 
-/// The pipes, and what was last seen.
+/// The pipes of a dialogue and the results of the last check.
 pub(crate) struct Dialogue {
     ends: Ends,
     began: u64,
     next: u64,
     last: (u64, u64),
-    /// What the process had written before it became the program.
+    /// The bytes that the child wrote before it executed the program.
     written_before: u64,
     written: u64,
 }
 
 enum Ends {
-    /// The ends of pipes whose other ends the partner has.
+    /// Pipe ends whose other ends belong to the partner.
     Passed {
         input: Option<End>,
         output: Option<End>,
     },
-    /// The partner's output and input travel over a stream.
+    /// The data is relayed over a stream.
     Pumped(Pump),
 }
 
 struct End {
     fd: OwnedFd,
-    /// Device and number of the pipe.
+    /// The device and inode numbers of the pipe.
     pipe: (u64, u64),
-    /// Looks in a row that found it closed by the program.
+    /// The number of consecutive checks that found this end closed by the program.
     closed: u32,
 }
 
 impl End {
     fn new(fd: OwnedFd) -> Step<Self> {
-        let stat = sys::fstat(fd.as_raw_fd()).step("look at a pipe")?;
+        let stat = sys::fstat(fd.as_raw_fd()).step("stat a pipe")?;
         Ok(Self {
             fd,
             pipe: (stat.st_dev, stat.st_ino),
@@ -57,7 +59,7 @@ impl End {
         })
     }
 
-    /// Notes whether the program has it open; returns whether it certainly has not.
+    /// Records whether the program has this end open. Returns whether it has certainly closed it.
     fn look(&mut self, held: bool) -> bool {
         self.closed = if held { 0 } else { self.closed + 1 };
         self.closed > 1
@@ -89,7 +91,7 @@ impl Dialogue {
         }
     }
 
-    /// What the program's standard output is connected to.
+    /// Returns the descriptor for the program's standard output.
     pub(crate) fn output(&self) -> RawFd {
         match &self.ends {
             Ends::Passed { output, .. } => output.as_ref().map_or(-1, |end| end.fd.as_raw_fd()),
@@ -97,7 +99,7 @@ impl Dialogue {
         }
     }
 
-    /// What its standard input is connected to, if that is a pipe.
+    /// Returns the descriptor for the program's standard input, if that is a pipe.
     pub(crate) fn input(&self) -> Option<RawFd> {
         match &self.ends {
             Ends::Passed { input, .. } => input.as_ref().map(|end| end.fd.as_raw_fd()),
@@ -105,7 +107,7 @@ impl Dialogue {
         }
     }
 
-    /// The pump, if input and output travel over a stream.
+    /// Returns the pump, if the data is relayed over a stream.
     pub(crate) fn pump(&mut self) -> Option<&mut Pump> {
         match &mut self.ends {
             Ends::Passed { .. } => None,
@@ -113,10 +115,10 @@ impl Dialogue {
         }
     }
 
-    /// A program is about to be started at `now`.
+    /// Resets the state for a program that starts at `now`.
     pub(crate) fn begin(&mut self, now: u64, join: &Join) {
         self.written_before = match join {
-            // One byte.
+            // The child writes one byte to join its cgroup.
             Join::Tasks(_) => 1,
             Join::Nothing | Join::Into(_) => 0,
         };
@@ -125,7 +127,8 @@ impl Dialogue {
         self.next = now + FIRST_PULSE_NS;
     }
 
-    /// The time since the last look and the CPU time used in it, both in nanoseconds. Sets the time of the next look.
+    /// Returns the elapsed time and CPU time since the last check, in nanoseconds, and schedules
+    /// the next check.
     pub(crate) fn since_last_look(&mut self, now: u64, cpu_ns: u64) -> (u64, u64) {
         let (then, before) = self.last;
         self.last = (now, cpu_ns);
@@ -133,13 +136,13 @@ impl Dialogue {
         (now - then, cpu_ns.saturating_sub(before))
     }
 
-    /// Nanoseconds until the next look.
+    /// Returns the nanoseconds until the next check.
     pub(crate) fn next_in(&self, now: u64) -> u64 {
         self.next.saturating_sub(now)
     }
 
-    /// What the program has written anywhere, as the kernel counts it; also of a dead one that is not reaped yet. Its children
-    /// count once it has waited for them.
+    /// Returns the bytes that the program wrote to any file, according to the kernel. This also
+    /// works for an unreaped zombie. Children are included once the program has waited for them.
     pub(crate) fn written(&mut self, proc: &OwnedFd, pid: libc::pid_t) -> u64 {
         let counted = read_proc(proc, &format!("{pid}/io")).ok();
         let counted = counted.and_then(|text| written_in(&text)).unwrap_or(0);
@@ -149,17 +152,17 @@ impl Dialogue {
         self.written
     }
 
-    /// Takes note of everything that the program's process has written so far.
+    /// Records the kernel's count of bytes written by the process, and returns the program's total.
     pub(crate) fn inherited(&mut self, counted: u64) -> u64 {
         let counted = counted.saturating_sub(self.written_before);
         self.written = self.written.max(counted);
         self.written
     }
 
-    /// Lets go of the ends that the program has closed.
+    /// Releases the pipe ends that the program has closed.
     pub(crate) fn let_go(&mut self, proc: &OwnedFd, members: &[libc::pid_t]) {
         let Ends::Passed { input, output } = &mut self.ends else {
-            // A pump does not hold the program's ends, so it notices by itself.
+            // A pump does not hold the program's ends, so it notices directly when they are closed.
             return;
         };
         let (mut reads, mut writes, mut seen) = (false, false, false);
@@ -170,7 +173,8 @@ impl Dialogue {
             writes |= mode & libc::S_IWUSR != 0 && is(output);
         }
         if !seen {
-            // The program is just ending, or its files cannot be read: nothing is known.
+            // The program is exiting or its descriptors are unreadable, so the check is
+            // inconclusive.
             return;
         }
         if output.as_mut().is_some_and(|end| end.look(writes)) {
@@ -184,7 +188,7 @@ impl Dialogue {
     }
 }
 
-/// What an open `/proc/PID/io` says now of bytes written.
+/// Reads the number of bytes written from an open `/proc/PID/io`.
 pub(crate) fn account(file: &OwnedFd) -> Option<u64> {
     let mut buffer = [0_u8; 512];
     let text = sys::pread(file.as_raw_fd(), &mut buffer, 0).ok()?;
@@ -196,7 +200,7 @@ fn written_in(account: &str) -> Option<u64> {
     line.trim_start_matches("wchar: ").parse().ok()
 }
 
-/// Reads a pipe and throws the content away, so that the partner can write on.
+/// Drains a pipe and discards the data, so that the partner can keep writing.
 fn empty(pipe: RawFd) {
     // SAFETY: no pointers. The program has closed this end, so the flag affects only this process.
     if unsafe { libc::fcntl(pipe, libc::F_SETFL, libc::O_NONBLOCK) } < 0 {
@@ -210,7 +214,8 @@ fn empty(pipe: RawFd) {
     }
 }
 
-/// The open files of a process: device, number, and the mode they are open with, as permission bits of their owner.
+/// Lists the open files of a process: device and inode numbers, and the access mode as owner
+/// permission bits.
 fn open_files(proc: &OwnedFd, pid: libc::pid_t) -> Vec<((u64, u64), libc::mode_t)> {
     let directory = sys::c(&format!("{pid}/fd")).and_then(|path| {
         let flags = libc::O_RDONLY | libc::O_DIRECTORY;

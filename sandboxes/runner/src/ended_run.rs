@@ -1,4 +1,4 @@
-//! What is known of a run when its program has ended.
+//! The exit status and resource usage of a finished run.
 
 use runner::protocol::Stopped;
 
@@ -14,14 +14,15 @@ pub(crate) struct Death {
 }
 
 impl Death {
-    /// Whether it was killed, but not by the runner: by itself, by the kernel for memory, or with its whole namespace.
+    /// Whether the program got a `SIGKILL` that the runner did not send: from itself, from the OOM
+    /// killer, or because its namespace ended.
     pub(crate) fn is_unexplained(&self) -> bool {
         let killed = libc::WIFSIGNALED(self.status) && libc::WTERMSIG(self.status) == libc::SIGKILL;
         self.stopped.is_none() && killed
     }
 }
 
-/// What a run had used up when all of its processes were dead.
+/// The resource usage of a run after all of its processes have ended.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Counters {
     pub(crate) cpu_ns: u64,

@@ -1,8 +1,10 @@
-//! The life of a worker that a shim has forked: it enters the sandbox that it is sent to, serves it, and leaves it for the next.
+//! The main loop of a worker forked by a shim: enter a sandbox, serve it, leave it and wait for the
+//! next.
 //!
-//! **Invariant:** a program cannot tell whether its worker has served another sandbox. Process ids, mounts, IPC objects, standard streams
-//! and every field of [`Worker`] are new for each. What lasts is what no program can change, and the worker ends instead of leaving when
-//! a sandbox has left a trace in it.
+//! **Invariant:** a program cannot detect whether its worker has served another sandbox. Process
+//! ids, mounts, IPC objects, standard streams and every field of [`Worker`] are new for each
+//! sandbox. Only state that programs cannot change is reused. If a sandbox has left a trace in the
+//! worker, the worker exits.
 
 use std::os::fd::{AsRawFd, OwnedFd};
 
@@ -21,11 +23,12 @@ use crate::trusted::Trusted;
 use crate::worker::{Process, Worker};
 use crate::{landlock, restraint, sys};
 
-/// A program inherits the peak of its worker's resident memory (getrusage(2)), which the programs before it could raise by what they write.
-/// So a worker raises it by this much at its start, and serves no other sandbox once it has gone beyond.
+/// A program inherits its worker's peak resident memory (getrusage(2)), which earlier programs
+/// could raise through their output. A worker therefore raises its peak by this much at startup,
+/// and is not reused once it exceeds that peak.
 const HEADROOM_BYTES: usize = 2 << 20;
 
-/// Runs a worker to its end, in a process that the shim has just forked.
+/// Runs a worker in a process that the shim has just forked, then exits.
 pub(crate) fn run(slot: &Slot, room: Room, shim: OwnedFd) -> ! {
     sys::name_process(c"gavel-worker");
     let Ok(shim) = aside(shim) else {
@@ -39,30 +42,31 @@ pub(crate) fn run(slot: &Slot, room: Room, shim: OwnedFd) -> ! {
         (Isolation::Trusted { base }, _, Room::Directory(name)) => {
             serve_trusted(slot, base, &name, &mut shim)
         }
-        _ => Err(broken("find the groups of the slot")),
+        _ => Err(broken("find the cgroups of the slot")),
     };
     if let Err(fault) = &outcome {
-        // If the sandbox had been entered, the shim takes any message but `Left` for the worker's end.
+        // After the sandbox was entered, the shim treats any message other than `Left` as the
+        // worker's exit.
         let _ = shim.send(&FromWorker::Entered(Err(fault.clone())), &[]);
     }
     sys::exit_now(i32::from(outcome.is_err()));
 }
 
-/// Waits until the shim has a sandbox, and returns its descriptors.
+/// Waits for the shim to assign a sandbox, and returns its descriptors.
 fn next_sandbox<const N: usize>(shim: &mut Channel) -> Step<[OwnedFd; N]> {
-    match shim.receive().step("hear from the shim")? {
+    match shim.receive().step("receive a message from the shim")? {
         Some((ToWorker::Enter, descriptors)) => descriptors.try_into().ok(),
         _ => None,
     }
-    .ok_or_else(|| broken("hear from the shim"))
+    .ok_or_else(|| broken("receive a message from the shim"))
 }
 
 /// Serves a sandbox until the host ends it.
 fn serve(slot: &Slot, worker: &mut Worker<'_>, shim: &mut Channel) -> Step<()> {
     let entered = FromWorker::Entered(Ok(()));
-    shim.send(&entered, &[]).step("answer the shim")?;
+    shim.send(&entered, &[]).step("reply to the shim")?;
     if slot.is_alone {
-        shim.receive::<ToWorker>().step("hear from the shim")?;
+        shim.receive::<ToWorker>().step("receive a message from the shim")?;
     }
     worker.serve()
 }
@@ -93,10 +97,10 @@ fn serve_native(slot: &Slot, parents: &Parents, mut group: Group, shim: &mut Cha
         let (init, places) = enter(init)?;
         let sockets = Sockets::count_from(&slot.proc).step("count sockets")?;
         let process = if let Some(process) = &process {
-            group.count_anew().step("enter the group")?;
+            group.count_anew().step("enter the cgroup")?;
             process
         } else {
-            group.enter().step("enter the group")?;
+            group.enter().step("enter the cgroup")?;
             process.insert(Process::restrict(slot)?)
         };
         let jail = Jail::Native {
@@ -113,14 +117,15 @@ fn serve_native(slot: &Slot, parents: &Parents, mut group: Group, shim: &mut Cha
             Some(group) if peak == Some(sys::peak_bytes()) => group,
             _ => return Ok(()),
         };
-        shim.send(&FromWorker::Left, &[]).step("answer the shim")?;
+        shim.send(&FromWorker::Left, &[]).step("reply to the shim")?;
     }
 }
 
-/// Enters the namespaces that hold nothing of a sandbox. That of the network is the slot's: it is empty, and making one costs more than
-/// all others together.
+/// Enters the namespaces that hold no sandbox state and can be reused. The empty network namespace
+/// is shared by the slot, because creating one costs more than all others together.
 fn lasting_namespaces(slot: &Slot, parents: &Parents) -> Step<()> {
-    // On version 2 the worker stays in the shim's cgroup namespace: it could start no program in a group outside of its own.
+    // With cgroup v2 the worker stays in the shim's cgroup namespace, because it could not start a
+    // program in a cgroup outside its own namespace.
     let flags = match parents {
         Parents::V1 { .. } => libc::CLONE_NEWUTS | libc::CLONE_NEWCGROUP,
         Parents::V2 { .. } => libc::CLONE_NEWUTS,
@@ -135,9 +140,11 @@ fn lasting_namespaces(slot: &Slot, parents: &Parents) -> Step<()> {
     }
 }
 
-/// Enters the sandbox of the init at the other end of `socket`. Returns the init, the work directory and the box.
+/// Enters the sandbox of the init at the other end of `socket`. Returns the init, the work
+/// directory and the box.
 fn enter(socket: OwnedFd) -> Step<(Init, (OwnedFd, OwnedFd))> {
-    // Only where Landlock cannot keep the abstract sockets of two sandboxes apart does each get a network of its own.
+    // Each sandbox needs its own network namespace only if Landlock cannot isolate abstract
+    // sockets.
     let flags = if landlock::scopes_sockets() {
         libc::CLONE_NEWIPC
     } else {
@@ -159,10 +166,10 @@ fn enter(socket: OwnedFd) -> Step<(Init, (OwnedFd, OwnedFd))> {
     ))
 }
 
-/// Lets go of everything of a sandbox, which ends its init. Returns the group, unless a socket is left: the Landlock rules of this process
-/// would not keep it from the programs of another sandbox.
+/// Releases all resources of a sandbox, which ends its init. Returns the cgroup for reuse, unless a
+/// socket remains: this process's Landlock rules would not hide that socket from the next sandbox.
 fn leave(worker: Worker<'_>, outside: &OwnedFd) -> Step<Option<Group>> {
-    descriptors::clear(worker.null).step("let go of the programs' streams")?;
+    descriptors::clear(worker.null).step("close the programs' streams")?;
     sys::setns(outside.as_raw_fd(), libc::CLONE_NEWNS).step("leave the sandbox")?;
     Ok(match worker.jail {
         Jail::Native {
@@ -174,7 +181,7 @@ fn leave(worker: Worker<'_>, outside: &OwnedFd) -> Step<Option<Group>> {
     })
 }
 
-/// The channel to the host, in the form that the slot's setup asks for.
+/// Creates the channel to the host, over a socket or a stream as the slot's setup specifies.
 fn conversation(slot: &Slot, socket: OwnedFd) -> Step<Channel> {
     let socket = aside(socket).step("keep the host's socket")?;
     if !slot.setup.over_stream {
@@ -193,7 +200,7 @@ fn trusted_directories(base: &str, name: &str, uid: Option<u32>) -> Step<(OwnedF
     }
     if let Some(uid) = uid {
         std::os::unix::fs::chown(&work, Some(uid), Some(uid))
-            .step("give the work directory away")?;
+            .step("change the owner of the work directory")?;
     }
     sys::chdir(&work).step("enter the work directory")?;
     let flags = libc::O_RDONLY | libc::O_DIRECTORY;

@@ -1,11 +1,11 @@
-//! Failed steps on their way to the host.
+//! Builds the errors that are reported to the host.
 
 use runner::protocol::{Fault, FaultKind};
 
 /// The outcome of a step that may fail.
 pub(crate) type Step<T> = Result<T, Fault>;
 
-/// Names the step that failed.
+/// Converts an I/O error into a fault that names the failed step.
 pub(crate) trait Named<T> {
     fn step(self, name: &str) -> Step<T>;
 }
@@ -27,7 +27,7 @@ impl<T> Named<T> for std::io::Result<T> {
     }
 }
 
-/// A failure without a system error.
+/// Creates a sandbox fault without an OS error.
 pub(crate) fn broken(step: &str) -> Fault {
     Fault {
         kind: FaultKind::Wall,
@@ -36,7 +36,7 @@ pub(crate) fn broken(step: &str) -> Fault {
     }
 }
 
-/// A rule that the program's files or the host's path broke.
+/// Creates a fault for a program's file, or a path from the host, that violates a rule.
 pub(crate) fn refused(sentence: String) -> Fault {
     Fault {
         kind: FaultKind::Refused,

@@ -1,4 +1,5 @@
-//! Files in and out of a sandbox. Every path is resolved beneath an open directory, through no link of any kind.
+//! Copies files into and out of a sandbox. Every path is resolved beneath an open directory,
+//! without following any kind of link.
 
 use std::ffi::{CStr, CString};
 use std::io::{Error, Result};
@@ -9,13 +10,14 @@ use runner::protocol::{Blob, FileTaken, FileToPlace};
 use crate::faults::{Named, Step, broken, refused};
 use crate::sys;
 
-/// How many entries are removed one by one before a fresh file system is cheaper.
+/// The most entries that are removed individually. For more, a new file system is cheaper.
 const FEW: usize = 16;
 
 /// Deeper directories are not collected.
 const MAX_DEPTH: usize = 32;
 
-/// Of a path below the box or the work directory: what is collected from one has to fit into the other.
+/// The length limit of a path in the box or the work directory. It is the same for both, because
+/// files collected from one are placed in the other.
 const MAX_PATH_BYTES: usize = 1024;
 
 /// Checks a relative path and splits it.
@@ -35,8 +37,8 @@ pub(crate) fn components(path: &str) -> Step<Vec<CString>> {
         .collect()
 }
 
-/// Puts files below `root`, readable by all and writable by nobody, or by `owner`. Returns those that are to be shown in
-/// place of the empty file that was made, with their mounts.
+/// Creates world-readable files below `root`, writable only by `owner` if there is one. A file to
+/// be mounted gets an empty placeholder. Returns the paths and mounts of those files.
 pub(crate) fn place(
     root: &OwnedFd,
     files: &[FileToPlace],
@@ -60,7 +62,7 @@ pub(crate) fn place(
             let flags = libc::O_RDONLY | libc::O_DIRECTORY;
             directory = sys::open_beneath(directory.as_fd(), parent, flags, 0)
                 .step("open a directory in the box")?;
-            give(&directory, owner).step("give a directory away")?;
+            give(&directory, owner).step("change the owner of a directory")?;
         }
         let _ = sys::unlinkat(directory.as_raw_fd(), name, 0);
         let flags = libc::O_WRONLY | libc::O_CREAT | libc::O_EXCL;
@@ -80,11 +82,11 @@ pub(crate) fn place(
             Blob::Mount => {
                 let mount = descriptors
                     .next()
-                    .ok_or_else(|| broken("receive a file to show"))?;
+                    .ok_or_else(|| broken("receive a file to mount"))?;
                 shown.push((file.path.clone(), mount));
             }
         }
-        give(&target, owner).step("give a file away")?;
+        give(&target, owner).step("change the owner of a file")?;
         let writable = if owner.is_some() { 0o200 } else { 0 };
         let mode = writable | if file.executable { 0o555 } else { 0o444 };
         // SAFETY: no pointers.
@@ -94,7 +96,7 @@ pub(crate) fn place(
     Ok(shown)
 }
 
-/// Makes `owner`, if any, the owner of a file or directory of ours.
+/// Changes the owner of a file or directory to `owner`, if there is one.
 pub(crate) fn give(file: &OwnedFd, owner: Option<u32>) -> Result<()> {
     let Some(owner) = owner else { return Ok(()) };
     // SAFETY: no pointers.
@@ -165,7 +167,7 @@ fn list(directory: RawFd, mut visit: impl FnMut(&CStr, u8) -> Result<bool>) -> R
     }
 }
 
-/// At most about `limit` entries of a directory, with their types.
+/// Returns up to about `limit` entries of a directory, with their types.
 pub(crate) fn names(directory: RawFd, limit: usize) -> Result<Vec<(CString, u8)>> {
     let mut found = Vec::new();
     list(directory, |name, kind| {
@@ -175,7 +177,8 @@ pub(crate) fn names(directory: RawFd, limit: usize) -> Result<Vec<(CString, u8)>
     Ok(found)
 }
 
-/// Removes everything below `directory` if it is little: at most [`FEW`] entries. Else removes nothing and says so.
+/// Empties `directory` if it contains at most [`FEW`] entries. Otherwise removes nothing and
+/// returns false.
 pub(crate) fn remove_few(directory: RawFd) -> Result<bool> {
     let entries = names(directory, FEW + 1)?;
     if entries.len() > FEW {
@@ -209,7 +212,8 @@ fn few_below(directory: RawFd, name: &CStr, budget: &mut usize, depth: usize) ->
     Ok(true)
 }
 
-/// Whether [`make_plain`] would change nothing. It changes the time of change itself, which says when a program was here.
+/// Whether [`make_plain`] can be skipped. Running it updates the ctime, which reveals when a
+/// program ran here.
 fn is_plain(directory: RawFd) -> Result<bool> {
     let stat = sys::fstat(directory)?;
     let times = [
@@ -221,8 +225,8 @@ fn is_plain(directory: RawFd) -> Result<bool> {
     Ok(stat.st_mode & !libc::S_IFMT == 0o700 && times == [0; 4])
 }
 
-/// Takes from an emptied work directory what its owner could have written on the directory itself: its mode and its times. (What
-/// else there is, attributes and flags, the filter forbids.)
+/// Resets the mode and timestamps of an emptied work directory, which its owner could have changed.
+/// The seccomp filter prevents changes to attributes and flags.
 pub(crate) fn make_plain(directory: RawFd) -> Result<()> {
     const THEN: libc::timespec = libc::timespec {
         tv_sec: 0,
@@ -247,12 +251,13 @@ fn remove(directory: RawFd, name: &CStr, is_directory: bool) -> Result<()> {
     sys::unlinkat(directory, name, 0)
 }
 
-/// Removes a directory of ours and everything in it.
+/// Recursively removes a directory that the runner created.
 pub(crate) fn remove_directory(parent: &OwnedFd, name: &str) -> Result<()> {
     remove(parent.as_raw_fd(), &sys::c(name)?, true)
 }
 
-/// A copy that its owner cannot change: in the box, opened through the read-only mount programs see it by, and without a name.
+/// Makes a copy that even its owner cannot change. The copy is created in the box, opened through
+/// the programs' read-only mount and then unlinked.
 pub(crate) fn unchangeable_copy(place: &OwnedFd, file: &OwnedFd, mode: u32) -> Result<OwnedFd> {
     let name = c".copy";
     let flags = libc::O_WRONLY | libc::O_CREAT | libc::O_EXCL;
@@ -264,18 +269,19 @@ pub(crate) fn unchangeable_copy(place: &OwnedFd, file: &OwnedFd, mode: u32) -> R
     opened
 }
 
-/// Removes everything below `directory`, however deep, by two descriptors at a time: neither our stack nor our descriptors are a
-/// program's to exhaust. Nothing else moves in there, because every program is dead.
+/// Empties `directory` at any depth without recursion and with two descriptors, so that a program
+/// cannot exhaust the runner's stack or descriptors. There are no concurrent changes, because all
+/// programs have ended.
 pub(crate) fn remove_all(directory: RawFd) -> Result<()> {
     let flags = libc::O_RDONLY | libc::O_DIRECTORY | libc::O_NOFOLLOW;
     let mut here = sys::openat(directory, c".", flags, 0)?;
-    // The way down from `directory`.
+    // The path from `directory` to `here`.
     let mut names_down: Vec<CString> = Vec::new();
     loop {
         match next_directory(here.as_raw_fd())? {
             Some(name) => {
-                // A program may have taken its own permissions away; as root that is no obstacle, and without root it is our own
-                // user's.
+                // A program may have removed its own permissions. Root ignores them, and without
+                // root the runner owns the directory and can restore them.
                 // SAFETY: the name is NUL-terminated.
                 unsafe { libc::fchmodat(here.as_raw_fd(), name.as_ptr(), 0o700, 0) };
                 here = sys::openat(here.as_raw_fd(), &name, flags, 0)?;
@@ -292,7 +298,7 @@ pub(crate) fn remove_all(directory: RawFd) -> Result<()> {
     }
 }
 
-/// Removes everything in `directory` up to the first directory there, which it names.
+/// Removes entries from `directory` until it finds a subdirectory, and returns that one's name.
 fn next_directory(directory: RawFd) -> Result<Option<CString>> {
     loop {
         let entries = names(directory, 1024)?;
@@ -308,7 +314,7 @@ fn next_directory(directory: RawFd) -> Result<Option<CString>> {
     }
 }
 
-/// Makes directories of one component each, owned by the programs' user.
+/// Creates directories owned by the programs' user. Each name is a single path component.
 pub(crate) fn make_directories(work: &OwnedFd, names: &[String], uid: Option<u32>) -> Step<()> {
     for name in names {
         let parts = components(name)?;
@@ -327,19 +333,19 @@ pub(crate) fn make_directories(work: &OwnedFd, names: &[String], uid: Option<u32
                     libc::AT_SYMLINK_NOFOLLOW,
                 )
             };
-            sys::check(owned).step("give a work directory away")?;
+            sys::check(owned).step("change the owner of a work directory")?;
         }
     }
     Ok(())
 }
 
-/// Bounds of a collection.
+/// The limits on collected files.
 pub(crate) struct Bounds {
     pub(crate) files: u32,
     pub(crate) bytes: u64,
 }
 
-/// A copy of every regular file below `directory` (relative to `work`), each in a sealed memory file.
+/// Copies every regular file below `directory` (relative to `work`) into its own sealed memfd.
 pub(crate) fn collect(
     work: &OwnedFd,
     directory: &str,
@@ -392,8 +398,8 @@ fn walk(
             )));
         }
         let flags = libc::O_PATH | libc::O_NOFOLLOW;
-        let probe = sys::openat(directory.as_raw_fd(), &name, flags, 0).step("look at a file")?;
-        let stat = sys::fstat(probe.as_raw_fd()).step("look at a file")?;
+        let probe = sys::openat(directory.as_raw_fd(), &name, flags, 0).step("stat a file")?;
+        let stat = sys::fstat(probe.as_raw_fd()).step("stat a file")?;
         match stat.st_mode & libc::S_IFMT {
             libc::S_IFDIR => {
                 let flags = libc::O_RDONLY | libc::O_DIRECTORY;
@@ -423,7 +429,7 @@ fn take(
 ) -> Step<()> {
     let file = sys::open_beneath(directory, name, libc::O_RDONLY | libc::O_NONBLOCK, 0)
         .step("open a file")?;
-    let stat = sys::fstat(file.as_raw_fd()).step("look at a file")?;
+    let stat = sys::fstat(file.as_raw_fd()).step("stat a file")?;
     let len = stat.st_size.cast_unsigned();
     *bytes = bytes.saturating_add(len);
     if taken.len() >= bounds.files as usize {
@@ -449,7 +455,7 @@ fn take(
     Ok(())
 }
 
-/// A memory file that nobody can change any more.
+/// Copies up to `len` bytes of a file into a sealed memfd.
 pub(crate) fn sealed_copy(file: &OwnedFd, len: u64, executable: bool) -> Result<OwnedFd> {
     let copy = sys::memfd(c"gavel-file", libc::MFD_ALLOW_SEALING)?;
     sys::copy(file.as_raw_fd(), copy.as_raw_fd(), len)?;

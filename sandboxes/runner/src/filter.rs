@@ -1,7 +1,7 @@
-//! The policy as a filter for the kernel's packet-filter machine.
+//! Compiles the system call policy into a seccomp BPF program.
 //!
-//! **Invariant:** the architecture is checked before the number, so neither 32-bit entry nor the x32 numbers can reach a call
-//! under another name; both kill the process.
+//! **Invariant:** the architecture is checked before the call number, so a program cannot bypass a
+//! rule through the 32-bit or x32 ABI. Using either kills the process.
 
 use crate::policy::{Action, RULES, Rule, When};
 use libc::sock_filter;
@@ -20,10 +20,11 @@ const FIRST_ARGUMENT_OFFSET: u32 = 16;
 const X86_64: u32 = 0xc000_003e;
 const X32_NUMBERS: u32 = 0x4000_0000;
 
-/// The last of six arguments.
+/// The index of the sixth and last argument.
 const LAST: u32 = 5;
 
-/// The whole process. gVisor's kernel takes it for "allow", and kills the whole process where Linux kills a thread.
+/// Kills the whole process. gVisor treats this value as "allow", but kills the whole process for
+/// `KILL_THREAD`.
 const KILL: u32 = 0x8000_0000;
 const KILL_THREAD: u32 = 0;
 const ERRNO: u32 = 0x0005_0000;
@@ -38,7 +39,7 @@ fn step(code: u16, k: u32) -> sock_filter {
     }
 }
 
-/// Jumps over `jt` steps when true, over `jf` when false.
+/// Skips `jt` instructions if the condition is true, and `jf` if it is false.
 fn jump(code: u16, k: u32, jt: u8, jf: u8) -> sock_filter {
     sock_filter { code, jt, jf, k }
 }
@@ -49,22 +50,22 @@ fn verdict(action: Action) -> sock_filter {
         Action::Enosys => libc::ENOSYS,
         Action::Eafnosupport => libc::EAFNOSUPPORT,
         Action::Eopnotsupp => libc::EOPNOTSUPP,
-        // "Fails" with error 0, which is success.
+        // An errno of 0 skips the call and reports success.
         Action::Nothing => 0,
     };
     step(RETURN, ERRNO | errno.cast_unsigned())
 }
 
-/// Whose filter it is.
+/// The kernel that a filter is built for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kernel {
     /// Linux.
     Linux,
-    /// gVisor's.
+    /// gVisor.
     Gvisor,
 }
 
-/// Calls from a number on, up to the next part's, and the steps that decide about them.
+/// A range of call numbers, from `from` to the start of the next part, and its instructions.
 struct Part {
     from: u32,
     steps: Vec<sock_filter>,
@@ -94,7 +95,7 @@ fn unless_password(index: u32, password: u64, denied: sock_filter) -> [sock_filt
     ]
 }
 
-/// What decides about one call by all the rules about it.
+/// Compiles all rules for one system call.
 fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let mut steps = Vec::new();
     for rule in rules.iter().filter(|rule| rule.call == call) {
@@ -121,7 +122,7 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
             When::Unless(index, values) => {
                 steps.push(argument(index));
                 for (at, value) in values.iter().enumerate() {
-                    // Over the other values and the verdict.
+                    // Skip the remaining comparisons and the denial.
                     let over = u8::try_from(values.len() - at).expect("a rule has few values");
                     steps.push(jump(JUMP_EQUAL, *value, over, 0));
                 }
@@ -133,7 +134,7 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
     steps
 }
 
-/// All call numbers in order, neighbours that are decided alike in one part.
+/// Splits all call numbers into sorted ranges, merging neighbours with the same instructions.
 fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part> {
     let mut calls: Vec<_> = rules.iter().map(|rule| rule.call).collect();
     calls.sort_unstable();
@@ -145,7 +146,7 @@ fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part>
     }];
     for call in calls {
         let from = u32::try_from(call).expect("call numbers of this architecture are small");
-        // What was said of the numbers after the call before holds up to this one.
+        // Drop the range after the previous call if it would be empty.
         parts.pop_if(|last| last.from == from);
         parts.push(Part {
             from,
@@ -164,8 +165,8 @@ fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part>
     parts
 }
 
-/// A search by halves: the kernel runs the filter once for every call number when it loads it, and for each call that an argument
-/// decides.
+/// Emits a binary search over the ranges. The kernel runs the filter for every call number when it
+/// loads it, and afterwards for each call whose result depends on an argument.
 fn search(parts: &[Part], program: &mut Vec<sock_filter>) {
     let [part] = parts else {
         let (below, rest) = parts.split_at(parts.len() / 2);
@@ -186,12 +187,12 @@ fn search(parts: &[Part], program: &mut Vec<sock_filter>) {
     program.extend(&part.steps);
 }
 
-/// The whole filter. The runner's own calls carry `password`.
+/// Builds the filter for judging. The runner's own system calls pass `password`.
 pub fn assemble(kernel: Kernel, password: u64) -> Vec<sock_filter> {
     assemble_of(&Vec::from_iter(RULES), kernel, password)
 }
 
-/// The same for other rules than those of judging.
+/// Builds a filter from the given rules.
 #[must_use]
 pub fn assemble_of(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let kill = match kernel {
@@ -212,7 +213,7 @@ pub fn assemble_of(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_f
 mod tests {
     use super::*;
 
-    /// What the kernel does with a call.
+    /// Interprets a filter for one system call, as the kernel would.
     fn run(program: &[sock_filter], architecture: u32, call: u32, arguments: [u64; 6]) -> u32 {
         let (mut at, mut loaded) = (0, 0);
         loop {
@@ -244,7 +245,7 @@ mod tests {
         }
     }
 
-    /// The policy, read rule by rule.
+    /// Evaluates the policy directly, rule by rule.
     fn denied(call: u32, arguments: [u64; 6], kernel: Kernel, password: u64) -> Option<Action> {
         let rule = RULES.iter().find(|rule| {
             let argument = |index: u32| arguments[index as usize] as u32;

@@ -1,7 +1,8 @@
-//! The floor that benchmarks compare with: start a program and wait for it, with nothing around it.
+//! The baseline for benchmarks: starts a program without a sandbox and waits for it.
 //!
-//! It lives here, not in the benchmark, because it has to be as small a parent as the runner itself: the cost of `vfork`
-//! depends on who calls it. Speaks eight-byte numbers: it reads how many starts, and answers with the nanoseconds of each.
+//! This is part of the runner because the cost of `vfork` depends on the caller, so the parent must
+//! be as small as the runner. The protocol uses 8-byte numbers. A request is the number of runs,
+//! and the response is the duration of each in nanoseconds.
 
 use std::ffi::CString;
 use std::io::{Error, Result};
@@ -10,10 +11,10 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use crate::spawn::ChildStack;
 use crate::sys;
 
-/// `gavel-runner floor CPU PROGRAM`, on the socket.
+/// Implements `gavel-runner floor CPU PROGRAM`, serving requests on `socket`.
 pub(crate) fn run(socket: &OwnedFd, args: &[String]) -> Result<()> {
     let [cpu, program] = args else {
-        return Err(Error::other("floor needs a processor and a program"));
+        return Err(Error::other("the baseline mode needs a CPU and a program"));
     };
     sys::pin(cpu.parse().map_err(Error::other)?)?;
     let program = sys::c(program)?;
@@ -38,7 +39,7 @@ struct Bare<'a> {
 }
 
 extern "C" fn child(argument: *mut libc::c_void) -> libc::c_int {
-    // SAFETY: `one` passes a `Bare` that outlives the child's stay in our memory.
+    // SAFETY: `one` passes a `Bare` that stays valid while the child shares this memory.
     let bare = unsafe { &*argument.cast::<Bare<'_>>() };
     // SAFETY: the path is NUL-terminated, both vectors are NULL-terminated.
     unsafe {
@@ -48,7 +49,7 @@ extern "C" fn child(argument: *mut libc::c_void) -> libc::c_int {
             bare.envp.as_ptr(),
         )
     };
-    // SAFETY: ends the child; our memory stays as it is.
+    // SAFETY: exits the child without changing the shared memory.
     unsafe { libc::syscall(libc::SYS_exit_group, 127) };
     127
 }
@@ -62,7 +63,8 @@ fn one(program: &CString, stack: &mut ChildStack) -> Result<u64> {
     let began = sys::now_ns();
     let flags = libc::CLONE_VM | libc::CLONE_VFORK | libc::SIGCHLD;
     let argument = std::ptr::from_ref(&bare).cast_mut().cast();
-    // SAFETY: the stack is unused, and CLONE_VFORK suspends us until the child has left our memory.
+    // SAFETY: the stack is unused, and CLONE_VFORK suspends this process until the child executes
+    // or exits.
     let pid = sys::check(unsafe { libc::clone(child, stack.top(), flags, argument) })?;
     let status = sys::wait(pid, 0)?.map(|(_, status, _)| status);
     let took = sys::now_ns() - began;

@@ -1,18 +1,20 @@
-//! Frames: a length (4 bytes, little endian), a count of descriptors (1 byte), then that many bytes of bincode.
+//! The wire format. A frame consists of the body length (4 bytes, little endian), the number of
+//! descriptors (1 byte) and the bincode body.
 //!
-//! **Invariant:** nothing is allocated from a length before it is checked against [`MAX_FRAME`], so a broken or hostile peer
-//! costs at most that much.
+//! **Invariant:** a length is checked against [`MAX_FRAME`] before anything is allocated for it.
+//! This bounds the memory that a broken or hostile peer can use up.
 
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
 use bincode::{Decode, Encode};
 
-/// Largest body of a frame, bytes. Holds any source we accept inline; larger contents travel as descriptors.
+/// The maximum size of a frame's body in bytes. Any source that is accepted inline fits. Larger
+/// contents are passed as descriptors.
 pub const MAX_FRAME: usize = 64 << 20;
 
-/// Largest number of descriptors beside one frame; the kernel's own bound is 253.
+/// The maximum number of descriptors per frame. The kernel's limit is 253.
 pub const MAX_DESCRIPTORS: usize = 128;
 
-/// Bytes before the body.
+/// The size of the header in bytes.
 pub const HEADER: usize = 5;
 
 const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_FRAME>> = bincode::config::standard()
@@ -20,14 +22,14 @@ const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_FRAME>> = bincode::c
     .with_fixed_int_encoding()
     .with_limit::<MAX_FRAME>();
 
-/// A frame that cannot be made or read.
+/// Why a frame cannot be encoded or decoded.
 #[derive(Debug, PartialEq, Eq)]
 pub enum FrameError {
     /// Body longer than [`MAX_FRAME`].
     TooLong(usize),
     /// More descriptors than [`MAX_DESCRIPTORS`].
     TooManyDescriptors(usize),
-    /// The body is not such a message.
+    /// The body is not a valid message of the expected type.
     Malformed(String),
 }
 
@@ -60,7 +62,7 @@ impl bincode::enc::write::Writer for Appender<'_> {
 /// Appends one frame to `buffer`.
 ///
 /// # Errors
-/// [`FrameError`]; `buffer` is then as before.
+/// Returns a [`FrameError`] and leaves `buffer` unchanged if the message cannot be encoded.
 pub fn encode<M: Encode>(
     message: &M,
     descriptors: usize,
@@ -88,19 +90,19 @@ pub fn encode<M: Encode>(
     Ok(())
 }
 
-/// What a header promises.
+/// The decoded header of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// Bytes of the body.
+    /// The size of the body in bytes.
     pub body: usize,
-    /// Descriptors beside it.
+    /// The number of descriptors sent with the frame.
     pub descriptors: usize,
 }
 
-/// Reads the header at the front of `bytes`; `None` when there is too little yet.
+/// Parses the header at the start of `bytes`. Returns `None` if it is incomplete.
 ///
 /// # Errors
-/// [`FrameError`] when it promises too much.
+/// Returns a [`FrameError`] if the header exceeds a limit.
 pub fn header(bytes: &[u8]) -> Result<Option<Header>, FrameError> {
     let Some(&[a, b, c, d, count]) = bytes.first_chunk::<HEADER>() else {
         return Ok(None);
@@ -116,10 +118,10 @@ pub fn header(bytes: &[u8]) -> Result<Option<Header>, FrameError> {
     Ok(Some(Header { body, descriptors }))
 }
 
-/// Reads a whole body.
+/// Decodes a complete body.
 ///
 /// # Errors
-/// [`FrameError::Malformed`], also for bytes left over.
+/// Returns [`FrameError::Malformed`] if the body is invalid or has trailing bytes.
 #[expect(
     clippy::disallowed_methods,
     reason = "this is the codec: CONFIG limits the size"

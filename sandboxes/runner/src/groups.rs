@@ -1,7 +1,10 @@
-//! The control groups of one sandbox: limits written, counters read, all through descriptors opened beforehand.
+//! The cgroups of one sandbox. Limits are written and counters are read through descriptors that
+//! are opened in advance.
 //!
-//! A group serves the runs of one submission, and then those of the next. **Invariant:** what an earlier run left charged (kept files, an
-//! output somebody still reads) never counts against a later one: above [`STALE_BYTES`] the next run gets a fresh group.
+//! A cgroup is reused for the runs of one submission and then for the next submission.
+//!
+//! **Invariant:** memory that an earlier run left charged (kept files, output that is still being
+//! read) never counts against a later run. Above [`STALE_BYTES`], the next run gets a new cgroup.
 
 mod parents;
 
@@ -13,54 +16,58 @@ use self::parents::group_name;
 use crate::descriptors::aside;
 use crate::sys;
 
-/// What may stay charged between runs before the group is replaced. The kernel frees page tables of the dead, about 40 kB a run, after a
-/// grace period of some 10 ms, and a group costs a quarter of a short run: with 1 MiB every twentieth paid for one.
+/// How much memory may stay charged between runs before the cgroup is replaced. The kernel frees
+/// the page tables of dead processes, about 40 kB per run, only after a grace period of about 10
+/// ms. A new cgroup costs a quarter of a short run, and a limit of 1 MiB would need one every
+/// twentieth run.
 const STALE_BYTES: u64 = 2 << 20;
 
-/// More than the kernel ever charges to a group at once: it allocates 4 MiB in one piece at most.
+/// An upper bound on a single charge to a cgroup. The kernel allocates at most 4 MiB in one piece.
 const LARGEST_CHARGE_BYTES: u64 = 16 << 20;
 
-/// The kernel kills when a charge does not fit, and no charge is as large as this: below it nothing was killed at this limit.
+/// Whether an OOM kill can have been caused by `limit`. The kernel kills only when a charge does
+/// not fit, so the peak must be within one charge of the limit.
 fn is_near(peak: u64, limit: u64) -> bool {
     peak.saturating_add(LARGEST_CHARGE_BYTES) >= limit
 }
 
-/// How the child of `clone` gets into its group.
+/// How the child of `clone` joins its cgroup.
 pub(crate) enum Join {
-    /// It writes `0` into this `tasks` file of the memory hierarchy: moving oneself costs no grace period of the kernel. Into
-    /// the others it is born, because the worker lives there: each move costs microseconds.
+    /// The child writes `0` to this `tasks` file of the memory hierarchy. A process that moves
+    /// itself does not wait for a kernel grace period. It inherits the other hierarchies from the
+    /// worker, because each move costs microseconds.
     Tasks(RawFd),
-    /// Nowhere: the back end has no groups.
+    /// The sandbox backend has no cgroups.
     Nothing,
-    /// It is born inside this directory.
+    /// The child is created directly in the cgroup with this directory.
     Into(RawFd),
 }
 
-/// What a run has used.
+/// The resource usage of a run.
 pub(crate) struct Used {
     pub(crate) cpu_ns: u64,
-    /// At most, bytes.
+    /// The peak memory use.
     pub(crate) memory_bytes: u64,
-    /// Processes that the kernel killed for memory. Not looked for far from the limit when the program ended well.
+    /// The number of OOM kills. Not read if the program succeeded and stayed far below the limit.
     pub(crate) oom_kills: u64,
-    /// Whether it can have been the run's own limit that they were killed at.
+    /// Whether the run's own limit can have caused the OOM kills.
     pub(crate) is_near_limit: bool,
 }
 
-/// The group of the current run.
+/// The cgroup of the current run.
 pub(crate) struct Group {
     name: String,
     generation: u32,
     files: Files,
-    /// This process lives in the groups that count processes and CPU time (v1): 1, else 0.
+    /// 1 if this process is itself in the pids and cpuacct cgroups (v1), otherwise 0.
     residents: u32,
     memory_limit: u64,
     process_limit: u32,
     oom_before: u64,
     cpu_before: u64,
-    /// The largest use of the last run, bytes.
+    /// The peak memory use of the last run, in bytes.
     last_peak: u64,
-    /// What this process had used when it joined the groups that count it.
+    /// The CPU time of this process when it joined the cgroups.
     own_before: u64,
 }
 
@@ -70,7 +77,7 @@ struct Files {
     usage: OwnedFd,
     events: OwnedFd,
     limit: OwnedFd,
-    /// v1 with swap accounting: memory and swap together.
+    /// The limit on memory plus swap, for cgroup v1 with swap accounting.
     swap_limit: Option<OwnedFd>,
     tasks_now: OwnedFd,
     tasks_max: OwnedFd,
@@ -83,7 +90,7 @@ struct Files {
 enum JoinFiles {
     V1 {
         memory: OwnedFd,
-        /// Of the hierarchies that the worker itself joins.
+        /// The `tasks` files of the hierarchies that the worker itself joins.
         others: [OwnedFd; 2],
     },
     V2(OwnedFd),
@@ -93,7 +100,7 @@ fn file(root: RawFd, path: &str, flags: libc::c_int) -> Result<OwnedFd> {
     sys::openat(root, &sys::c(path)?, flags, 0).and_then(aside)
 }
 
-/// A group: its parent's directory and its name.
+/// The parent directory and the name of a cgroup.
 type Place<'a> = (&'a OwnedFd, &'a str);
 
 fn within((root, name): Place<'_>, path: &str, flags: libc::c_int) -> Result<OwnedFd> {
@@ -129,7 +136,7 @@ impl Files {
     }
 
     fn open_v1(memory: Place<'_>, pids: Place<'_>, cpu: Place<'_>) -> Result<Self> {
-        // Deprecated but honoured where there is swap; absent is as good.
+        // This setting is deprecated, but still honoured on hosts with swap. It may be missing.
         if let Ok(swappiness) = within(memory, "memory.swappiness", libc::O_WRONLY) {
             let _ = sys::pwrite(swappiness.as_raw_fd(), b"0");
         }
@@ -158,8 +165,9 @@ impl Files {
         if let Ok(swap) = within(group, "memory.swap.max", libc::O_WRONLY) {
             sys::pwrite(swap.as_raw_fd(), b"0")?;
         }
-        // Resettable since Linux 6.12; before that each run gets a group of its own. Root may open the file for writing on any
-        // kernel, so only a write tells.
+        // The peak can be reset since Linux 6.12. On older kernels, each run gets its own cgroup.
+        // Root can open the file for writing on any kernel, so only a write shows whether resetting
+        // works.
         let peak = within(group, "memory.peak", libc::O_RDWR)
             .or_else(|_| within(group, "memory.peak", libc::O_RDONLY))?;
         let peak_resets = sys::pwrite(peak.as_raw_fd(), b"0").is_ok();
@@ -181,7 +189,7 @@ impl Files {
 }
 
 impl Group {
-    /// Makes the group and opens its files.
+    /// Creates the cgroup and opens its files.
     pub(crate) fn make(parents: &Parents, name: &str) -> Result<Self> {
         let files = Files::make(parents, name, 0)?;
         Ok(Self {
@@ -198,7 +206,7 @@ impl Group {
         })
     }
 
-    /// Makes the group this process's, whose programs it will bound. It may have been another's before.
+    /// Takes over the cgroup for this process's programs. Another worker may have used it before.
     pub(crate) fn enter(&mut self) -> Result<()> {
         self.own_before = sys::own_cpu_ns();
         if let JoinFiles::V1 { others, .. } = &self.files.join {
@@ -209,19 +217,19 @@ impl Group {
         self.count_anew()
     }
 
-    /// Forgets what the programs of an earlier sandbox have used.
+    /// Resets the counters, so that programs of an earlier sandbox are not counted.
     pub(crate) fn count_anew(&mut self) -> Result<()> {
         self.cpu_before = self.cpu_total()?;
         self.new_oom_kills().map(drop)
     }
 
-    /// Whether it can serve more than one run.
+    /// Whether the cgroup can be reused for several runs.
     pub(crate) fn lasts(&self) -> bool {
         self.files.peak_resets
     }
 
-    /// Whether the group of a sandbox that has ended can serve the next one: nobody is in it but its worker, if that `stays`, and what is
-    /// still charged to it is little enough for a next run, too.
+    /// Whether the cgroup of an ended sandbox can be reused. It must contain no process except the
+    /// worker (if that `stays`), and little memory may still be charged to it.
     pub(crate) fn is_empty(&self, parents: &Parents, stays: bool) -> bool {
         let at_most = |file: &OwnedFd, most| number(file).is_ok_and(|value| value <= most);
         let residents = if stays { self.residents } else { 0 };
@@ -232,7 +240,7 @@ impl Group {
             && sys::pwrite(self.files.peak.as_raw_fd(), b"0").is_ok()
     }
 
-    /// The group of a worker that has ended, for the next one: itself when it is empty, else a new one.
+    /// Returns a cgroup for the next worker: this one if it is empty, otherwise a new one.
     pub(crate) fn emptied(self, parents: &Parents) -> Result<Self> {
         if self.is_empty(parents, false) {
             return Ok(self);
@@ -241,12 +249,12 @@ impl Group {
         Self::make(parents, &self.name)
     }
 
-    /// Removes it and those that took its place.
+    /// Removes the cgroup and its later generations.
     pub(crate) fn remove(&self, parents: &Parents) -> Result<()> {
         parents.remove(&self.name)
     }
 
-    /// Makes the group ready for a run: limits set, counters at zero or remembered.
+    /// Prepares the cgroup for a run: sets the limits and resets the counters.
     pub(crate) fn begin(
         &mut self,
         parents: &Parents,
@@ -254,7 +262,7 @@ impl Group {
         processes: u32,
         first: bool,
     ) -> Result<()> {
-        // What was never used cannot have stayed.
+        // The remaining charge cannot exceed the last peak, so reading it is usually unnecessary.
         let stale = self.last_peak > STALE_BYTES && number(&self.files.usage)? > STALE_BYTES;
         if !first && (!self.files.peak_resets || stale) {
             self.replace(parents)?;
@@ -297,7 +305,7 @@ impl Group {
     fn limit_memory(&self, bytes: u64) -> Result<()> {
         let text = bytes.to_string();
         if let Some(both) = &self.files.swap_limit {
-            // The sum may never be below the memory limit, so it is lifted first.
+            // The limit on memory plus swap must never be below the memory limit, so lift it first.
             sys::pwrite(both.as_raw_fd(), b"-1")?;
         }
         sys::pwrite(self.files.limit.as_raw_fd(), text.as_bytes())?;
@@ -318,7 +326,7 @@ impl Group {
         if self.residents == 0 {
             return Ok(field(&self.files.cpu, b"usage_usec ")? * 1000);
         }
-        // In this order: reading our own clock brings the group's account up to date with it.
+        // The order matters: reading this thread's CPU clock updates the cgroup's counter.
         let own = sys::own_cpu_ns().saturating_sub(self.own_before);
         Ok(number(&self.files.cpu)?.saturating_sub(own))
     }
@@ -328,7 +336,7 @@ impl Group {
         Ok(self.cpu_total()?.saturating_sub(self.cpu_before))
     }
 
-    /// What the run used, when every process of it is dead.
+    /// Reads the resource usage of the run after all of its processes have ended.
     pub(crate) fn settle(&mut self, ended_well: bool) -> Result<Used> {
         let total = self.cpu_total()?;
         let cpu = total.saturating_sub(self.cpu_before);
@@ -337,7 +345,7 @@ impl Group {
         let peak = number(&self.files.peak)?;
         self.last_peak = peak;
         let is_near_limit = is_near(peak, self.memory_limit);
-        // Where the host runs out of memory, programs far from their limit are killed too.
+        // If the host runs out of memory, programs far below their limit are killed too.
         let oom_kills = if is_near_limit || !ended_well {
             self.new_oom_kills()?
         } else {
@@ -351,7 +359,7 @@ impl Group {
         })
     }
 
-    /// Kills for memory since the last call.
+    /// Returns the number of OOM kills since the last call.
     fn new_oom_kills(&mut self) -> Result<u64> {
         let total = field(&self.files.events, b"oom_kill ")?;
         let new = total.saturating_sub(self.oom_before);
@@ -359,16 +367,17 @@ impl Group {
         Ok(new)
     }
 
-    /// Processes and threads inside.
+    /// Returns the number of processes and threads in the cgroup, excluding the worker.
     pub(crate) fn tasks(&self) -> Result<u64> {
         Ok(number(&self.files.tasks_now)?.saturating_sub(u64::from(self.residents)))
     }
 
-    /// Processes inside, as the host numbers them; slower than [`Group::tasks`].
+    /// Returns the host pids of the processes in the cgroup. This is slower than [`Group::tasks`].
     pub(crate) fn processes(&self) -> Result<Vec<libc::pid_t>> {
         let own = std::process::id().cast_signed();
         let mut buffer = vec![0_u8; 64 << 10];
-        // Opened anew each time: version 1 shows a file that was read before its old content for up to a second.
+        // Reopen the file each time, because cgroup v1 caches the content of an open file for up to
+        // a second.
         let list = file(
             self.files.directory.as_raw_fd(),
             "cgroup.procs",

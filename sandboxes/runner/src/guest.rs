@@ -1,9 +1,13 @@
-//! PID 1 of a virtual machine: loads drivers, mounts the root image, builds one native sandbox, and gives the port to its worker.
+//! PID 1 of a virtual machine. It loads drivers, mounts the root image, builds one native sandbox
+//! and passes the serial port to its worker.
 //!
-//! The kernel starts it as `/init guest` from a small boot file system that holds only this program and `/modules`. Everything slow is
-//! done before [`GuestReply::Ready`]: from then until [`GuestRequest::Wake`] the machine may be saved, and continued elsewhere any
-//! number of times. **Invariants:** when the worker ends (its port closed, it failed), the machine powers off. Every failure is told
-//! over the port and ends the machine.
+//! The kernel starts it as `/init guest` from an initramfs that contains only this program and
+//! `/modules`. All slow steps happen before [`GuestReply::Ready`]. From then until
+//! [`GuestRequest::Wake`], the machine can be snapshotted and restored elsewhere any number of
+//! times.
+//!
+//! **Invariants:** the machine powers off when the worker exits, because its port closed or it
+//! failed. Every failure is reported over the port and stops the machine.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -21,19 +25,21 @@ use crate::sys;
 /// Where the root image is mounted before it becomes the root.
 const NEW_ROOT: &str = "/root";
 
-/// Descriptors that the worker may hold, one for each file it collects. The kernel gives its first process 1024.
+/// The worker's limit of open files. It needs one for each file that it collects, and the kernel's
+/// default for PID 1 is 1024.
 const OPEN_FILES: u64 = 8192;
 
-/// How long a device may take to appear after its driver is loaded; emulated machines on busy hosts are slow.
+/// How long a device may take to appear after its driver is loaded; emulated machines on busy hosts
+/// are slow.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// `gavel-runner guest [probe]`: never returns.
+/// Implements `gavel-runner guest [probe]`. Never returns.
 pub(crate) fn run(args: &[String]) -> ! {
     let probing = args.iter().any(|arg| arg == "probe");
     let port = match devices().and_then(|()| open_port()) {
         Ok(port) => port,
         Err(fault) => {
-            // Without a port, the console is the only way to tell the host.
+            // Without a port, the error can only be reported on the console.
             let words = format!("gavel guest failed to {}: {}\n", fault.step, fault.errno);
             let _ = std::fs::write("/dev/console", words);
             power_off()
@@ -50,7 +56,7 @@ pub(crate) fn run(args: &[String]) -> ! {
 fn power_off() -> ! {
     // SAFETY: no pointers. The machine has no file system that would have to be written back.
     unsafe { libc::reboot(libc::RB_POWER_OFF) };
-    // SAFETY: no pointers; where there is no power switch the machine is configured not to boot again.
+    // SAFETY: no pointers. If power-off is unsupported, the machine is configured not to reboot.
     unsafe { libc::reboot(libc::RB_AUTOBOOT) };
     sys::exit_now(1)
 }
@@ -66,7 +72,7 @@ fn serve(port: &OwnedFd) -> Result<()> {
     // Opened now, because building the sandbox changes the root.
     let random = sys::open("/dev/urandom", libc::O_RDWR)?;
     let GuestRequest::Setup(setup) = receive(port)? else {
-        return Err(Error::other("spoken to out of turn"));
+        return Err(Error::other("received an unexpected message from the host"));
     };
     let mut sandbox = match build(*setup, port) {
         Ok(sandbox) => sandbox,
@@ -74,10 +80,10 @@ fn serve(port: &OwnedFd) -> Result<()> {
     };
     send(port, &GuestReply::Ready(Ok(())))?;
     let GuestRequest::Wake { entropy, now_ns } = receive(port)? else {
-        return Err(Error::other("spoken to out of turn"));
+        return Err(Error::other("received an unexpected message from the host"));
     };
     let woken = stir(&random, &entropy)
-        .step("credit randomness")
+        .step("add entropy")
         .and_then(|()| set_clock(now_ns).step("set the clock"));
     let failed = woken.is_err();
     send(port, &GuestReply::Awake(woken))?;
@@ -94,13 +100,13 @@ fn build(setup: Setup, port: &OwnedFd) -> Step<OneSandbox> {
         ..
     } = &setup.isolation
     {
-        groups(directory).step("make the group of sandboxes")?;
+        groups(directory).step("create the cgroup for sandboxes")?;
     }
     let port = port.try_clone().step("share the port")?;
     OneSandbox::build(setup, port)
 }
 
-/// `/sys/fs/cgroup/NAME`, with the controllers handed down to it and through it.
+/// Creates the cgroup `directory` and enables the controllers for it and its children.
 fn groups(directory: &str) -> Result<()> {
     std::fs::write("/sys/fs/cgroup/cgroup.subtree_control", "+memory +pids")?;
     std::fs::create_dir(directory)?;
@@ -110,7 +116,7 @@ fn groups(directory: &str) -> Result<()> {
     )
 }
 
-// --- the port -------------------------------------------------------------------------------------------------------------
+// --- serial port ---
 
 fn send<M: Encode>(port: &OwnedFd, message: &M) -> Result<()> {
     let mut bytes = Vec::new();
@@ -118,7 +124,7 @@ fn send<M: Encode>(port: &OwnedFd, message: &M) -> Result<()> {
     sys::write_all(port.as_raw_fd(), &bytes)
 }
 
-/// One message, and not a byte more: what follows is the worker's.
+/// Reads exactly one message. Any later data is for the worker.
 fn receive<M: Decode<()>>(port: &OwnedFd) -> Result<M> {
     let mut head = [0_u8; HEADER];
     read_exact(port, &mut head)?;
@@ -139,7 +145,7 @@ fn read_exact(port: &OwnedFd, mut buffer: &mut [u8]) -> Result<()> {
     Ok(())
 }
 
-// --- devices --------------------------------------------------------------------------------------------------------------
+// --- devices ---
 
 fn devices() -> Step<()> {
     for (kind, point) in [("devtmpfs", "/dev"), ("proc", "/proc"), ("sysfs", "/sys")] {
@@ -170,7 +176,7 @@ fn load(path: &str) -> Result<()> {
     }
 }
 
-/// Opened through the name the host gave it.
+/// Finds the serial port by the name that the host gave it, and opens it.
 fn open_port() -> Step<OwnedFd> {
     until("find the port", || {
         let entries = std::fs::read_dir("/sys/class/virtio-ports").ok()?;
@@ -198,9 +204,9 @@ fn until<T>(step: &str, mut look: impl FnMut() -> Option<T>) -> Step<T> {
     }
 }
 
-// --- the root -------------------------------------------------------------------------------------------------------------
+// --- root file system ---
 
-/// Makes the image the root, with what a Linux machine has: after this paths mean what they mean in the image.
+/// Switches the root to the image and mounts the usual kernel file systems in it.
 fn root() -> Step<()> {
     until("find the disk", || {
         sys::open("/dev/vda", libc::O_RDONLY).ok()
@@ -216,15 +222,16 @@ fn root() -> Step<()> {
     sys::mount(".", "/", "", libc::MS_MOVE, "").step("move the root")?;
     sys::chroot(c".").step("change the root")?;
     sys::chdir("/").step("enter the root")?;
-    // Programs may reserve far more than there is, as long as they do not use it: that is what their groups are for.
-    std::fs::write("/proc/sys/vm/overcommit_memory", "1").step("allow reservations")?;
+    // Allow programs to reserve more memory than exists. Their cgroups limit what they actually
+    // use.
+    std::fs::write("/proc/sys/vm/overcommit_memory", "1").step("enable memory overcommit")?;
     let hidden = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC;
     sys::mount("cgroup2", "/sys/fs/cgroup", "cgroup2", hidden, "").step("mount the control groups")
 }
 
-// --- waking up ------------------------------------------------------------------------------------------------------------
+// --- resuming from a snapshot ---
 
-/// Mixes in fresh randomness, counts it as such, and makes the generator use it at once.
+/// Adds and credits entropy to the kernel's pool, and reseeds the random generator immediately.
 fn stir(random: &OwnedFd, entropy: &[u8]) -> Result<()> {
     const ADD_ENTROPY: libc::Ioctl = 0x4008_5203;
     const RESEED: libc::Ioctl = 0x5207;

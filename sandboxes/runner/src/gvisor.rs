@@ -1,13 +1,15 @@
-//! How runs are measured and ended in a container of gVisor's. Its programs run on gVisor's own kernel, which has no control groups.
+//! Measures and stops runs in a gVisor container. gVisor's kernel has no cgroups.
 //!
-//! Every process of the namespace except the worker is a program's.
+//! Every process in the namespace except the worker belongs to a program.
 //!
-//! **CPU time** is what the host counts for the whole container, so it includes the work of gVisor's kernel for the programs. Where the
-//! host's counter is not mounted, it is gVisor's account of the processes, in ticks of 10 ms, capped at the wall time of the run: a
-//! container has one processor.
+//! **CPU time** is the host's count for the whole container, so it includes the work that gVisor
+//! does for the programs. If the host's counter is not mounted, gVisor's per-process times are used
+//! instead. They have a resolution of 10 ms and are capped at the run's wall time, because a
+//! container has one CPU.
 //!
-//! **Memory** is what gVisor's kernel says is in use in all, less what was in use before the run: pages of processes, shared memory and
-//! files in memory. It is read often while the programs compute, because taking memory takes CPU time.
+//! **Memory** is the total use that gVisor reports, minus the use before the run. It covers process
+//! pages, shared memory and in-memory files. It is sampled often while programs use the CPU,
+//! because allocating memory takes CPU time.
 
 use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -16,20 +18,22 @@ use crate::ended_run::Counters;
 use crate::processes::{cpu_ns, kill_everything, parse_stat, peak, read_proc};
 use crate::sys;
 
-/// Time between two readings of the counters while a program computes, and the longest while it does not.
+/// The sampling interval while a program uses the CPU, and the longest interval while it is idle.
 const LOOK_NS: u64 = 10_000_000;
 const LONGEST_LOOK_NS: u64 = 80_000_000;
 
-/// A run computes if it used more than one part in this many of the time since the last reading.
+/// A run counts as active if it used more than `1 / COMPUTES_PART` of the time since the last
+/// sample.
 const COMPUTES_PART: u64 = 4;
 
-/// How fast programs can take memory: page faults bring half a byte in a nanosecond, large reads some more.
+/// An upper bound on the allocation rate. Page faults reach half a byte per nanosecond, and large
+/// reads somewhat more.
 const BYTES_PER_NS: u64 = 2;
 
 /// The counters of one sandbox.
 pub(crate) struct Gvisor<'a> {
     proc: &'a OwnedFd,
-    /// The host's count of the container's CPU time.
+    /// The host's CPU time counter for the container.
     counter: Option<OwnedFd>,
     memory: OwnedFd,
     memory_limit: u64,
@@ -38,20 +42,20 @@ pub(crate) struct Gvisor<'a> {
     memory_before: u64,
     memory_peak: u64,
     over: bool,
-    /// When the counters were read last, what CPU time was then, and the longest time between two readings.
+    /// The time of the last sample, the CPU time at that point and the longest gap between samples.
     looked_ns: u64,
     cpu_then: u64,
     gap_ns: u64,
     interval_ns: u64,
-    /// Used by orphans that ended during the run.
+    /// The usage of orphans that ended during the run.
     reaped: Reaped,
 }
 
-/// What processes that have been reaped had used.
+/// The resource usage of reaped processes.
 #[derive(Clone, Copy, Default)]
 struct Reaped {
     cpu_ns: u64,
-    /// Of the largest of them, in whole pieces of 2 MiB: that is how gVisor's kernel hands memory out.
+    /// The peak of the largest process. gVisor allocates and counts memory in blocks of 2 MiB.
     memory_bytes: u64,
 }
 
@@ -63,7 +67,7 @@ impl Reaped {
 }
 
 impl<'a> Gvisor<'a> {
-    /// `counter` is where the host's counter is mounted.
+    /// `counter` is the path at which the host's CPU time counter is mounted.
     pub(crate) fn new(proc: &'a OwnedFd, counter: Option<&str>) -> Result<Self> {
         let open = |path: &str| sys::open(path, libc::O_RDONLY);
         let made = Self {
@@ -82,7 +86,7 @@ impl<'a> Gvisor<'a> {
             interval_ns: LOOK_NS,
             reaped: Reaped::default(),
         };
-        // Nothing was counted, so this process is not in that group: the engine has put the container elsewhere.
+        // A count of zero means that the engine put the container into a different cgroup.
         if made.counted()? == Some(0) {
             return Err(Error::from_raw_os_error(libc::ENODATA));
         }
@@ -132,7 +136,7 @@ impl<'a> Gvisor<'a> {
         })
     }
 
-    /// Process ids, and the CPU time each has used.
+    /// Lists the programs' process ids with the CPU time of each.
     fn living(&self) -> impl Iterator<Item = (libc::pid_t, u64)> {
         let names = crate::files::names(self.proc.as_raw_fd(), usize::MAX).unwrap_or_default();
         let own = std::process::id().cast_signed();
@@ -150,12 +154,13 @@ impl<'a> Gvisor<'a> {
         self.living().map(|(pid, _)| pid).collect()
     }
 
-    /// Time until the counters have to be read again.
+    /// Returns the time until the next sample.
     pub(crate) fn look_every_ns(&self) -> u64 {
         self.interval_ns
     }
 
-    /// Reads the counters and kills the programs when they hold too much memory. Returns the CPU time so far, nanoseconds.
+    /// Samples the counters and kills the programs if they exceed the memory limit. Returns the CPU
+    /// time so far in nanoseconds.
     pub(crate) fn look(&mut self) -> Result<u64> {
         let cpu = self.cpu_ns()?;
         self.note(self.held()?);
@@ -177,7 +182,7 @@ impl<'a> Gvisor<'a> {
     }
 
     fn note(&mut self, held: u64) {
-        // Memory of an earlier run may be freed only now.
+        // The memory of an earlier run may only have been freed now.
         self.memory_before = self.memory_before.min(held);
         self.memory_peak = self.memory_peak.max(held - self.memory_before);
     }
@@ -199,7 +204,8 @@ impl<'a> Gvisor<'a> {
         Ok(())
     }
 
-    /// Kills and reaps everything that is left, and says what the run used. `usage` is the program's.
+    /// Kills and reaps all remaining processes, and returns the run's resource usage. `usage` is
+    /// that of the main process.
     pub(crate) fn settle(&mut self, usage: &libc::rusage) -> Result<Counters> {
         self.reaped.add(usage);
         let left_over = self.end_everybody()?;
@@ -241,14 +247,14 @@ impl<'a> Gvisor<'a> {
     }
 }
 
-/// The most memory that a run held. `seen` is exact, but was read only now and then. `largest`, the peak of the largest process, misses
-/// nothing, but counts whole pieces of which little may be used; so it counts only as far as the memory could have been taken in the
-/// longest time between two readings.
+/// Estimates the peak memory of a run. `seen` is exact, but only sampled. `largest`, the peak of
+/// the largest process, misses no spike but counts whole blocks that may be mostly unused. It is
+/// therefore capped by what could have been allocated in the longest gap between samples.
 fn most_held(seen: u64, largest: u64, gap_ns: u64) -> u64 {
     seen.max(largest.min(seen.saturating_add(gap_ns.saturating_mul(BYTES_PER_NS))))
 }
 
-/// Nanoseconds: the only number of `cpuacct.usage` (version 1), or the microseconds of `cpu.stat` (version 2).
+/// Parses `cpuacct.usage` (cgroup v1) or `cpu.stat` (cgroup v2) into nanoseconds.
 fn parse_counter(text: &str) -> Option<u64> {
     let first = text.lines().next()?;
     match first.strip_prefix("usage_usec ") {
@@ -257,7 +263,8 @@ fn parse_counter(text: &str) -> Option<u64> {
     }
 }
 
-/// Bytes of `AnonPages` of `/proc/meminfo`: gVisor counts files in memory and shared memory there too.
+/// Parses `AnonPages` from `/proc/meminfo` into bytes. gVisor includes in-memory files and shared
+/// memory in it.
 fn parse_held(text: &str) -> Option<u64> {
     let line = text
         .lines()
@@ -283,9 +290,9 @@ mod tests {
 
     #[test]
     fn whole_pieces_count_only_as_far_as_there_was_time() {
-        // A program that ended before the first look.
+        // A program that ended before the first sample.
         assert_eq!(most_held(0, 1 << 20, 5_000_000), 1 << 20);
-        // One that touches a page of each piece: 300 MB as pieces, 80 MB in truth.
+        // A program that touches one page per block: 300 MB in blocks, but 80 MB in use.
         assert_eq!(
             most_held(80 << 20, 300 << 20, 10_000_000),
             (80 << 20) + 20_000_000

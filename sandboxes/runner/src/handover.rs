@@ -1,5 +1,5 @@
-//! One packet with a few descriptors beside it: how the worker and the init of its sandbox speak. An init runs this, so it allocates
-//! nothing and calls past the C library.
+//! Sends and receives single packets with descriptors between a worker and its sandbox's init. An
+//! init runs this code, so it must not allocate and it bypasses libc.
 
 use std::io::{Error, Result};
 use std::os::fd::{FromRawFd, OwnedFd, RawFd};
@@ -8,13 +8,13 @@ use libc::c_long;
 
 use crate::sys::bare;
 
-/// Descriptors beside one packet.
+/// The maximum number of descriptors per packet.
 const MOST: usize = 3;
 
-/// Those that came with a packet.
+/// The descriptors received with a packet.
 pub(crate) type Descriptors = [Option<OwnedFd>; MOST];
 
-/// Room for them, aligned as the kernel wants it.
+/// An aligned control buffer for the descriptors.
 #[repr(align(8))]
 struct ControlSpace([u8; 64]);
 
@@ -37,7 +37,8 @@ pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptors: &[RawFd]) -> Result
         message.msg_control = control.0.as_mut_ptr().cast();
         // SAFETY: no pointers are followed.
         message.msg_controllen = unsafe { libc::CMSG_SPACE(length) } as usize;
-        // SAFETY: the control area is aligned and has room for a header and these few, so the header is not null.
+        // SAFETY: the control buffer is aligned and fits a header and the descriptors, so the
+        // header is not null.
         unsafe {
             let part = libc::CMSG_FIRSTHDR(&raw const message);
             (*part).cmsg_level = libc::SOL_SOCKET;
@@ -50,11 +51,12 @@ pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptors: &[RawFd]) -> Result
         }
     }
     let (at, flags) = (&raw const message as c_long, libc::MSG_NOSIGNAL.into());
-    // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
+    // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its
+    // true length.
     unsafe { bare::call(libc::SYS_sendmsg, [socket.into(), at, flags, 0, 0]) }.map(drop)
 }
 
-/// Receives one packet; no bytes when the other end is gone.
+/// Receives one packet. A length of zero means that the peer has disconnected.
 pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Descriptors)> {
     let mut control = ControlSpace([0; 64]);
     let mut vector = libc::iovec {
@@ -66,13 +68,15 @@ pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Descrip
     message.msg_iov = &raw mut vector;
     message.msg_iovlen = 1;
     message.msg_control = control.0.as_mut_ptr().cast();
-    // SAFETY: no pointers are followed. The kernel closes the descriptors that have no room.
+    // SAFETY: no pointers are followed. The kernel closes descriptors that do not fit.
     message.msg_controllen = unsafe { libc::CMSG_LEN(size_of::<[RawFd; MOST]>() as u32) } as usize;
     let (at, flags) = (&raw mut message as c_long, libc::MSG_CMSG_CLOEXEC.into());
-    // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
+    // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its
+    // true length.
     let count = unsafe { bare::call(libc::SYS_recvmsg, [socket.into(), at, flags, 0, 0]) }?;
     let count = usize::try_from(count).unwrap_or(0);
-    // SAFETY: the kernel has filled `message` and its control area; a header that is not null holds what it says.
+    // SAFETY: the kernel has filled `message` and its control buffer. A non-null header is followed
+    // by as much data as it declares.
     let descriptors = unsafe {
         let part = libc::CMSG_FIRSTHDR(&raw const message);
         if part.is_null() || (*part).cmsg_type != libc::SCM_RIGHTS {

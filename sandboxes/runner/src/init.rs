@@ -1,12 +1,14 @@
-//! The init of a sandbox, PID 1 of its namespaces: it reaps orphans (by ignoring `SIGCHLD`) and does for the worker what that cannot, being
-//! outside of the programs' process ids and tied by Landlock: kill every program, mount a fresh work directory, mount large files in the
-//! box. It ends when the worker's socket closes, and the kernel then kills every process of the sandbox.
+//! The init of a sandbox, PID 1 of its namespaces. It reaps orphans by ignoring `SIGCHLD`. It also
+//! does what the worker cannot, because the worker is outside the PID namespace and restricted by
+//! Landlock: kill all programs, mount a new work directory and mount large files in the box. It
+//! exits when the worker's socket closes, and the kernel then kills every process in the sandbox.
 //!
-//! It has all capabilities and the password that the filter asks for, so no program may reach it:
+//! The init has all capabilities and knows the seccomp password, so programs must not reach it:
 //!
-//! - it is not dumpable, and programs do not see it in `/proc`;
-//! - it has another user than the programs or, where there is only one user, gets no signals from them, because it is PID 1;
-//! - the programs' filter refuses calls that change the limits or the priority of another process.
+//! - It is not dumpable, and programs do not see it in `/proc`.
+//! - It runs as a different user than the programs. If there is only one user, it gets no signals
+//!   from them because it is PID 1.
+//! - The seccomp filter denies calls that change the limits or priority of another process.
 
 mod plan;
 mod serving;
@@ -23,22 +25,22 @@ const KILL: u8 = b'k';
 const FRESH_WORK: u8 = b'w';
 const SHOW: u8 = b's';
 const HIDE: u8 = b'h';
-/// The longest request: a letter, and a path with its NUL.
+/// The maximum size of a request: a command letter and a NUL-terminated path.
 const LONGEST: usize = 1100;
 const DONE: u8 = b'.';
 
-/// The worker's handle of it.
+/// The worker's connection to the init.
 pub(crate) struct Init {
     socket: OwnedFd,
 }
 
-/// The worker's way into what the init has made.
+/// The descriptors that the worker needs to enter the init's sandbox.
 pub(crate) struct Entrance {
-    /// The namespace of process ids.
+    /// The PID namespace.
     pub(crate) processes: OwnedFd,
-    /// The namespace of mounts.
+    /// The mount namespace.
     pub(crate) mounts: OwnedFd,
-    /// The box, to put files into.
+    /// The box directory, writable.
     pub(crate) place: OwnedFd,
 }
 
@@ -96,7 +98,8 @@ impl Init {
     }
 }
 
-/// A request about a file of the box. The caller has checked that the path is a plain relative one, and no program can write to the box.
+/// Encodes a request for a file in the box. The path is safe because the caller has checked that it
+/// is a plain relative path, and programs cannot write to the box.
 fn about(letter: u8, path: &str) -> Vec<u8> {
     [&[letter], b"/box/".as_slice(), path.as_bytes(), &[0]].concat()
 }

@@ -1,4 +1,4 @@
-//! What differs between the sandbox back ends while programs run: how a run is bounded, measured and ended.
+//! Limits, measures and stops a run in the way that each sandbox backend requires.
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
@@ -17,14 +17,14 @@ use crate::{files, sys};
 /// How long the processes of a finished run may take to die.
 const DEATH_NS: u64 = 10_000_000_000;
 
-/// The mechanism that bounds and measures the programs of one sandbox.
+/// The mechanism that limits and measures the programs of one sandbox.
 pub(crate) enum Jail<'a> {
     Native {
         group: Group,
         parents: &'a Parents,
         first: First,
         sockets: Option<Sockets>,
-        /// This kernel runs nothing but this sandbox: it is a virtual machine's.
+        /// Whether this sandbox is alone on its kernel, as in a virtual machine.
         is_alone: bool,
     },
     Gvisor(Gvisor<'a>),
@@ -33,9 +33,10 @@ pub(crate) enum Jail<'a> {
 
 /// Which process is PID 1 of the programs' namespace.
 pub(crate) enum First {
-    /// A process of its own.
+    /// A separate init process.
     Init(Init),
-    /// The worker itself. Every other process in the namespace is a program's, and the worker reaps the orphans.
+    /// The worker itself. Every other process in the namespace belongs to a program, and the worker
+    /// reaps the orphans.
     Ourselves,
 }
 
@@ -45,14 +46,14 @@ impl First {
             Self::Init(init) => init.kill_all().step("kill the programs"),
             Self::Ourselves => {
                 kill_everything().step("kill the programs")?;
-                reap_all().step("reap what the program left")
+                reap_all().step("reap the remaining processes")
             }
         }
     }
 }
 
 impl First {
-    /// Reaps the worker's children: siblings that a program made of itself with `CLONE_PARENT`.
+    /// Reaps the worker's children that a program created with `CLONE_PARENT`.
     fn reap_siblings(&self, proc: &OwnedFd) -> Step<()> {
         if matches!(self, Self::Ourselves) {
             return Ok(());
@@ -77,13 +78,13 @@ fn reap_all() -> std::io::Result<()> {
 }
 
 impl Jail<'_> {
-    /// Limits set, counters at zero.
+    /// Sets the limits and resets the counters for a run.
     pub(crate) fn begin(&mut self, run: &RunRequest, first: bool) -> Step<Join> {
         match self {
             Self::Native { group, parents, .. } => {
                 group
                     .begin(parents, run.memory_bytes, run.processes, first)
-                    .step("set the limits of the group")?;
+                    .step("set the cgroup limits")?;
                 Ok(group.join())
             }
             Self::Gvisor(gvisor) => {
@@ -106,7 +107,8 @@ impl Jail<'_> {
         }
     }
 
-    /// How often the worker has to look at a running program, if the kernel does not enforce every limit by itself.
+    /// Returns how often the worker must check a running program, or `None` if the kernel enforces
+    /// all limits.
     pub(crate) fn look_every_ns(&self) -> Option<u64> {
         match self {
             Self::Native { .. } => None,
@@ -115,9 +117,10 @@ impl Jail<'_> {
         }
     }
 
-    /// The limit of CPU time that the kernel enforces, in whole seconds, in case the worker is held up. It is a quarter above the
-    /// run's limit, because in an emulated machine the kernel's count was seen to run 8 % ahead of the group's. There is none under
-    /// gVisor, whose clocks also run while a program waits for the processor.
+    /// Returns `RLIMIT_CPU` in seconds, a fallback in case the worker is delayed. It is a quarter
+    /// above the run's limit, because in an emulated machine the kernel's count can be 8 % ahead of
+    /// the cgroup's. There is no limit under gVisor, whose clocks also run while a program waits
+    /// for the CPU.
     pub(crate) fn cpu_seconds(&self, limit_us: u64) -> u64 {
         match self {
             Self::Gvisor(_) => libc::RLIM_INFINITY,
@@ -127,8 +130,8 @@ impl Jail<'_> {
         }
     }
 
-    /// A run may be asleep when it uses less than one part in this many of the time. Under gVisor reading the counters costs the run
-    /// CPU time too, so the part is larger.
+    /// A run may be asleep if its share of the CPU is below one divided by this number. The
+    /// threshold is higher under gVisor, where reading the counters adds to the run's CPU time.
     pub(crate) fn asleep_part(&self) -> u64 {
         match self {
             Self::Gvisor(_) => 10,
@@ -136,8 +139,8 @@ impl Jail<'_> {
         }
     }
 
-    /// Reaps orphans that have died, but not the program itself. Where there is an init, it does this; in trusted sandboxes nobody
-    /// counts processes.
+    /// Reaps dead orphans, but not the program itself. This is unnecessary if there is an init, and
+    /// in trusted sandboxes, which do not count processes.
     pub(crate) fn reap_orphans(&mut self, program: libc::pid_t) -> Step<()> {
         match self {
             Self::Native {
@@ -156,7 +159,7 @@ impl Jail<'_> {
         Ok(())
     }
 
-    /// The processes of the run, as the host numbers them.
+    /// Returns the host pids of the run's processes.
     pub(crate) fn members(&self) -> Step<Vec<libc::pid_t>> {
         match self {
             Self::Native { group, .. } => group.processes().step("list processes"),
@@ -165,10 +168,10 @@ impl Jail<'_> {
         }
     }
 
-    /// Sends the kill signal to everything of the run.
+    /// Sends `SIGKILL` to all processes of the run.
     pub(crate) fn kill(&mut self, pid: libc::pid_t) -> Step<()> {
         match self {
-            // Only killed here: `watching.rs` reaps the program when it notices the death.
+            // Do not reap here. `watching.rs` reaps the program when it notices the exit.
             Self::Native {
                 first: First::Ourselves,
                 ..
@@ -182,16 +185,17 @@ impl Jail<'_> {
         }
     }
 
-    /// Ends what the program left behind and reads the counters; `proc` is the host's `/proc`. If nothing explains why the program was
-    /// killed, the init may have died and its whole namespace with it, so this asks whether the init still answers.
+    /// Kills the run's remaining processes and reads the counters. `proc` is the host's `/proc`.
+    /// After an unexplained `SIGKILL`, this also checks that the init still responds, because its
+    /// death kills the whole namespace.
     pub(crate) fn settle(&mut self, death: &Death, proc: &OwnedFd) -> Step<Counters> {
         match self {
             Self::Gvisor(gvisor) => gvisor
                 .settle(&death.usage)
-                .step("end what the program left"),
+                .step("kill the remaining processes"),
             Self::Trusted(trusted) => trusted
                 .settle(&death.usage)
-                .step("end what the program left"),
+                .step("kill the remaining processes"),
             Self::Native {
                 group,
                 parents,
@@ -216,16 +220,17 @@ impl Jail<'_> {
                 if death.is_unexplained()
                     && let First::Init(init) = first
                 {
-                    init.kill_all().step("find the init alive")?;
+                    init.kill_all().step("check that the init is alive")?;
                 }
                 if let Some(sockets) = sockets {
                     sockets.collect().step("collect sockets in flight")?;
                 }
                 let used = group
                     .settle(death.status == 0)
-                    .step("read the counters of the group")?;
+                    .step("read the cgroup counters")?;
                 if used.oom_kills > 0 && !used.is_near_limit {
-                    // A container has a limit for all of its programs together; if they reached that one, it was not the host.
+                    // A container has a combined limit for its programs. If they reached it, the
+                    // host was not out of memory.
                     let sandbox_is_full = matches!(first, First::Ourselves) && parents.are_full();
                     if !sandbox_is_full && !*is_alone {
                         return Err(broken("keep a program alive: the host ran out of memory"));
@@ -241,26 +246,26 @@ impl Jail<'_> {
         }
     }
 
-    /// Shows a file of the host in the box.
+    /// Mounts a host file in the box.
     pub(crate) fn show(&self, path: &str, mount: &OwnedFd) -> Step<()> {
         match self {
             Self::Native {
                 first: First::Init(init),
                 ..
-            } => init.show(path, mount).step("show a file in the box"),
+            } => init.show(path, mount).step("mount a file in the box"),
             Self::Native { .. } | Self::Gvisor(_) | Self::Trusted(_) => {
                 Err(broken("mount a file without an init"))
             }
         }
     }
 
-    /// Takes it out of the box.
+    /// Unmounts a file from the box.
     pub(crate) fn hide(&self, path: &str) -> Step<()> {
         match self {
             Self::Native {
                 first: First::Init(init),
                 ..
-            } => init.hide(path).step("take a file out of the box"),
+            } => init.hide(path).step("unmount a file from the box"),
             Self::Native { .. } | Self::Gvisor(_) | Self::Trusted(_) => Ok(()),
         }
     }
@@ -286,7 +291,7 @@ impl Jail<'_> {
                     files::make_plain(work.as_raw_fd()).step("empty the work directory")?;
                     return Ok(work);
                 }
-                // Many entries: a fresh file system is cheaper than removing them one by one.
+                // With many entries, a new file system is cheaper than removing them individually.
                 sys::chdir("/").step("leave the work directory")?;
                 drop(work);
                 init.fresh_work().step("replace the work directory")?;
@@ -298,7 +303,8 @@ impl Jail<'_> {
     }
 }
 
-/// Opens a file again, so that its offset and flags are nobody else's; what cannot be opened again is used as it is.
+/// Reopens a regular file to get a private offset and flags. Returns `None` for other file types,
+/// which are used as they are.
 pub(crate) fn reopen(
     own: &OwnedFd,
     fd: RawFd,

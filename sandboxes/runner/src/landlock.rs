@@ -1,8 +1,10 @@
-//! Landlock: a third lock that does not depend on mounts or filters. It forbids device nodes and device controls everywhere,
-//! TCP, and abstract Unix sockets and signals that leave the sandbox; it also freezes the mount tree for whoever carries it. Where
-//! an engine leaves `/proc` writable, that is forbidden too.
+//! Landlock is a third layer of defence, independent of mounts and seccomp. It forbids creating
+//! device nodes, device ioctls, TCP, and abstract Unix sockets and signals that leave the sandbox.
+//! It also prevents restricted processes from changing mounts. If a container engine leaves `/proc`
+//! writable, writing there is forbidden too.
 //!
-//! What a kernel does not know yet is left out; the other locks hold it. A kernel without Landlock is reported by the host.
+//! Features that the kernel lacks are skipped, and the other layers cover them. The host reports a
+//! kernel without Landlock.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -35,7 +37,7 @@ struct Ruleset {
     scoped: u64,
 }
 
-/// The version this kernel offers, 0 if none.
+/// Returns the kernel's Landlock ABI version, or 0 if it has none.
 fn version() -> libc::c_long {
     // SAFETY: asking for the version takes no pointers.
     unsafe { libc::syscall(CREATE_RULESET, std::ptr::null::<Ruleset>(), 0_usize, 1_u32) }.max(0)
@@ -46,9 +48,9 @@ pub(crate) fn scopes_sockets() -> bool {
     version() >= 6
 }
 
-/// Restricts this process and all it will start. For good. Nothing is allowed back by rules, because no program may do these
-/// things; except that files may be renamed and linked from one directory to another, which every set of rules forbids that does not
-/// allow it, and that with `proc_is_writable` files are opened for writing everywhere but below `/proc`.
+/// Irreversibly restricts this process and its descendants. There are only two allow rules:
+/// - Files may be renamed and linked across directories, which Landlock forbids by default.
+/// - With `proc_is_writable`, files may be opened for writing everywhere except below `/proc`.
 pub(crate) fn load(proc_is_writable: bool) -> Result<()> {
     let version = version();
     if version < 1 {
@@ -105,16 +107,16 @@ fn restrict(ruleset: &OwnedFd) -> Result<()> {
     }
 }
 
-/// From now on this process and all it will start opens nothing by name but what is at or below these paths: `readable` ones to read
-/// and execute, `writable` ones to read and write. What is open already, and memory files, are not concerned. Paths that are not
-/// there are left out. Needs Linux 5.13.
+/// Restricts this process and its descendants to the given paths and everything below them.
+/// `readable` paths can be read and executed, and `writable` paths can be read and written. Open
+/// files and memfds are not affected. Missing paths are skipped. Needs Linux 5.13.
 pub(crate) fn show_only(readable: &[&str], writable: &[&str]) -> Result<()> {
     let everything = Ruleset {
         files: ALL_OF_VERSION_1,
         network: 0,
         scoped: 0,
     };
-    // SAFETY: the first eight bytes are the attribute's first field, and all of it that version 1 knows.
+    // SAFETY: the first eight bytes are the attribute's first field, the only one in ABI version 1.
     let fd = unsafe { libc::syscall(CREATE_RULESET, &raw const everything, 8_usize, 0_u32) };
     let ruleset = sys::owned(libc::c_int::try_from(fd).unwrap_or(-1))?;
     let readable = readable
@@ -127,7 +129,7 @@ pub(crate) fn show_only(readable: &[&str], writable: &[&str]) -> Result<()> {
     restrict(&ruleset)
 }
 
-/// Allows this at and below a path, if there is one.
+/// Adds a rule that grants `allowed` at and below `path`, if that exists.
 fn allow(ruleset: &OwnedFd, path: &str, mut allowed: u64) -> Result<()> {
     #[repr(C, packed)]
     struct PathBeneath {
@@ -144,7 +146,8 @@ fn allow(ruleset: &OwnedFd, path: &str, mut allowed: u64) -> Result<()> {
         allowed,
         parent: parent.as_raw_fd(),
     };
-    // SAFETY: the rule is laid out as the kernel's attribute of a rule beneath a path, and lives until the call returns.
+    // SAFETY: the rule has the layout of `landlock_path_beneath_attr` and lives until the call
+    // returns.
     let added = unsafe {
         libc::syscall(
             ADD_RULE,

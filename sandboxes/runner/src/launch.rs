@@ -1,7 +1,8 @@
-//! The launcher: starts one virtual machine's process as an unprivileged user and stays as its parent.
+//! The launcher starts the process of one virtual machine as an unprivileged user and remains its
+//! parent.
 //!
-//! **Invariants:** the process dies with the launcher (the kernel sees to it), and the launcher ends it when the daemon's socket
-//! closes, however the daemon ended. It exits with its child.
+//! **Invariants:** the kernel kills the process when the launcher dies. The launcher kills it when
+//! the daemon's socket closes, for whatever reason. The launcher exits when its child does.
 
 use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -14,7 +15,7 @@ use crate::channel::Channel;
 use crate::faults::{Named, Step};
 use crate::{landlock, sys};
 
-/// The launcher's whole life.
+/// Runs the launcher.
 pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-launcher");
     let mut channel = Channel::new(socket);
@@ -37,7 +38,7 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     watched
 }
 
-/// Until the daemon's socket closes or the process ends.
+/// Waits until the daemon's socket closes or the process exits.
 fn watch(channel: &Channel, pidfd: &OwnedFd) -> Result<()> {
     let mut watched = [channel.raw(), pidfd.as_raw_fd()].map(|fd| libc::pollfd {
         fd,
@@ -67,7 +68,8 @@ fn start(launch: &Launch, descriptors: &[OwnedFd]) -> Step<(libc::pid_t, OwnedFd
             Err(fault) => fault,
             Ok(()) => {
                 let none = [std::ptr::null()];
-                // SAFETY: the path is NUL-terminated, both vectors are NULL-terminated and live until the call returns.
+                // SAFETY: the path is NUL-terminated, both vectors are NULL-terminated and live
+                // until the call returns.
                 unsafe { libc::execve(program.as_ptr(), argv.as_ptr(), none.as_ptr()) };
                 failure("execute", Error::last_os_error())
             }
@@ -77,7 +79,7 @@ fn start(launch: &Launch, descriptors: &[OwnedFd]) -> Step<(libc::pid_t, OwnedFd
         sys::exit_now(127);
     }
     drop(report);
-    let words = read_to_end(&mut status).step("read how it started")?;
+    let words = read_to_end(&mut status).step("read the startup status")?;
     if words.is_empty() {
         let pidfd = sys::pidfd_open(pid).step("watch the process")?;
         return Ok((pid, pidfd));
@@ -113,11 +115,13 @@ fn failure(step: &str, error: Error) -> Fault {
     }
 }
 
-/// In the child: descriptors in their places, no network, nobody's user, no files but the emulator's own, tied to the launcher.
+/// Confines the child: installs its descriptors, removes network access, switches to an
+/// unprivileged user, hides all files except the emulator's and ties its lifetime to the launcher.
 fn enclose(launch: &Launch, descriptors: &[OwnedFd], launcher: libc::pid_t) -> Step<()> {
     for (index, descriptor) in descriptors.iter().enumerate() {
         let index = RawFd::try_from(index).unwrap_or(0);
-        // SAFETY: no pointers. What was received has small numbers, so nothing that is still needed is covered.
+        // SAFETY: no pointers. The received descriptors have low numbers, so none that is still
+        // needed is overwritten.
         sys::check(unsafe { libc::dup2(descriptor.as_raw_fd(), FIRST_DESCRIPTOR + index) })
             .step("put a descriptor in its place")?;
     }
@@ -126,9 +130,9 @@ fn enclose(launch: &Launch, descriptors: &[OwnedFd], launcher: libc::pid_t) -> S
         sys::check(unsafe { libc::dup2(errors.as_raw_fd(), 2) }).step("redirect errors")?;
     }
     sys::chdir("/").step("leave the directory")?;
-    // On a host that is out of memory the machines go before the daemon does.
+    // If the host runs out of memory, virtual machines are killed before the daemon.
     let _ = std::fs::write("/proc/self/oom_score_adj", "500");
-    // Before the user changes: only root may raise a limit of zero.
+    // Do this before changing the user, because only root may raise a limit of zero.
     sys::forbid_cores().step("forbid core files")?;
     if let Some(uid) = launch.uid {
         sys::unshare(libc::CLONE_NEWNET | libc::CLONE_NEWIPC).step("make namespaces")?;
@@ -147,13 +151,13 @@ fn enclose(launch: &Launch, descriptors: &[OwnedFd], launcher: libc::pid_t) -> S
     let readable = ["/usr", "/lib", "/lib64", "/etc/ld.so.cache", installed];
     landlock::show_only(&readable, &["/dev/kvm", "/dev/null", "/dev/urandom"])
         .step("hide the host's files")?;
-    // The kernel forgets it whenever the user changes, so it comes last.
+    // This comes last because changing the user clears the parent-death signal.
     sys::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL.cast_unsigned().into())
         .step("tie the process to the launcher")?;
     // SAFETY: no pointers.
     if unsafe { libc::getppid() } != launcher {
         return Err(failure(
-            "find the launcher alive",
+            "check that the launcher is alive",
             Error::from_raw_os_error(0),
         ));
     }

@@ -1,10 +1,12 @@
-//! The protocol between a host and the runner inside a sandbox: messages ([`protocol`]), the frames that carry them ([`frames`]), and
-//! the form they take where no descriptors can travel ([`stream`]).
+//! The protocol between a host and the runner inside a sandbox: the messages ([`protocol`]), their
+//! framing ([`frames`]), and their encoding on transports that cannot pass descriptors
+//! ([`stream`]).
 //!
-//! Also what programs may not ask of the kernel ([`policy`]), for the runner's own filter and for those that hosts make of it.
+//! This crate also defines the forbidden system calls ([`policy`]), from which both the runner and
+//! hosts build seccomp filters.
 //!
-//! The same code is linked into the daemon and into the runner, so the two cannot disagree: they are built together and the
-//! runner travels inside the daemon.
+//! The daemon and the runner are built together from this code, and the runner is embedded in the
+//! daemon, so their versions always match.
 
 pub mod filter;
 pub mod frames;

@@ -1,35 +1,36 @@
-//! When a running program's counters have to be looked at, and what they mean.
+//! Schedules the checks of a running program's time limits and decides when to stop it.
 
 use runner::protocol::{RunRequest, Stopped};
 
-/// Between looks at the size of the output, where the kernel's own file limit does not hold it.
+/// The interval between checks of the output size, if `RLIMIT_FSIZE` does not enforce the limit.
 const OUTPUT_LOOK_NS: u64 = 50_000_000;
-/// A program that used next to nothing in this time is asleep.
+/// A program that uses almost no CPU time during this window is idle.
 const IDLE_WINDOW_NS: u64 = 1_000_000_000;
 
-/// When to look at the counters, and what they mean.
+/// The time limits of a run and the state of its idle detection.
 pub(crate) struct Look {
     began: u64,
     cpu_limit: u64,
     wall_limit: u64,
     pub(crate) watches_output: bool,
-    /// Whether a program may sleep for as long as it likes.
+    /// Whether idle detection is disabled.
     may_sleep: bool,
-    /// What is next to nothing in an idle window.
+    /// The CPU time per window below which a program is idle.
     idle_cpu: u64,
     cpu: u64,
-    /// Start of the idle window, and the CPU time then.
+    /// The start of the idle window, and the CPU time at that point.
     window: (u64, u64),
 }
 
 impl Look {
-    /// Who uses less than `asleep_part` of the time may be asleep.
+    /// A program is idle if it uses less than `1 / asleep_part` of the CPU.
     pub(crate) fn new(run: &RunRequest, began: u64, asleep_part: u64) -> Self {
         Self {
             began,
             cpu_limit: run.cpu_us.saturating_mul(1000),
             wall_limit: run.wall_us.saturating_mul(1000),
-            // Where files may be larger than the output, the kernel's file limit alone comes too late.
+            // If files may be larger than the output, `RLIMIT_FSIZE` alone would stop the program
+            // too late.
             watches_output: !run.stdout.is_dialogue() && run.file_bytes > run.output_bytes,
             may_sleep: run.may_sleep || run.stdout.is_dialogue(),
             idle_cpu: IDLE_WINDOW_NS / asleep_part,
@@ -38,7 +39,8 @@ impl Look {
         }
     }
 
-    /// Nanoseconds until nothing can have happened: all processes share one CPU, so CPU time grows no faster than wall time.
+    /// Returns the nanoseconds until the next check. All processes share one CPU, so CPU time grows
+    /// no faster than wall time.
     pub(crate) fn next_in(&self, now: u64) -> u64 {
         let wall_left = self.wall_limit.saturating_sub(now - self.began);
         let output = if self.watches_output {
@@ -64,7 +66,7 @@ impl Look {
         if self.may_sleep || now - self.window.0 < IDLE_WINDOW_NS {
             return None;
         }
-        // A program may sleep as long as it could have computed; then it has to move.
+        // A program may be idle until the elapsed time reaches its CPU limit.
         let idle =
             cpu.saturating_sub(self.window.1) < self.idle_cpu && now - self.began >= self.cpu_limit;
         self.window = (now, cpu);

@@ -1,62 +1,67 @@
-//! What a host says to the two ends of a virtual machine: to the *launcher*, which starts the machine's process and ends it with
-//! the daemon, and to the *guest*, the first process inside.
+//! The host's protocols for a virtual machine. The *launcher* starts the machine's process and
+//! kills it when the daemon exits. The *guest* is the first process inside the machine.
 //!
-//! Both conversations are frames without attachments and end before the sandbox's own conversation begins on the same port.
+//! Both protocols use frames without attachments. They finish before the sandbox protocol starts on
+//! the same port.
 
 use bincode::{Decode, Encode};
 
 use crate::protocol::{Fault, Setup};
 
-/// The number the first descriptor of [`Launch`] has in the started process; the others follow.
+/// The number of the first [`Launch`] descriptor in the started process. The others follow in
+/// order.
 pub const FIRST_DESCRIPTOR: i32 = 100;
 
 /// The port's name, by which the guest finds it.
 pub const PORT: &str = "gavel.0";
 
-/// What the guest says on its port before it speaks frames, when it was started only to show that guests run here.
+/// The bytes that the guest writes to its port in probe mode, to show that guests can run on this
+/// host.
 pub const PROBE_MARKER: &[u8] = b"gavel guest runs\n";
 
-/// Daemon to launcher, once: what to start. The descriptors travel beside it; the last one is for standard error.
+/// The daemon's only request to the launcher. It comes with descriptors, the last of which is used
+/// for standard error.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Launch {
-    /// An absolute path.
+    /// The absolute path of the executable.
     pub program: String,
     /// Arguments, `argv[0]` included.
     pub args: Vec<String>,
-    /// The user and group it runs as; `None` keeps our own.
+    /// The user and group to run as. `None` keeps those of the launcher.
     pub uid: Option<u32>,
-    /// Supplementary groups, where the user is changed.
+    /// The supplementary groups, if the user is changed.
     pub groups: Vec<u32>,
-    /// The processor it is pinned to.
+    /// The CPU to pin the process to.
     pub cpu: Option<u32>,
 }
 
-/// Launcher to daemon: the process id of what was started, or which step failed.
+/// The launcher's response: the id of the started process, or the step that failed.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Launched(pub Result<u32, Fault>);
 
-/// Host to guest.
+/// A message from the host to the guest.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum GuestRequest {
-    /// First and once: what the sandbox is. Answered by [`GuestReply::Ready`] when the sandbox is built; then the machine may be
-    /// stopped, saved and continued any number of times.
+    /// Configures the sandbox. This is sent once, as the first message. After
+    /// [`GuestReply::Ready`], the machine can be paused, snapshotted and restored any number of
+    /// times.
     Setup(Box<Setup>),
-    /// Go on. Answered by [`GuestReply::Awake`], and from then on the port is the worker's.
+    /// Resumes the guest. After [`GuestReply::Awake`], the port belongs to the worker.
     Wake {
-        /// Fresh randomness: a restored machine would otherwise repeat that of the saved one.
+        /// New entropy. Without it, a restored machine would repeat the snapshot's random numbers.
         entropy: Vec<u8>,
         /// Nanoseconds since the epoch.
         now_ns: u64,
     },
 }
 
-/// Guest to host.
+/// A message from the guest to the host.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum GuestReply {
-    /// The root is mounted and the port is open, or what failed.
+    /// The result of mounting the root and opening the port.
     Booted(Result<(), Fault>),
-    /// The sandbox is built.
+    /// The result of building the sandbox.
     Ready(Result<(), Fault>),
-    /// The worker listens.
+    /// The result of resuming. On success, the worker accepts requests.
     Awake(Result<(), Fault>),
 }

@@ -1,17 +1,18 @@
-//! The runner: the one program of ours that runs beside the programs of others. Single-threaded, static, about 1 MB.
+//! The runner is the only Gavel program that runs next to untrusted code. It is single-threaded,
+//! statically linked and about 1 MB in size.
 //!
-//! | mode | what it is |
+//! | mode | purpose |
 //! |---|---|
-//! | `shim` | prepares the sandboxes of one slot: starts an init for each, PID 1 of the sandbox, and sends a worker into it |
-//! | `box` | PID 1 of a container, and the worker of the container's one sandbox |
+//! | `shim` | prepares the sandboxes of one slot, each with an init (PID 1) and a worker |
+//! | `box` | PID 1 of a container, and the worker of its only sandbox |
 //! | `workspace` | PID 1 of a workspace |
-//! | `launch` | starts a virtual machine and is its parent |
+//! | `launch` | starts a virtual machine and remains its parent |
 //! | `guest` | PID 1 of a virtual machine |
-//! | `trial` | finds out whether an ordinary user may make namespaces on this host |
-//! | `floor` | the least that starting a program costs, for benchmarks to compare with |
-//! | `calibrate` | a fixed amount of work, to compare processors by |
+//! | `trial` | checks whether an unprivileged user can create namespaces on this host |
+//! | `floor` | measures the baseline cost of starting a program, for benchmarks |
+//! | `calibrate` | runs a fixed workload, for comparing CPU speeds |
 //!
-//! Only gavel starts it.
+//! Only Gavel starts it.
 
 mod beginning;
 mod calibrate;
@@ -58,8 +59,8 @@ mod worker_handle;
 use std::os::fd::AsRawFd;
 
 fn main() {
-    // SAFETY: no pointers. With the stricter mask that services and hardened shells set, programs, which run as other users, could not
-    // read the files that are made for them.
+    // SAFETY: no pointers. Services and hardened shells set a stricter umask, with which programs
+    // running as other users could not read the files created for them.
     unsafe { libc::umask(0o022) };
     let args: Vec<String> = std::env::args().collect();
     let mode = args.get(1).cloned().unwrap_or_default();
@@ -85,18 +86,19 @@ fn main() {
     std::process::exit(i32::from(outcome.is_err()));
 }
 
-/// A container's two ends of its stream.
+/// Returns the reading and writing ends of a container's connection to the host.
 fn container_streams() -> std::io::Result<(std::os::fd::OwnedFd, std::os::fd::OwnedFd)> {
     // SAFETY: no pointers.
     let writer = sys::owned(unsafe { libc::fcntl(1, libc::F_DUPFD_CLOEXEC, 3) })?;
     Ok((standard_streams()?, writer))
 }
 
-/// Moves the host's socket away from standard input and points the standard streams at `/dev/null`, so that no program inherits
-/// one of the runner's by accident.
+/// Moves the host's socket off standard input and redirects the standard streams to `/dev/null`, so
+/// that no program accidentally inherits one of them.
 fn standard_streams() -> std::io::Result<std::os::fd::OwnedFd> {
     sys::heed_signals();
-    // SAFETY: no pointers. In a session of its own the runner gets no signals from the daemon's terminal.
+    // SAFETY: no pointers. In its own session, the runner gets no signals from the daemon's
+    // terminal.
     unsafe { libc::setsid() };
     // SAFETY: no pointers.
     let socket = sys::owned(unsafe { libc::fcntl(0, libc::F_DUPFD_CLOEXEC, 3) })?;

@@ -1,5 +1,5 @@
-//! Where a program's two outputs go: standard output into a file in memory or to another program, standard error into a pipe of
-//! ours.
+//! Captures a program's output. Standard output goes to a memfd or to another program, and standard
+//! error goes to a pipe that the worker reads.
 
 use std::io::{ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -12,26 +12,26 @@ use crate::faults::{Named, Step};
 use crate::pump::Pump;
 use crate::sys;
 
-/// The file that the runs of a sandbox write their standard output into, one after the other.
+/// The standard output file, which successive runs in a sandbox reuse.
 #[derive(Default)]
 pub(crate) struct Outputs {
     own: Option<OwnedFd>,
 }
 
 impl Outputs {
-    /// Gives the file away; the next run gets a new one.
+    /// Takes ownership of the file. The next run gets a new one.
     pub(crate) fn take(&mut self) -> Option<OwnedFd> {
         self.own.take()
     }
 
-    /// The file, made when it is first asked for.
+    /// Returns the file, creating it on first use.
     pub(crate) fn own(&mut self, uid: Option<u32>) -> Result<RawFd> {
         if let Some(file) = &self.own {
             return Ok(file.as_raw_fd());
         }
         let file = aside(sys::memfd(c"gavel-output", 0)?)?;
         let raw = file.as_raw_fd();
-        // A program may open /dev/stdout; nobody else may open it.
+        // Only the program's user may reopen it through /dev/stdout.
         // SAFETY: no pointers.
         sys::check(unsafe { libc::fchmod(raw, 0o600) })?;
         if let Some(uid) = uid {
@@ -43,10 +43,10 @@ impl Outputs {
     }
 }
 
-/// What a run's standard output is connected to.
+/// The destination of a run's standard output.
 pub(crate) enum OutputFile {
     Kept(RawFd),
-    /// Nothing is kept: another program reads it.
+    /// Another program reads the output, and it is not stored.
     Piped(Dialogue),
 }
 
@@ -58,7 +58,7 @@ impl OutputFile {
         }
     }
 
-    /// What standard input is connected to in a dialogue.
+    /// Returns the descriptor for standard input in a dialogue.
     pub(crate) fn input(&self) -> Option<i32> {
         match self {
             Self::Piped(dialogue) => dialogue.input(),
@@ -88,15 +88,16 @@ impl OutputFile {
     }
 }
 
-/// Makes an output file ready for a run: empty, written from its beginning, and without what the last program may have set on
-/// the description they share.
+/// Resets an output file for a run: its content, mode and offset, and any flags that the previous
+/// program set on the shared file description.
 pub(crate) fn rewind(output: RawFd) -> Result<()> {
     let stat = sys::fstat(output)?;
     if stat.st_size != 0 || stat.st_blocks != 0 {
         sys::ftruncate(output, 0)?;
     }
     if stat.st_mode & !libc::S_IFMT != 0o600 {
-        // It is its owner, and the next one has to be able to open it.
+        // The previous program owned the file and changed its mode. The next one must be able to
+        // open it.
         // SAFETY: no pointers.
         sys::check(unsafe { libc::fchmod(output, 0o600) })?;
     }
@@ -108,23 +109,24 @@ pub(crate) fn rewind(output: RawFd) -> Result<()> {
     sys::check(unsafe { libc::fcntl(output, libc::F_SETFL, 0) }).map(drop)
 }
 
-/// Nobody hears of what happens to this file. Linux forgets who did when he is dead, gVisor does not.
+/// Clears the process that receives I/O signals for this file. Linux does so when that process
+/// exits, but gVisor does not.
 pub(crate) fn disown(output: RawFd) -> Result<()> {
     // SAFETY: no pointers.
     sys::check(unsafe { libc::fcntl(output, libc::F_SETOWN, 0) }).map(drop)
 }
 
-/// Standard error: kept up to a cap, read and thrown away beyond it, so that a flood neither blocks nor kills the program. The
-/// writing end is at [`ERRORS`].
+/// Captures standard error up to a limit and discards the rest, so that excessive output neither
+/// blocks nor kills the program. The writing end is at [`ERRORS`].
 pub(crate) struct StandardError {
     reader: OwnedFd,
     kept: Vec<u8>,
     cap: usize,
-    /// Bytes read in this run, kept or not.
+    /// The bytes read in this run, including discarded ones.
     written: u64,
     search: MarkerSearch,
     pipe_bytes: i32,
-    /// Kept between reads: clearing it each time would cost more than an empty read.
+    /// Reused between reads, because zeroing it each time would cost more than an empty read.
     buffer: Vec<u8>,
 }
 
@@ -146,7 +148,8 @@ impl StandardError {
         let (reader, writer) = sys::pipe()?;
         let reader = aside(reader)?;
         descriptors::settle(writer, ERRORS)?;
-        // A program may open /dev/stderr to write. Where pipes have no mode to change, nothing keeps it from that.
+        // Allow programs to open /dev/stderr for writing. Errors are ignored: if pipes have no
+        // mode, nothing prevents that.
         // SAFETY: no pointers.
         unsafe { libc::fchmod(ERRORS, 0o622) };
         // SAFETY: no pointers.
@@ -156,7 +159,8 @@ impl StandardError {
         Ok((reader, bytes))
     }
 
-    /// Makes it ready for a run. A program shares the writing end with later ones: if it changed anything, there is a new pipe.
+    /// Prepares for a run. Successive programs share the writing end, so the pipe is replaced if
+    /// one of them changed its flags or size.
     pub(crate) fn begin(&mut self, cap: u64, markers: Vec<String>) -> Result<()> {
         self.search = MarkerSearch::new(markers);
         self.kept = Vec::new();
@@ -177,7 +181,8 @@ impl StandardError {
         self.reader.as_raw_fd()
     }
 
-    /// Reads what is there, but not without end: a program may write as fast as we read. Says whether the pipe is empty.
+    /// Reads a bounded amount, because a program can write as fast as the worker reads. Returns
+    /// whether the pipe is empty.
     pub(crate) fn drain(&mut self) -> Result<bool> {
         for _ in 0..4 {
             match sys::read(self.reader.as_raw_fd(), &mut self.buffer) {
@@ -204,7 +209,7 @@ impl StandardError {
         self.search.found()
     }
 
-    /// What was kept, and how much was written, when every writer is dead: the pipe gets no fuller.
+    /// Returns the captured bytes and the total size. All writers must have exited.
     pub(crate) fn finish(&mut self) -> Result<(Vec<u8>, u64)> {
         while !self.drain()? {}
         Ok((std::mem::take(&mut self.kept), self.written))

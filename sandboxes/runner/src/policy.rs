@@ -1,21 +1,23 @@
-//! Which system calls programs may not make, as data, each with its reason. Everything not named is allowed.
+//! The system calls that programs may not make, each with its reason. All other calls are allowed.
 //!
-//! The list follows two questions: does the call reach kernel code a program has no business in, and does it leave something
-//! behind that another submission could see? Namespaces, an unprivileged user and an empty capability set already stop most
-//! of these; the filter is the second lock. `clone3` hides its flags in memory where a filter cannot look, so it answers programs
-//! "no such call", and C libraries fall back to `clone`. The runner carries the same filter, and makes some of these calls itself: its
-//! own carry a password ([`When::WithoutPassword`]).
+//! A call is denied if it reaches kernel code that programs do not need, or if it leaves state that
+//! another submission could see. Namespaces, an unprivileged user and an empty capability set
+//! already block most of these calls, so seccomp is the second layer of defence.
+//!
+//! A filter cannot inspect the flags of `clone3`, which are in memory. That call therefore fails
+//! with `ENOSYS`, and C libraries fall back to `clone`. The runner runs under the same filter but
+//! needs some of these calls, so it passes a password ([`When::WithoutPassword`]).
 
 /// What happens on a denied call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// The call fails with "operation not permitted".
+    /// The call fails with `EPERM`.
     Eperm,
-    /// The call fails with "no such call", so that libraries use an older one.
+    /// The call fails with `ENOSYS`, so that libraries fall back to an older one.
     Enosys,
-    /// The call fails with "address family not supported".
+    /// The call fails with `EAFNOSUPPORT`.
     Eafnosupport,
-    /// The call fails with "operation not supported", as where a file system cannot do it.
+    /// The call fails with `EOPNOTSUPP`, as on a file system without the feature.
     Eopnotsupp,
     /// The call succeeds and does nothing.
     Nothing,
@@ -26,43 +28,44 @@ pub enum Action {
 pub enum When {
     /// Always.
     Always,
-    /// When the low 32 bits of this argument share a bit with this mask.
+    /// When the low 32 bits of the argument at this index have any bit of the mask set.
     AnyBit(u32, u32),
-    /// When the low 32 bits of this argument are one of these.
+    /// When the low 32 bits of the argument at this index equal one of the values.
     OneOf(u32, &'static [u32]),
-    /// Unless the low 32 bits of this argument are one of these.
+    /// Unless the low 32 bits of the argument at this index equal one of the values.
     Unless(u32, &'static [u32]),
-    /// Unless the runner makes it, which shows by a password of 64 bits in this argument. The call has fewer, and the kernel ignores
-    /// it; programs cannot read the runner's memory, nor the filter.
+    /// Unless the argument at this index is the runner's 64-bit password. The call does not use
+    /// that argument, so the kernel ignores it. Programs can read neither the runner's memory nor
+    /// the filter.
     WithoutPassword(u32),
-    /// Unless the runner builds a sandbox by it, and shows this by the password in the last of six arguments. Where an engine makes the
-    /// container, the runner makes no such call either.
+    /// Unless the sixth argument is the password, which the runner passes while it builds a
+    /// sandbox. In a container created by an engine, the runner does not make these calls either.
     ExceptToBuild,
-    /// Only on gVisor's kernel.
+    /// Only under gVisor.
     OnGvisor,
 }
 
-/// One line of the policy.
+/// One rule of the policy.
 pub struct Rule {
     /// The call's number.
     pub call: libc::c_long,
-    /// The constant of that number, `SYS_unshare`.
+    /// The name of the number's constant, such as `SYS_unshare`.
     constant: &'static str,
     /// When it is denied.
     pub when: When,
-    /// What its caller sees then.
+    /// The result of a denied call.
     pub action: Action,
 }
 
 impl Rule {
-    /// The name of the call: profiles for container engines know calls by name.
+    /// Returns the name of the call, as used in the seccomp profiles of container engines.
     #[must_use]
     pub fn name(&self) -> &'static str {
         self.constant.trim_start_matches("SYS_")
     }
 }
 
-/// The number of a call, and the constant that has it.
+/// The number of a call and the name of its constant.
 type Call = (libc::c_long, &'static str);
 
 macro_rules! call {
@@ -110,7 +113,7 @@ const fn builds(call: Call) -> Rule {
 const NEW_NAMESPACES: u32 =
     0x0002_0000 | 0x0200_0000 | 0x0400_0000 | 0x0800_0000 | 0x1000_0000 | 0x2000_0000 | 0x4000_0000;
 
-/// The child becomes a sibling: its parent, who has to reap it, is then the runner.
+/// Makes the child a sibling of the caller, so that the runner would have to reap it.
 const CLONE_PARENT: u32 = 0x8000;
 
 // Newer than the libc crate.
@@ -122,9 +125,9 @@ const STATMOUNT: Call = (457, "SYS_statmount");
 const LISTMOUNT: Call = (458, "SYS_listmount");
 const OPEN_TREE_ATTR: Call = (467, "SYS_open_tree_attr");
 
-/// The policy.
+/// The rules for judged programs.
 pub const RULES: &[Rule] = &[
-    // New namespaces: a whole kernel surface that only administrators meet otherwise.
+    // New namespaces expose kernel code that is otherwise only available to administrators.
     given(
         call!(SYS_clone),
         When::AnyBit(0, NEW_NAMESPACES | CLONE_PARENT),
@@ -132,12 +135,14 @@ pub const RULES: &[Rule] = &[
     rule(call!(SYS_clone3), When::WithoutPassword(2), Action::Enosys),
     builds(call!(SYS_unshare)),
     builds(call!(SYS_setns)),
-    // Names of sockets: gVisor does not collect sockets in flight within each other, so the next run could find one.
+    // Named sockets: gVisor does not collect cycles of in-flight sockets, so the next run could
+    // find one.
     rule(call!(SYS_bind), When::OnGvisor, Action::Eperm),
-    // Devices: the bit that character and block devices have of all kinds of files (inode(7)). gVisor asks for no capability.
+    // Device nodes: only character and block devices have this type bit (inode(7)). gVisor does not
+    // require a capability to create them.
     given(call!(SYS_mknod), When::AnyBit(1, libc::S_IFCHR)),
     given(call!(SYS_mknodat), When::AnyBit(2, libc::S_IFCHR)),
-    // Mounts and roots: the tree a program sees is final.
+    // Mounts and roots: programs must not change their file system tree.
     builds(call!(SYS_mount)),
     builds(call!(SYS_umount2)),
     eperm(call!(SYS_pivot_root)),
@@ -156,7 +161,7 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_quotactl_fd)),
     eperm(call!(SYS_swapon)),
     eperm(call!(SYS_swapoff)),
-    // Other processes: debugging and reading memory is how secrets leave a neighbour.
+    // Debugging other processes or reading their memory could leak their secrets.
     eperm(call!(SYS_ptrace)),
     eperm(call!(SYS_process_vm_readv)),
     eperm(call!(SYS_process_vm_writev)),
@@ -164,14 +169,15 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_process_mrelease)),
     eperm(call!(SYS_pidfd_getfd)),
     eperm(call!(SYS_kcmp)),
-    // Limits and priorities of the init of the sandbox, where programs share its user. Those of one's own threads may be
-    // asked for by number: Mono does, and says so on standard output when it is refused.
+    // Protect the limits and priority of the sandbox's init (PID 1) if programs share its user.
+    // Other ids are allowed, because Mono uses them for its own threads and complains on standard
+    // output if that fails.
     given(call!(SYS_prlimit64), When::OneOf(0, &[1])),
     given(call!(SYS_setpriority), When::OneOf(1, &[1])),
-    // PRIO_USER: everybody's.
+    // PRIO_USER affects all processes of a user.
     given(call!(SYS_setpriority), When::OneOf(0, &[2])),
     given(call!(SYS_sched_setscheduler), When::OneOf(0, &[1])),
-    // Large, often broken kernel interfaces that no contest program needs.
+    // Large kernel interfaces with frequent vulnerabilities, which no contest program needs.
     eperm(call!(SYS_bpf)),
     eperm(call!(SYS_perf_event_open)),
     eperm(call!(SYS_userfaultfd)),
@@ -181,45 +187,50 @@ pub const RULES: &[Rule] = &[
     // Asynchronous I/O contexts count against a limit that all users of the host share.
     enosys(call!(SYS_io_setup)),
     enosys(call!(SYS_memfd_secret)),
-    // Another filter with a listener could hold a process where our kill is not noticed; plain filters nest without harm
-    // but cost time, and nothing needs them.
+    // A nested filter with a listener could suspend a process so that it does not react to being
+    // killed. Plain nested filters are harmless, but they cost time and nothing needs them.
     eperm(call!(SYS_seccomp)),
-    // Keys outlive processes and namespaces: a channel between submissions, by their descriptions alone.
+    // Keys outlive processes and namespaces. Even their descriptions are a covert channel between
+    // submissions.
     eperm(call!(SYS_keyctl)),
     eperm(call!(SYS_add_key)),
     eperm(call!(SYS_request_key)),
-    // File handles name inodes outside the root; watches and locks on shared inodes are channels between slots. Tools that
-    // lock by habit understand "no such call".
+    // File handles can name inodes outside the root. Watches and locks on shared inodes are covert
+    // channels between slots. Tools that routinely lock files tolerate ENOSYS.
     eperm(call!(SYS_open_by_handle_at)),
     eperm(call!(SYS_name_to_handle_at)),
     eperm(call!(SYS_fanotify_init)),
     eperm(call!(SYS_fanotify_mark)),
     enosys(call!(SYS_flock)),
-    // F_SETLK, F_SETLKW, F_SETLEASE, F_NOTIFY, F_OFD_SETLK, F_OFD_SETLKW, and the queries F_GETLK, F_OFD_GETLK, F_GETLEASE; the
-    // hints that older kernels let every reader of a file leave on it, F_SET_RW_HINT, F_SET_FILE_RW_HINT. F_SETSIG: a number that
-    // stays on an output which the next run has too (owners end with their processes), and nothing here waits for such signals.
+    // Locks, leases and watches: F_SETLK, F_SETLKW, F_SETLEASE, F_NOTIFY, F_OFD_SETLK,
+    // F_OFD_SETLKW, and the queries F_GETLK, F_OFD_GETLK, F_GETLEASE. Older kernels let any reader
+    // leave a hint on a file with F_SET_RW_HINT or F_SET_FILE_RW_HINT. F_SETSIG stores a number on
+    // an output that the next run reuses (unlike the owner, which ends with its process), and
+    // nothing here needs it.
     given(
         call!(SYS_fcntl),
         When::OneOf(1, &[5, 6, 7, 10, 36, 37, 38, 1024, 1025, 1026, 1036, 1038]),
     ),
-    // A watch tells what a neighbour does with the files that all share. Programs that watch by habit fall back to asking.
+    // A watch reveals how other sandboxes use shared files. Programs that watch files fall back to
+    // polling.
     enosys(call!(SYS_inotify_init)),
     enosys(call!(SYS_inotify_init1)),
     enosys(call!(SYS_inotify_add_watch)),
-    // Which pages of a shared file are in memory tells who has read it; what pushes them out makes neighbours slow.
+    // The page cache state of a shared file reveals who has read it, and evicting pages slows down
+    // other sandboxes.
     enosys(CACHESTAT),
     // POSIX_FADV_DONTNEED; MADV_PAGEOUT. Both are hints.
     rule(call!(SYS_fadvise64), When::OneOf(3, &[4]), Action::Nothing),
     rule(call!(SYS_madvise), When::OneOf(2, &[21]), Action::Nothing),
-    // Whatever a program may write to is memory, so there is nothing to write to a disk; for files of the host, which it may only
-    // read, these still make the disk write all it has, and hold everybody up.
+    // All writable files are in memory, so there is nothing to sync. On read-only host files, these
+    // calls would still flush the whole disk and delay other processes.
     nothing(call!(SYS_sync)),
     nothing(call!(SYS_syncfs)),
     nothing(call!(SYS_fsync)),
     nothing(call!(SYS_fdatasync)),
     nothing(call!(SYS_sync_file_range)),
     nothing(call!(SYS_msync)),
-    // What is written on files besides their content would stay on the work directory itself for the next run.
+    // Attributes set on the work directory itself would remain for the next run.
     eopnotsupp(call!(SYS_setxattr)),
     eopnotsupp(call!(SYS_lsetxattr)),
     eopnotsupp(call!(SYS_fsetxattr)),
@@ -229,10 +240,11 @@ pub const RULES: &[Rule] = &[
     eopnotsupp(SETXATTRAT),
     eopnotsupp(REMOVEXATTRAT),
     eopnotsupp(FILE_SETATTR),
-    // Huge pages come from a reserve of the host that no memory group counts: MAP_HUGETLB, MFD_HUGETLB.
+    // Huge pages come from a host pool that memory cgroups do not count: MAP_HUGETLB, MFD_HUGETLB.
     given(call!(SYS_mmap), When::AnyBit(3, 0x0004_0000)),
     given(call!(SYS_memfd_create), When::AnyBit(1, 4)),
-    // System V and POSIX message objects outlive their makers; shared memory of this kind is outside the limits of a run.
+    // System V and POSIX IPC objects outlive their creators, and this kind of shared memory is
+    // outside a run's limits.
     eperm(call!(SYS_shmget)),
     eperm(call!(SYS_shmat)),
     eperm(call!(SYS_shmctl)),
@@ -251,7 +263,7 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_mq_timedreceive)),
     eperm(call!(SYS_mq_notify)),
     eperm(call!(SYS_mq_getsetattr)),
-    // The machine itself.
+    // Calls that affect the whole machine.
     eperm(call!(SYS_reboot)),
     eperm(call!(SYS_kexec_load)),
     eperm(call!(SYS_kexec_file_load)),
@@ -271,12 +283,14 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_clock_settime)),
     eperm(call!(SYS_clock_adjtime)),
     eperm(call!(SYS_adjtimex)),
-    // Personalities change how memory is laid out and which old bugs apply: only "plain", "no address randomisation" and the query.
+    // Personalities change the memory layout and enable legacy behaviour. Allow only the default,
+    // ADDR_NO_RANDOMIZE and the query.
     given(
         call!(SYS_personality),
         When::Unless(0, &[0, 0x0004_0000, 0xffff_ffff]),
     ),
-    // Where memory lives and which CPU runs us: fairness is the back end's business. The runner pins programs to it.
+    // The sandbox backend controls memory placement and CPU affinity, for fairness. The runner pins
+    // programs to their CPU.
     eperm(call!(SYS_mbind)),
     eperm(call!(SYS_migrate_pages)),
     eperm(call!(SYS_move_pages)),
@@ -290,7 +304,8 @@ pub const RULES: &[Rule] = &[
     ),
     eperm(call!(SYS_sched_setattr)),
     eperm(call!(SYS_ioprio_set)),
-    // Network: only sockets between a program's own processes (AF_UNIX, which Java, Node and Python use internally).
+    // Network: only sockets between a program's own processes (AF_UNIX, which Java, Node and Python
+    // use internally).
     rule(
         call!(SYS_socket),
         When::Unless(0, &[1]),
@@ -301,8 +316,8 @@ pub const RULES: &[Rule] = &[
         When::Unless(0, &[1]),
         Action::Eafnosupport,
     ),
-    // Terminals: pushing characters into one (TIOCSTI), its console form (TIOCLINUX), and taking one over (TIOCSCTTY). Flags of
-    // files: FS_IOC_SETFLAGS, FS_IOC32_SETFLAGS, FS_IOC_FSSETXATTR.
+    // Terminals: injecting input (TIOCSTI, and TIOCLINUX for consoles) and taking control of one
+    // (TIOCSCTTY). File flags: FS_IOC_SETFLAGS, FS_IOC32_SETFLAGS, FS_IOC_FSSETXATTR.
     given(
         call!(SYS_ioctl),
         When::OneOf(
@@ -317,6 +332,6 @@ pub const RULES: &[Rule] = &[
             ],
         ),
     ),
-    // PR_SET_MM rewrites a process's own map, PR_SET_SECCOMP nests filters.
+    // PR_SET_MM rewrites a process's memory map, and PR_SET_SECCOMP nests filters.
     given(call!(SYS_prctl), When::OneOf(0, &[35, 22])),
 ];

@@ -1,4 +1,4 @@
-//! Processes as `/proc` shows them: children, descendants, CPU time and memory; and killing them.
+//! Lists processes and their CPU time and memory from `/proc`, and kills them.
 
 use std::collections::HashMap;
 use std::io::Result;
@@ -19,7 +19,7 @@ pub(crate) fn peak(usage: &libc::rusage) -> u64 {
     usage.ru_maxrss.cast_unsigned() * 1024
 }
 
-/// A whole file of `/proc`.
+/// Reads a file below `/proc`.
 pub(crate) fn read_proc(proc: &OwnedFd, path: &str) -> Result<String> {
     let fd = sys::openat(proc.as_raw_fd(), &sys::c(path)?, libc::O_RDONLY, 0)?;
     let mut text = Vec::new();
@@ -42,8 +42,8 @@ pub(crate) fn children(proc: &OwnedFd) -> Result<Vec<libc::pid_t>> {
         .collect())
 }
 
-/// Kills and reaps children until none but `spared` are left. The children of a killed one become this process's, so afterwards none of
-/// them is left either.
+/// Kills and reaps children until only `spared` remain. The children of a killed process are
+/// reparented to this one, so they are killed too.
 pub(crate) fn kill_children(proc: &OwnedFd, spared: &[libc::pid_t]) -> Result<Vec<libc::rusage>> {
     let mut reaped = Vec::new();
     let deadline = sys::now_ns() + 10_000_000_000;
@@ -102,7 +102,8 @@ pub(crate) fn descendants(proc: &OwnedFd) -> Vec<Process> {
     found
 }
 
-/// Fields 14 to 17 (utime, stime, cutime, cstime, in ticks) and 24 (resident pages) of `/proc/PID/stat`.
+/// Fields 14 to 17 (utime, stime, cutime, cstime, in ticks) and 24 (resident pages) of
+/// `/proc/PID/stat`.
 pub(crate) fn parse_stat(pid: libc::pid_t, text: &str) -> Option<Process> {
     const TICK_NS: u64 = 10_000_000;
     const PAGE_BYTES: u64 = 4096;

@@ -1,10 +1,15 @@
 //! The messages between host and runner.
 //!
-//! The host speaks with a **shim** for each slot ([`ShimRequest`], [`ShimReply`]), which prepares and destroys sandboxes, and with a
-//! **worker** for each sandbox ([`Request`], [`Reply`]), which runs programs. Where host and runner share a kernel, files travel as
-//! descriptors beside the frame, in the order in which the fields name them. Elsewhere copies of the files follow the frame
-//! ([`crate::stream`]), the output of a run comes back with its outcome ([`Output::Attached`]), and what two programs write to each other
-//! travels in messages of its own ([`Piped`]). **Invariant:** requests are answered in order.
+//! Each slot has a **shim** ([`ShimRequest`], [`ShimReply`]), which creates and destroys sandboxes.
+//! Each sandbox has a **worker** ([`Request`], [`Reply`]), which runs programs. The **box** is the
+//! sandbox's directory for files that programs may read but not change.
+//!
+//! If host and runner share a kernel, files are passed as descriptors with the frame, in the order
+//! of the fields that refer to them. Otherwise, copies of the files follow the frame
+//! ([`crate::stream`]), a run's output is attached to its result ([`Output::Attached`]), and data
+//! between two programs is relayed in separate messages ([`Piped`]).
+//!
+//! **Invariant:** replies are sent in the order of the requests.
 
 mod measured;
 
@@ -14,23 +19,24 @@ pub use self::measured::{Ended, Measured, Stopped};
 
 pub use crate::user_map::{UserMap, Users};
 
-/// Bytes given to the other side.
+/// File content that is passed to the peer.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Blob {
-    /// The next descriptor or attachment that travels with the frame: read from offset 0 to its end.
+    /// The frame's next descriptor or attachment, read from offset 0 to its end.
     Descriptor,
-    /// The bytes themselves.
+    /// The content is part of the message.
     Inline(Vec<u8>),
-    /// The next descriptor is a detached, read-only mount of a file, to be mounted in the box. Only in [`Request::Place`].
+    /// The next descriptor is a detached, read-only mount of a file, to be mounted in the box. Only
+    /// in [`Request::Place`].
     Mount,
 }
 
-/// A failed step: data for the host's error, or for a verdict about a program's files.
+/// A failed step. The host turns it into an error, or into a verdict about a program's files.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Fault {
     /// What kind of failure it is.
     pub kind: FaultKind,
-    /// What was being done, or for [`FaultKind::Refused`] the whole sentence.
+    /// The step that failed, or the complete message for [`FaultKind::Refused`].
     pub step: String,
     /// The error number, 0 if none.
     pub errno: i32,
@@ -39,93 +45,99 @@ pub struct Fault {
 /// Kinds of [`Fault`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum FaultKind {
-    /// A mechanism of the sandbox failed; it cannot be used any further.
+    /// The sandbox itself failed and cannot be used any more.
     Wall,
-    /// Something the program made, or a path the host named, breaks a rule; the sandbox is fine.
+    /// A file that the program created, or a path from the host, violates a rule. The sandbox is
+    /// still usable.
     Refused,
-    /// The kernel refused to execute the program; the sandbox is fine.
+    /// The kernel refused to execute the program. The sandbox is still usable.
     Exec,
 }
 
-/// Host to shim.
+/// A message from the host to a shim.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum ShimRequest {
-    /// First and once: what this slot is. Answered by [`ShimReply::Ready`].
+    /// Configures the slot. This is sent once, as the first message. The reply is
+    /// [`ShimReply::Ready`].
     Setup(Box<Setup>),
-    /// Make a sandbox. Answered by [`ShimReply::Prepared`], with the worker's socket beside it.
+    /// Creates a sandbox. The reply is [`ShimReply::Prepared`] with the worker's socket.
     Prepare {
-        /// Names it in later requests; also names its cgroups.
+        /// Identifies the sandbox in later requests.
         id: u64,
     },
-    /// Kill and remove a sandbox. Answered by [`ShimReply::Destroyed`].
+    /// Kills and removes a sandbox. The reply is [`ShimReply::Destroyed`].
     Destroy {
         /// As in [`ShimRequest::Prepare`].
         id: u64,
     },
 }
 
-/// Shim to host.
+/// A message from a shim to the host.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum ShimReply {
-    /// The slot is set up, or which step failed.
+    /// The result of setting up the slot.
     Ready(Result<(), Fault>),
-    /// The sandbox is ready, or which step failed.
+    /// The reply to [`ShimRequest::Prepare`].
     Prepared {
-        /// Which.
+        /// The id of the sandbox.
         id: u64,
-        /// How it went.
+        /// Success, or the step that failed.
         result: Result<(), Fault>,
     },
-    /// Nothing of the sandbox is left, or what would not go.
+    /// The reply to [`ShimRequest::Destroy`].
     Destroyed {
-        /// Which.
+        /// The id of the sandbox.
         id: u64,
-        /// How it went.
+        /// Success if everything was removed, or the step that failed.
         result: Result<(), Fault>,
     },
 }
 
-/// What a slot is.
+/// The configuration of a slot.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Setup {
-    /// The CPU to be pinned to.
+    /// The CPU to pin the slot to.
     pub cpu: u32,
-    /// User and group of the programs; `None` keeps the runner's own (trusted sandboxes without root).
+    /// User and group of the programs; `None` keeps the runner's own (trusted sandboxes without
+    /// root).
     pub uid: Option<u32>,
     /// How programs are isolated.
     pub isolation: Isolation,
-    /// Size cap of the work directory, bytes.
+    /// The size limit of the work directory.
     pub work_bytes: u64,
-    /// Cap of files and directories in the work directory.
+    /// The maximum number of files and directories in the work directory.
     pub work_files: u64,
-    /// Size cap of the box, bytes.
+    /// The size limit of the box.
     pub box_bytes: u64,
-    /// Whether workers speak over streams of bytes, without descriptors.
+    /// Whether workers communicate over byte streams, without passing descriptors.
     pub over_stream: bool,
 }
 
-/// What the runner builds around programs.
+/// The isolation that the runner sets up for programs.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum Isolation {
     /// Namespaces, cgroups, seccomp, Landlock, a read-only root.
     Native {
-        /// The root.
+        /// The entries of the root file system.
         root: Vec<RootEntry>,
         /// The cgroups.
         groups: Groups,
         /// Prefix of the names of this slot's groups, such as `s0`.
         group_prefix: String,
-        /// What the programs' user is on the host.
+        /// How the programs' user maps to a host user.
         users: Users,
     },
-    /// A container that an engine has made, box and work directory included. The runner is PID 1 in it.
+    /// A container created by an engine, including the box and work directory. The runner is its
+    /// PID 1.
     Container {
-        /// The sandbox's own groups, as they are mounted inside; `None` where another kernel than the host's runs programs.
+        /// The sandbox's cgroups as mounted inside, or `None` if programs do not run on the host's
+        /// kernel.
         groups: Option<Groups>,
-        /// The host's count of the container's CPU time, mounted inside, where there are no groups.
+        /// The path inside the container of the host's CPU time counter, used if there are no
+        /// cgroups.
         cpu_counter: Option<String>,
     },
-    /// A process group with resource limits; each sandbox has a private directory below this one.
+    /// A process group with resource limits. Each sandbox has a private directory below `base`.
     Trusted {
         /// An existing host directory.
         base: String,
@@ -133,7 +145,7 @@ pub enum Isolation {
 }
 
 impl Isolation {
-    /// Whether programs have the user of the runner itself, and so own what it owns.
+    /// Whether programs run as the runner's user, and therefore own its files.
     #[must_use]
     pub fn shares_user(&self) -> bool {
         matches!(
@@ -151,7 +163,7 @@ impl Isolation {
         self.shares_user() || self.gives_files()
     }
 
-    /// Whether the daemon cannot give files to the programs' user, so that the runner has to.
+    /// Whether the runner must transfer files to the programs' user, because the daemon cannot.
     #[must_use]
     pub fn gives_files(&self) -> bool {
         matches!(
@@ -164,21 +176,21 @@ impl Isolation {
     }
 }
 
-/// Where control groups are made. The directories exist and belong to this daemon alone.
+/// The directories in which cgroups are created. They exist and belong only to this daemon.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Groups {
-    /// Version 1: a directory per hierarchy.
+    /// cgroup v1, with one directory per hierarchy.
     V1 {
-        /// In the memory hierarchy.
+        /// The directory in the memory hierarchy.
         memory: String,
-        /// In the pids hierarchy.
+        /// The directory in the pids hierarchy.
         pids: String,
-        /// In the cpuacct hierarchy.
+        /// The directory in the cpuacct hierarchy.
         cpuacct: String,
     },
-    /// Version 2, with the memory and pids controllers delegated.
+    /// cgroup v2, with the memory and pids controllers delegated.
     V2 {
-        /// In the unified hierarchy.
+        /// The directory in the unified hierarchy.
         directory: String,
     },
 }
@@ -188,23 +200,23 @@ pub enum Groups {
 pub enum RootEntry {
     /// A host directory or file, read-only.
     Bind {
-        /// On the host.
+        /// The path on the host.
         host: String,
-        /// Inside, absolute.
+        /// The absolute path in the sandbox.
         inside: String,
-        /// Else a regular file.
+        /// Whether this is a directory rather than a regular file.
         is_directory: bool,
     },
     /// A symbolic link.
     Symlink {
-        /// Inside, absolute.
+        /// The absolute path in the sandbox.
         inside: String,
-        /// What it says.
+        /// The target of the link.
         target: String,
     },
-    /// A file with content of our own.
+    /// A file with the given content.
     File {
-        /// Inside, absolute.
+        /// The absolute path in the sandbox.
         inside: String,
         /// Content.
         bytes: Vec<u8>,
@@ -213,59 +225,61 @@ pub enum RootEntry {
     },
     /// An empty directory.
     Directory {
-        /// Inside, absolute.
+        /// The absolute path in the sandbox.
         inside: String,
     },
 }
 
-/// Host to worker.
+/// A message from the host to a worker.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum Request {
-    /// Put files into the box. Answered by [`Reply::Done`].
+    /// Puts files into the box. The reply is [`Reply::Done`].
     Place(Vec<FileToPlace>),
-    /// Run a program. Answered by [`Reply::Finished`].
+    /// Runs a program. The reply is [`Reply::Finished`].
     Run(Box<RunRequest>),
-    /// Stop the current run and drop the queued ones up to this number. Not answered itself.
+    /// Stops the current run and cancels queued runs up to a number. This request has no reply.
     Cancel {
-        /// The last run it is about.
+        /// The number of the last run to cancel.
         through: u64,
     },
-    /// Take regular files out of the work directory. Answered by one or more [`Reply::Collected`].
+    /// Copies regular files out of the work directory. The reply is one or more
+    /// [`Reply::Collected`].
     Collect {
         /// Relative to the work directory; empty for all of it.
         directory: String,
-        /// How many files.
+        /// The maximum number of files.
         files: u32,
-        /// Their sizes added up.
+        /// The maximum total size of the files.
         total_bytes: u64,
     },
-    /// Take known files out of a directory in the work directory. Answered by [`Reply::Collected`].
+    /// Copies named files out of a directory in the work directory. The reply is
+    /// [`Reply::Collected`].
     Take {
         /// Relative to the work directory.
         directory: String,
-        /// Which files; those that are not there are left out.
+        /// The files to copy. Missing ones are skipped.
         files: Vec<FileWanted>,
     },
-    /// Make a directory `here` in the work directory with these files in it; programs start there until the work directory is
-    /// emptied. Answered by [`Reply::Done`].
+    /// Creates the directory `here` with these files in the work directory. Programs start there
+    /// until the work directory is emptied. The reply is [`Reply::Done`].
     Furnish {
-        /// The files; their paths are relative to it.
+        /// The files, with paths relative to the new directory.
         files: Vec<FileToPlace>,
-        /// Whether programs may change what is in it.
+        /// Whether programs may change the directory's contents.
         writable: bool,
     },
-    /// Empty the work directory and make these directories in it. Answered by [`Reply::Done`].
+    /// Empties the work directory and creates directories in it. The reply is [`Reply::Done`].
     ResetWork {
-        /// One component each.
+        /// The directory names, each a single path component.
         directories: Vec<String>,
     },
-    /// Tell the time. Answered by [`Reply::Clock`].
+    /// Reads the worker's clock. The reply is [`Reply::Clock`].
     Clock,
-    /// Input of a program in a dialogue. Not answered.
+    /// Relays input to a program in a dialogue. This request has no reply.
     Piped {
-        /// Its run.
+        /// The number of the run.
         number: u64,
-        /// The piece.
+        /// The data or flow control message.
         piped: Piped,
     },
 }
@@ -281,14 +295,14 @@ pub struct FileToPlace {
     pub executable: bool,
 }
 
-/// A file a program may have left.
+/// A file to copy out, if the program created it.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct FileWanted {
-    /// Its name: one component.
+    /// The file name, a single path component.
     pub name: String,
-    /// How much of it comes back.
+    /// The maximum number of bytes to return.
     pub most_bytes: u64,
-    /// Whether it is removed.
+    /// Whether to delete the file afterwards.
     pub remove: bool,
 }
 
@@ -297,59 +311,62 @@ pub struct FileWanted {
 pub enum Program {
     /// The next descriptor, or the bytes of an executable.
     Blob(Blob),
-    /// The same file as the last run that named one.
+    /// The executable of the most recent run that passed one.
     Again,
-    /// A path inside.
+    /// A path in the sandbox.
     Path(String),
 }
 
 /// Where standard output goes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Output {
-    /// Over a socket: up to [`INLINE_OUTPUT_BYTES`] are sent back in [`Measured::stdout`], more as a descriptor beside [`Reply::Finished`].
+    /// For sockets. Up to [`INLINE_OUTPUT_BYTES`] are returned in [`Measured::stdout`]. Longer
+    /// output is passed as a descriptor with [`Reply::Finished`].
     Inline,
     /// Sent back with [`Reply::Finished`] as an attachment, if it is not empty.
     Attached,
-    /// Into the next descriptor, a pipe to another program, whose output is standard input. [`Reply::Pulse`] tells of it meanwhile.
+    /// The next descriptor, a pipe to another program whose output is this one's standard input.
+    /// The worker sends [`Reply::Pulse`] during the run.
     Pipe,
-    /// The same over a stream: input and output travel as [`Piped`].
+    /// Like `Pipe`, but for streams. Input and output are relayed as [`Piped`] messages.
     Pumped {
-        /// Whether standard input is the partner's output too.
+        /// Whether standard input comes from the partner's output.
         input: bool,
     },
 }
 
 impl Output {
-    /// Whether the run is one of two that talk to each other.
+    /// Whether the run is one of two programs that communicate with each other.
     #[must_use]
     pub fn is_dialogue(&self) -> bool {
         matches!(self, Self::Pipe | Self::Pumped { .. })
     }
 }
 
-/// The longest output that travels inside its outcome, bytes. Those of all queued runs fit into the socket together, so a worker need not wait
-/// for the host while a program runs.
+/// The maximum size of output that is returned inline. The outputs of all queued runs fit into the
+/// socket buffer together, so a worker does not block on the host while a program runs.
 pub const INLINE_OUTPUT_BYTES: u64 = 8 << 10;
 
-/// How much of a dialogue may be under way in one direction before the receiver has taken it, bytes.
+/// The flow control window of a dialogue: the maximum number of unconsumed bytes in each direction.
 pub const PIPED_BYTES: usize = 64 << 10;
-/// How much the receiver takes before it sends [`Piped::Room`], bytes.
+/// The number of bytes that the receiver consumes before it sends [`Piped::Room`].
 pub const PIPED_OWED_BYTES: usize = PIPED_BYTES / 4;
 
-/// A piece of a dialogue over a stream: from the host about standard input, else from the worker about standard output.
+/// A message of a dialogue over a stream. The host relays standard input, and the worker relays
+/// standard output.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Piped {
     /// The next bytes.
     Data(Vec<u8>),
     /// The end of the data.
     End,
-    /// So many bytes that came from the other side have been taken.
+    /// Acknowledges that this many bytes from the peer have been consumed.
     Room(u32),
-    /// Nobody reads what comes from the other side any more.
+    /// The reader of the peer's data has closed its end.
     Gone,
 }
 
-/// One run.
+/// A request to run a program.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct RunRequest {
     /// Counts up from 1 in each sandbox.
@@ -360,65 +377,65 @@ pub struct RunRequest {
     pub args: Vec<String>,
     /// The whole environment.
     pub env: Vec<String>,
-    /// Standard input; `None` is an empty one.
+    /// Standard input. `None` means empty input.
     pub stdin: Option<Blob>,
     /// Standard output.
     pub stdout: Output,
-    /// CPU time, microseconds.
+    /// The CPU time limit in microseconds.
     pub cpu_us: u64,
-    /// Wall time, microseconds.
+    /// The wall time limit in microseconds.
     pub wall_us: u64,
-    /// Memory of the group, bytes.
+    /// The memory limit of all processes together.
     pub memory_bytes: u64,
-    /// Standard output, bytes.
+    /// The size limit of standard output.
     pub output_bytes: u64,
-    /// How much of standard error comes back.
+    /// The maximum number of bytes of standard error to return.
     pub stderr_bytes: u64,
-    /// Processes and threads.
+    /// The maximum number of processes and threads.
     pub processes: u32,
-    /// Open files per process.
+    /// The maximum number of open files per process.
     pub open_files: u32,
-    /// Largest file.
+    /// The size limit of a file.
     pub file_bytes: u64,
-    /// Leave the work directory as the run left it.
+    /// Whether to keep the contents of the work directory after the run.
     pub keep_work: bool,
-    /// Start in the box, unless a directory was made to start in.
+    /// Whether to start in the box, unless [`Request::Furnish`] created a start directory.
     pub starts_in_box: bool,
-    /// Never stop it for being idle.
+    /// Whether to disable idle detection.
     pub may_sleep: bool,
-    /// Its standard error is its standard output.
+    /// Whether to redirect standard error to standard output.
     pub joins_errors: bool,
     /// Texts to search for in all of standard error, including the part that is not kept.
     pub markers: Vec<String>,
 }
 
-/// Worker to host.
+/// A message from a worker to the host.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum Reply {
-    /// [`Request::Place`] or [`Request::ResetWork`] is done.
+    /// The result of [`Request::Place`], [`Request::Furnish`] or [`Request::ResetWork`].
     Done(Result<(), Fault>),
-    /// A run is over and everything it started is dead.
+    /// A run has finished, and all of its processes have ended.
     Finished {
-        /// Its number.
+        /// The number of the run.
         number: u64,
-        /// What it did.
+        /// The measurements, or the step that failed.
         result: Result<Box<Measured>, Fault>,
     },
-    /// How a run in a dialogue is getting on.
+    /// A periodic status update of a run in a dialogue.
     Pulse(Pulse),
     /// Output of a program in a dialogue.
     Piped {
-        /// Its run.
+        /// The number of the run.
         number: u64,
-        /// The piece.
+        /// The data or flow control message.
         piped: Piped,
     },
-    /// The worker's monotonic clock, which over a stream may be another than the host's.
+    /// The worker's monotonic clock. Over a stream, it may differ from the host's.
     Clock {
         /// Nanoseconds.
         now_ns: u64,
     },
-    /// Files, with a descriptor each, in order; `more` says that another reply follows.
+    /// A batch of collected files, with one descriptor for each, in order.
     Collected {
         /// The files of this reply.
         result: Result<Vec<FileTaken>, Fault>,
@@ -427,25 +444,25 @@ pub enum Reply {
     },
 }
 
-/// A run under way.
+/// The status of a run in progress.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct Pulse {
-    /// Its number.
+    /// The number of the run.
     pub number: u64,
     /// CPU time so far, nanoseconds.
     pub cpu_ns: u64,
-    /// Whether all of it sleeps and has hardly used the CPU since the last pulse.
+    /// Whether all of its threads are sleeping and it has used almost no CPU since the last pulse.
     pub asleep: bool,
 }
 
-/// A file out of the work directory.
+/// A file copied out of the work directory.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct FileTaken {
     /// Relative to the collected directory.
     pub path: String,
     /// Content.
     pub content: Blob,
-    /// Size.
+    /// The size of the file in bytes.
     pub len: u64,
     /// Whether any execute bit was set.
     pub executable: bool,

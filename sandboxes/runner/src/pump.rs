@@ -1,9 +1,11 @@
-//! A talking program's pipes where its partner is beyond a stream of bytes: what it writes travels as messages, and so does what
-//! its partner writes.
+//! Relays a program's standard input and output as messages, when its partner in a dialogue is at
+//! the other end of a byte stream.
 //!
-//! **Invariants:** at most [`PIPED_BYTES`] are under way in each direction before the other side has taken them, so a partner
-//! that does not read holds up nobody's stream and nobody's memory. The partner hears the end of what the program writes only
-//! after we have either seen the program end, or looked and found it alive: who is said to have ended first did.
+//! **Invariants:**
+//! - At most [`PIPED_BYTES`] are unconsumed in each direction, so a partner that does not read can
+//!   neither block the stream nor use up memory.
+//! - The partner sees end of file only after the worker has seen the program exit, or has checked
+//!   that it is still alive. The reported order in which the two ended is therefore correct.
 
 use std::collections::VecDeque;
 use std::io::ErrorKind;
@@ -15,31 +17,32 @@ use crate::channel::Channel;
 use crate::faults::{Named, Step};
 use crate::sys;
 
-/// What is read at once.
+/// The size of one read.
 const PIECE_BYTES: usize = 64 << 10;
-/// Between the end of a living program's output and telling its partner, so that an end that is part of its death is told as such.
+/// The delay before end of file is relayed, so that a program that closes its output by exiting is
+/// reported as having exited.
 const GRACE_NS: u64 = 5_000_000;
 
-/// Both directions of one run.
+/// Relays both directions of one run.
 pub(crate) struct Pump {
     number: u64,
     input: Option<Input>,
     output: Option<OwnedFd>,
-    /// The program's own ends, until it has them.
+    /// The program's ends of the pipes, until it has started.
     theirs: Option<(Option<OwnedFd>, OwnedFd)>,
-    /// How much may be sent before the host has taken it.
+    /// The remaining flow control window for output.
     credit: usize,
-    /// Since when its output is closed, while that is not told.
+    /// When the program closed its output, until that has been relayed.
     ended_ns: Option<u64>,
     written: u64,
 }
 
-/// Towards the program.
+/// The program's standard input.
 struct Input {
     writer: OwnedFd,
     waiting: VecDeque<u8>,
     ended: bool,
-    /// The program has closed it; what comes is thrown away.
+    /// The program has closed its input, so further data is discarded.
     gone: bool,
     owed: usize,
 }
@@ -69,28 +72,29 @@ impl Pump {
         })
     }
 
-    /// What the program's standard output is connected to.
+    /// Returns the descriptor for the program's standard output.
     pub(crate) fn stdout(&self) -> RawFd {
         self.theirs.as_ref().map_or(-1, |(_, end)| end.as_raw_fd())
     }
 
-    /// What its standard input is connected to, if anything.
+    /// Returns the descriptor for the program's standard input, if there is one.
     pub(crate) fn stdin(&self) -> Option<RawFd> {
         let (stdin, _) = self.theirs.as_ref()?;
         stdin.as_ref().map(AsRawFd::as_raw_fd)
     }
 
-    /// The program has its ends; we need them no more.
+    /// Closes the worker's copies of the program's pipe ends after it has started.
     pub(crate) fn started(&mut self) {
         self.theirs = None;
     }
 
-    /// What it has written to its partner.
+    /// Returns the number of bytes that the program has written to its partner.
     pub(crate) fn written(&self) -> u64 {
         self.written
     }
 
-    /// What to wait for: room for its input, its output. A number below 0 is nothing.
+    /// Returns the poll entries for writing input and reading output. Unused entries have a
+    /// negative descriptor.
     pub(crate) fn interests(&self) -> [libc::pollfd; 2] {
         let watched = |fd: Option<&OwnedFd>, events| libc::pollfd {
             fd: fd.map_or(-1, AsRawFd::as_raw_fd),
@@ -108,7 +112,7 @@ impl Pump {
         ]
     }
 
-    /// Moves what can be moved.
+    /// Relays as much data as possible in both directions.
     pub(crate) fn work(
         &mut self,
         heard: &mut VecDeque<(u64, Piped)>,
@@ -138,7 +142,7 @@ impl Pump {
             (Piped::Data(bytes), Some(input)) => input.waiting.extend(bytes),
             (Piped::End, Some(input)) => input.ended = true,
             (Piped::Room(bytes), _) => self.credit += bytes as usize,
-            // The program's next write fails, as it would have.
+            // The program's next write fails, as it would with a direct pipe.
             (Piped::Gone, _) => self.output = None,
             (Piped::Data(_) | Piped::End, None) => {}
         }
@@ -148,10 +152,10 @@ impl Pump {
         let number = self.number;
         channel
             .send(&Reply::Piped { number, piped }, &[])
-            .step("pass on what a program says")
+            .step("relay a program's output")
     }
 
-    /// Gives the program what its partner wrote.
+    /// Writes the partner's data to the program's standard input.
     fn feed(&mut self, channel: &mut Channel) -> Step<()> {
         let Some(input) = &mut self.input else {
             return Ok(());
@@ -184,7 +188,7 @@ impl Pump {
         Ok(())
     }
 
-    /// Sends what the program has written, as far as `most` goes. Says whether there may be more.
+    /// Relays up to `most` bytes of the program's output. Returns whether there may be more.
     fn pass_on(&mut self, channel: &mut Channel, most: usize) -> Step<bool> {
         let Some(output) = &self.output else {
             return Ok(false);
@@ -209,34 +213,36 @@ impl Pump {
         }
     }
 
-    /// The program is dead: sends what it left in its pipe, which is no more than the pipe holds.
+    /// Relays the rest of the output after the program has ended. That is at most one pipe buffer.
     pub(crate) fn finish(&mut self, channel: &mut Channel) -> Step<()> {
         while self.pass_on(channel, PIECE_BYTES)? {}
         Ok(())
     }
 }
 
-/// The end to read from and the one to write to; a program may open either again by its name.
+/// Creates a pipe that the program can reopen by name. Returns the reading and writing ends.
 fn pipe(uid: Option<u32>) -> Step<(OwnedFd, OwnedFd)> {
     let (reader, writer) = sys::pipe().step("make a pipe")?;
     if let Some(uid) = uid {
-        // Both ends are one file.
+        // Both ends share one inode.
         // SAFETY: no pointers.
         match sys::check(unsafe { libc::fchown(reader.as_raw_fd(), uid, uid) }) {
-            // gVisor's kernel lets nobody give a pipe away.
+            // gVisor does not allow changing the owner of a pipe.
             Err(error) if error.raw_os_error() == Some(libc::EPERM) => {
                 return pipe_of(uid).step("make a program's pipe");
             }
-            outcome => drop(outcome.step("give a pipe away")?),
+            outcome => drop(outcome.step("change the owner of a pipe")?),
         }
     }
     Ok((reader, writer))
 }
 
-/// A pipe is its maker's, so we are its owner for a moment. No program runs then.
+/// Creates a pipe owned by `uid` by briefly switching the effective user. No program is running
+/// then.
 fn pipe_of(uid: u32) -> std::io::Result<(OwnedFd, OwnedFd)> {
     let act_as = |uid: u32| {
-        // SAFETY: no pointers. The raw call, because we have no other threads that the library would have to change.
+        // SAFETY: no pointers. The raw call is enough, because there are no other threads for libc
+        // to update.
         sys::check_long(unsafe { libc::syscall(libc::SYS_setresuid, u32::MAX, uid, u32::MAX) })
     };
     act_as(uid)?;
@@ -245,7 +251,7 @@ fn pipe_of(uid: u32) -> std::io::Result<(OwnedFd, OwnedFd)> {
     made
 }
 
-/// Ours alone: the program has the other end.
+/// Makes the worker's end non-blocking. This does not affect the program's end.
 fn not_blocking(end: &OwnedFd) -> Step<()> {
     // SAFETY: no pointers.
     sys::check(unsafe { libc::fcntl(end.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) })

@@ -1,7 +1,9 @@
-//! PID 1 of a workspace: starts programs, tells of their ends, and hands out sockets of its network.
+//! PID 1 of a workspace. It starts programs, reports their exit and creates sockets in the
+//! workspace's network namespace.
 //!
-//! **Invariants:** it is in none of the programs' control groups, so it answers whatever they use up. It opens no file that they could have
-//! made. When the host's socket closes it ends, and the kernel kills everything else.
+//! **Invariants:** it is outside the programs' cgroups, so it responds even if they exhaust their
+//! limits. It opens no file that they could have created. It exits when the host's socket closes,
+//! and the kernel then kills all other processes.
 
 mod namespaces;
 mod programs;
@@ -38,12 +40,12 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
 
 fn build(plan: Plan, groups: Vec<OwnedFd>) -> Step<(Programs, OwnedFd)> {
     // Programs inherit it: when the whole host runs out of memory, they are killed first.
-    std::fs::write("/proc/self/oom_score_adj", "1000").step("offer programs to the OOM killer")?;
+    std::fs::write("/proc/self/oom_score_adj", "1000").step("set the OOM score")?;
     let shares_user = plan.native.as_ref().is_some_and(|it| it.shares_user());
     if let Some(isolation) = plan.native {
         namespaces::enter(isolation, plan.uid)?;
     }
-    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unreadable")?;
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
     Programs::new(plan.uid, shares_user, groups)
 }
 

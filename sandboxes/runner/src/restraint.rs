@@ -15,30 +15,31 @@ pub(crate) fn tie_to_shim() -> Step<()> {
         .step("tie the worker to the shim")
 }
 
-/// Uses those files of this process in `/proc` that belong to root unless the process is dumpable. Returns the file that says what
-/// this process and all that it has reaped have read and written, where the kernel keeps one.
+/// Opens this process's `/proc` files that belong to root unless the process is dumpable, and sets
+/// its OOM score. Returns `/proc/self/io` if the kernel provides it. That file counts the I/O of
+/// this process and its reaped children.
 pub(crate) fn use_own_files(proc: &OwnedFd) -> Step<Option<OwnedFd>> {
     let own = |name: &CStr, flags| sys::openat(proc.as_raw_fd(), name, flags, 0);
-    sys::prctl(libc::PR_SET_DUMPABLE, 1).step("become readable")?;
+    sys::prctl(libc::PR_SET_DUMPABLE, 1).step("make the process dumpable")?;
     let score = own(c"self/oom_score_adj", libc::O_WRONLY);
     let account = own(c"self/io", libc::O_RDONLY).ok();
-    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unreadable")?;
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
     // Programs inherit it: when the whole host runs out of memory, they are killed first.
     score
         .and_then(|score| sys::pwrite(score.as_raw_fd(), b"1000"))
-        .step("offer programs to the OOM killer")?;
+        .step("set the OOM score")?;
     Ok(account)
 }
 
-/// Takes from this process, for good, what no program that it or its children execute may have: capabilities, and the calls that the
-/// filter refuses. A shim does this once for the sandboxes of its slot, because the kernel compiles the filter
-/// whenever it is loaded.
+/// Irreversibly drops the capabilities that programs could inherit and loads the seccomp filter. A
+/// shim does this once for all sandboxes of its slot, because the kernel compiles the filter each
+/// time it is loaded.
 pub(crate) fn restrict_programs() -> Step<()> {
     forbid_privileges()?;
     seccomp::load().step("load the system call filter")
 }
 
-/// No program that this process or its children execute gets a capability.
+/// Ensures that no program executed by this process or its children gets a capability.
 pub(crate) fn forbid_privileges() -> Step<()> {
     sys::prctl(libc::PR_SET_NO_NEW_PRIVS, 1).step("forbid new privileges")?;
     for capability in 0..64 {
@@ -51,7 +52,7 @@ pub(crate) fn forbid_privileges() -> Step<()> {
     clear_inheritable().step("clear inheritable capabilities")
 }
 
-/// Takes from a worker, for good, what no program may have.
+/// Irreversibly applies the programs' restrictions to a worker.
 pub(crate) fn restrict(slot: &Slot) -> Step<()> {
     // SAFETY: no pointers; always succeeds.
     unsafe { libc::umask(0o022) };
@@ -63,7 +64,8 @@ pub(crate) fn restrict(slot: &Slot) -> Step<()> {
         libc::RLIMIT_RTPRIO,
     ] {
         match sys::set_limit(resource, 0) {
-            // gVisor's kernel has neither message queues nor real-time scheduling, so no limits of them.
+            // gVisor has neither message queues nor real-time scheduling, so it rejects these
+            // limits.
             Err(error) if slot.parents.is_none() && error.raw_os_error() == Some(libc::EPERM) => {}
             outcome => outcome.step("set a resource limit")?,
         }
@@ -71,7 +73,8 @@ pub(crate) fn restrict(slot: &Slot) -> Step<()> {
     if let Some(group) = slot.setup.uid {
         // SAFETY: an empty list needs no pointer.
         let dropped = sys::check(unsafe { libc::setgroups(0, std::ptr::null()) });
-        // With a single user the kernel lets nobody change groups, and the host has made sure that there are none.
+        // With a single user, the kernel forbids changing groups. The host has checked that there
+        // are none.
         if !slot.setup.isolation.shares_user() {
             dropped.step("drop supplementary groups")?;
         }
@@ -85,11 +88,11 @@ pub(crate) fn restrict(slot: &Slot) -> Step<()> {
     if matches!(slot.setup.isolation, Isolation::Trusted { .. }) {
         return sys::prctl(libc::PR_SET_NO_NEW_PRIVS, 1).step("forbid new privileges");
     }
-    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unreadable")?;
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
     if !slot.is_restricted {
         restrict_programs()?;
     }
-    // What engines mount there is for programs to write to as well, and the native back end's is not.
+    // Container engines mount `/proc` writable. The native backend mounts it read-only.
     let proc_is_writable = matches!(slot.setup.isolation, Isolation::Container { .. });
     landlock::load(proc_is_writable).step("load the Landlock rules")
 }
@@ -105,9 +108,9 @@ fn clear_inheritable() -> std::io::Result<()> {
         version: VERSION_3,
         pid: 0,
     };
-    // Effective, permitted, inheritable; twice 32 bits.
+    // The effective, permitted and inheritable sets, in two 32-bit halves.
     let mut sets = [[0_u32; 3]; 2];
-    // SAFETY: header and data are laid out as version 3 wants them and live until the call returns.
+    // SAFETY: header and data have the layout of version 3 and live until the call returns.
     let got = unsafe { libc::syscall(libc::SYS_capget, &raw const header, sets.as_mut_ptr()) };
     if got < 0 {
         return Err(std::io::Error::last_os_error());

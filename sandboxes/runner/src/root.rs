@@ -1,8 +1,11 @@
-//! The read-only root: built once per slot in the shim's own mount namespace, copied with the namespace for each sandbox.
+//! The read-only root file system. It is built once per slot in the shim's mount namespace, which
+//! is copied for each sandbox.
 //!
-//! The tree lives in a sub-directory of the pivoted file system and every process of a sandbox is chrooted into it: the kernel
-//! refuses new user namespaces to chrooted processes. **Invariant:** the pivoted file system holds nothing but that directory,
-//! so even leaving the chroot would lead nowhere. (In a user namespace two empty mount points lie beside it.)
+//! The tree is a subdirectory of the pivoted file system, and every process of a sandbox is
+//! chrooted into it, because the kernel denies new user namespaces to chrooted processes.
+//!
+//! **Invariant:** the pivoted file system contains only that directory, so escaping the chroot
+//! gains nothing. In a user namespace, it also contains two empty mount points.
 
 use std::path::Path;
 
@@ -17,7 +20,7 @@ pub(crate) const TREE: &str = "/r";
 /// Name, major, minor.
 type Device = (&'static str, u32, u32);
 
-/// The controlling terminal, for who has one.
+/// The device for a process's controlling terminal.
 pub(crate) const TTY: Device = ("tty", 5, 0);
 
 /// Device nodes all programs may use.
@@ -29,19 +32,19 @@ const DEVICES: [Device; 5] = [
     ("urandom", 1, 9),
 ];
 
-/// Directories that exist on any host and may be covered while the tree is built.
+/// Common host directories that can be mounted over while the tree is built.
 const MOUNT_POINTS: [&str; 6] = ["/mnt", "/media", "/srv", "/run", "/sys", "/tmp"];
 
-/// Where the host's `/proc` is mounted until the init of a sandbox has mounted its own: the kernel lets an ordinary user mount one only
-/// where another is fully visible.
+/// The mount point of the host's `/proc` until a sandbox's init has mounted its own. The kernel
+/// lets an unprivileged user mount procfs only if another instance is fully visible.
 pub(crate) const HOST_PROC: &str = "/proc-of-host";
-/// Where the init mounts the box for the worker, if programs are to see it through another, read-only mount.
+/// The mount point of the writable box, if programs see it through a separate read-only mount.
 pub(crate) const BOX: &str = "/box-to-fill";
 
 /// Makes a new mount namespace whose root is the tree, and moves into it.
 pub(crate) fn build(isolation: &Isolation, more: &[Device]) -> Step<()> {
     let Isolation::Native { root, users, .. } = isolation else {
-        return Err(broken("build a root without a native wall"));
+        return Err(broken("build a root without the native backend"));
     };
     sys::unshare(libc::CLONE_NEWNS).step("make a mount namespace")?;
     sys::mount("none", "/", "", libc::MS_REC | libc::MS_PRIVATE, "").step("make mounts private")?;
@@ -100,8 +103,8 @@ fn devices(tree: &str, more: &[Device], by_root: bool) -> Step<()> {
         if by_root {
             make_device(&path, major, minor).step(&format!("make device {name}"))?;
         } else {
-            // Nobody else may make one, but anybody may use the host's.
-            std::fs::File::create(&path).step(&format!("make a place for device {name}"))?;
+            // Only root can create device nodes, so bind the host's.
+            std::fs::File::create(&path).step(&format!("create a mount point for device {name}"))?;
             sys::mount(&format!("/dev/{name}"), &path, "", libc::MS_BIND, "")
                 .step(&format!("bind device {name}"))?;
             sys::c(&path)
@@ -117,7 +120,7 @@ fn devices(tree: &str, more: &[Device], by_root: bool) -> Step<()> {
     ] {
         link(target, &format!("{tree}/dev/{name}"))?;
     }
-    // Shared memory lives in the work directory: same caps, same wipe.
+    // Shared memory goes into the work directory, which has size limits and is wiped.
     link("/tmp", &format!("{tree}/dev/shm"))
 }
 
@@ -126,7 +129,8 @@ fn make_device(path: &str, major: u32, minor: u32) -> std::io::Result<()> {
     let device = libc::makedev(major, minor);
     // SAFETY: the path is NUL-terminated.
     sys::check(unsafe { libc::mknod(c_path.as_ptr(), libc::S_IFCHR | 0o666, device) })?;
-    // Whatever the umask is: `> /dev/null` must work, and Java opens it when a program closes its standard input.
+    // Override the umask: `> /dev/null` must work, and Java opens it when a program closes its
+    // standard input.
     std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o666))
 }
 
@@ -144,7 +148,8 @@ fn add(tree: &str, entry: &RootEntry, by_root: bool) -> Step<()> {
                 parent(&target)?;
                 std::fs::File::create(&target).step(&format!("make file {inside}"))?;
             }
-            // An ordinary user may not uncover what the host's mounts below this one cover, so they come with it.
+            // An unprivileged user must not uncover what submounts hide, so the bind has to be
+            // recursive.
             let (and_below, all) = if by_root {
                 (0, 0)
             } else {

@@ -1,4 +1,4 @@
-//! One run: start it, watch it, end it, measure it.
+//! Starts, monitors, stops and measures one run.
 
 use std::ffi::CString;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -18,13 +18,13 @@ use crate::spawn::{self, Launch, Rlimits, Started};
 use crate::worker::Worker;
 use crate::{files, outputs, sys};
 
-/// What a run needs, and the files that have to stay open for it.
+/// The launch settings of a run, and the files that must stay open for it.
 struct Streams {
     launch: Launch,
     /// Keeps the descriptor open until the program has its own.
     _stdin: Option<OwnedFd>,
     output: OutputFile,
-    /// The other end of a stream is a pipe whose reader waits for its end, so it must not stay open here.
+    /// Whether a peer may be waiting for a stream to close, so that the worker must close its copy.
     awaited: bool,
 }
 
@@ -44,7 +44,8 @@ fn memory_file(bytes: &[u8]) -> Step<OwnedFd> {
     Ok(file)
 }
 
-/// A program that does not even fit into its memory limit before it starts has exceeded that limit.
+/// Reports a program that is too large to start within its memory limit as having exceeded that
+/// limit.
 fn too_large_to_start() -> Measured {
     Measured {
         oom_kills: 1,
@@ -62,7 +63,8 @@ fn not_executed(error: &std::io::Error) -> Fault {
 }
 
 impl Worker<'_> {
-    /// Runs one program. `Err` is a failure of the sandbox or the kernel's refusal to execute, never the program's misbehaviour.
+    /// Runs one program. An `Err` means that the sandbox failed or the kernel refused to execute
+    /// the program. It never results from the program's behaviour.
     pub(crate) fn run(&mut self, mut run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<Measured> {
         let mut streams = self.streams(&mut run, descriptors)?;
         if run.number <= self.cancelled_through {
@@ -78,7 +80,7 @@ impl Worker<'_> {
         let started =
             spawn::start(&streams.launch, &join, &mut self.stack).step("start the program")?;
         if streams.awaited {
-            descriptors::let_go(self.null).step("let go of the program's streams")?;
+            descriptors::let_go(self.null).step("close the program's streams")?;
         }
         let pid = match started {
             Started::Running(pid) => pid,
@@ -165,7 +167,7 @@ impl Worker<'_> {
             processor: self.processor,
             limits: Rlimits {
                 cpu_seconds: self.jail.cpu_seconds(run.cpu_us),
-                // One byte more than the output may hold, so that too much output is seen as too much.
+                // Allow one byte more than the output limit, so that exceeding it can be detected.
                 file_bytes: match &output {
                     OutputFile::Piped(_) => run.file_bytes,
                     _ => run.file_bytes.max(run.output_bytes.saturating_add(1)),
@@ -186,7 +188,8 @@ impl Worker<'_> {
         })
     }
 
-    /// Makes the programs' user the owner of a pipe, where the host could not: a program may open `/dev/stdout`.
+    /// Makes the programs' user the owner of a pipe if the host could not, so that a program can
+    /// open `/dev/stdout`.
     fn give_pipe(&self, end: &OwnedFd) -> std::io::Result<()> {
         if sys::fstat(end.as_raw_fd())?.st_mode & libc::S_IFMT != libc::S_IFIFO {
             return Ok(());
@@ -194,12 +197,13 @@ impl Worker<'_> {
         files::give(end, self.uid.filter(|_| self.gives_files))
     }
 
-    /// A file that a program may read and must not change, although it may be its owner.
+    /// Returns a file that a program can read but not change, even if it has the same user as the
+    /// file's owner.
     fn beyond_reach(&self, file: OwnedFd) -> Step<OwnedFd> {
         if !self.shares_user {
             return Ok(file);
         }
-        let stat = sys::fstat(file.as_raw_fd()).step("look at standard input")?;
+        let stat = sys::fstat(file.as_raw_fd()).step("stat standard input")?;
         if stat.st_mode & libc::S_IFMT != libc::S_IFREG {
             return Ok(file);
         }
@@ -229,7 +233,7 @@ impl Worker<'_> {
                     spawn::Program::File
                 }
                 Program::Again if self.has_program => spawn::Program::File,
-                Program::Again => return Err(broken("find the program of the run before")),
+                Program::Again => return Err(broken("find the program of the previous run")),
                 Program::Path(path) => spawn::Program::Path(
                     CString::new(path)
                         .map_err(|_| refused("the program's path holds a NUL".to_owned()))?,
@@ -247,9 +251,10 @@ impl Worker<'_> {
         match &run.stdout {
             Output::Pipe => {
                 let pipe = next("standard output")?;
-                // The input as well. It is the partner's output, and the partner, which may start later, may open it again.
+                // Include the input pipe. It is the partner's output, and the partner may start
+                // later and reopen it.
                 for end in stdin.iter().chain([&pipe]) {
-                    self.give_pipe(end).step("give a pipe away")?;
+                    self.give_pipe(end).step("change the owner of a pipe")?;
                 }
                 Ok((None, OutputFile::Piped(Dialogue::new(stdin, pipe)?)))
             }
@@ -288,7 +293,7 @@ fn never_started() -> Measured {
     }
 }
 
-/// Fills in what is known of a run once everything of it is dead.
+/// Completes the measurements of a run after all of its processes have ended.
 fn finished(
     measured: Measured,
     run: &RunRequest,

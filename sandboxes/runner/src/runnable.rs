@@ -1,4 +1,5 @@
-//! Tells a program that sleeps from one that a busy host does not let run. Both use no CPU time, but only the first is idle.
+//! Distinguishes a sleeping program from one that is starved by a busy host. Neither uses CPU time,
+//! but only the first is idle.
 
 use std::os::fd::{AsRawFd, OwnedFd};
 
@@ -6,7 +7,7 @@ use crate::files;
 use crate::processes::read_proc;
 use crate::sys;
 
-/// Whether any thread of these processes wants a processor (`R`) or waits for the host's disk (`D`) right now.
+/// Whether any thread of these processes is runnable (`R`) or waiting for disk I/O (`D`).
 pub(crate) fn any(proc: &OwnedFd, processes: &[libc::pid_t]) -> bool {
     processes.iter().any(|pid| {
         let tasks = sys::c(&format!("{pid}/task")).and_then(|path| {

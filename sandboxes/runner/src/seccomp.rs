@@ -1,15 +1,16 @@
-//! Loads the filter of system calls.
+//! Loads the seccomp filter.
 
 use std::io::{Error, Result};
 
 use libc::sock_filter;
 use runner::filter::{Kernel, assemble, assemble_of};
 
-/// Without this flag the kernel slows every filtered program down against speculative store bypass.
+/// Without this flag, the kernel enables a slow mitigation of speculative store bypass for every
+/// filtered program.
 const SPEC_ALLOW: libc::c_uint = 4;
 
-/// By which the filter knows the runner's own system calls: of the random bytes that the kernel gave the runner when it began. Programs get
-/// others, and cannot read ours.
+/// Returns the password by which the filter recognises the runner's own system calls. It comes from
+/// the runner's `AT_RANDOM` bytes. Programs get different bytes and cannot read the runner's.
 pub(crate) fn password() -> u64 {
     // SAFETY: no pointers.
     let random = unsafe { libc::getauxval(libc::AT_RANDOM) } as *const [u64; 2];
@@ -17,11 +18,11 @@ pub(crate) fn password() -> u64 {
     unsafe { random.read_unaligned()[1] }
 }
 
-/// Loads the filter for this process and all it will start. For good.
+/// Irreversibly loads the filter for this process and its descendants.
 pub(crate) fn load() -> Result<()> {
     let password = password();
     match load_with(&mut assemble(Kernel::Linux, password), SPEC_ALLOW) {
-        // gVisor's kernel has no such flag, and nothing it would prevent.
+        // gVisor supports neither this flag nor the mitigation that it disables.
         Err(error) if error.raw_os_error() == Some(libc::EINVAL) => {
             load_with(&mut assemble(Kernel::Gvisor, password), 0)
         }
@@ -29,7 +30,7 @@ pub(crate) fn load() -> Result<()> {
     }
 }
 
-/// The same with the policy of workspaces.
+/// Like [`load`], but with the policy for workspaces.
 pub(crate) fn load_for_workspace() -> Result<()> {
     load_with(
         &mut assemble_of(

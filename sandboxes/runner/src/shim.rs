@@ -1,9 +1,10 @@
-//! The shim of a slot: a small process that prepares sandboxes. It owns what is expensive to make (network namespace, root, open
-//! directories) and starts the init of each sandbox and the workers that serve them. It is the only process that the daemon itself starts on
-//! a slot.
+//! The shim is a small process that creates the sandboxes of one slot. It owns the resources that
+//! are expensive to create (network namespace, root, open directories), and starts each sandbox's
+//! init and worker. It is the only process that the daemon itself starts for a slot.
 //!
-//! **Invariants:** it is single-threaded and small, so its forks cost about 0.1 ms. When the daemon's socket closes, it destroys
-//! every sandbox and exits. It is the subreaper of its workers, and reaps whatever a dead one leaves.
+//! **Invariants:** the shim is single-threaded and small, so a fork takes about 0.1 ms. When the
+//! daemon's socket closes, it destroys every sandbox and exits. It is the subreaper of its workers
+//! and reaps the processes that a dead worker leaves.
 
 use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -21,7 +22,7 @@ use crate::slot::{Room, Slot, ToWorker};
 use crate::worker_handle::WorkerHandle;
 use crate::{entering, init, restraint, root, sys, users};
 
-/// How long a killed init may take to end before the shim looks for dead programs that keep it.
+/// How long to wait for a killed init before looking for zombies that block its exit.
 const UNAIDED: Duration = Duration::from_millis(5);
 
 struct Sandbox {
@@ -31,7 +32,7 @@ struct Sandbox {
     init: Option<init::Started>,
 }
 
-/// Runs the shim to its end.
+/// Runs the shim until the daemon's socket closes.
 pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-shim");
     let mut channel = Channel::new(socket);
@@ -74,10 +75,11 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
     let proc = sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?;
     let null = sys::open("/dev/null", libc::O_RDWR).step("open /dev/null")?;
     if let Isolation::Native { users, .. } = &setup.isolation {
-        // Before this process becomes unsys::readable: mapping users needs its files in `/proc`.
+        // Do this while the process is still dumpable, because mapping users needs its files in
+        // `/proc`.
         users::enter(users, setup.uid, &proc)?;
     }
-    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("become unsys::readable")?;
+    sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
     let mut network = None;
     let parents = match &setup.isolation {
         Isolation::Native {
@@ -85,19 +87,19 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
             group_prefix,
             ..
         } => {
-            let parents = Parents::open(groups).step("open the parent groups")?;
+            let parents = Parents::open(groups).step("open the parent cgroups")?;
             let parents = parents
                 .for_slot(group_prefix)
-                .step("make the slot's group")?;
+                .step("create the slot's cgroup")?;
             network = Some(empty_network(&proc).step("make a network namespace")?);
             root::build(&setup.isolation, &[])?;
             Some(parents)
         }
         Isolation::Trusted { .. } => None,
-        Isolation::Container { .. } => return Err(broken("be the shim of a container")),
+        Isolation::Container { .. } => return Err(broken("run a shim with a container setup")),
     };
     if let Isolation::Native { root, .. } = &mut setup.isolation {
-        // Megabytes, of which each worker and each init would get its own page tables.
+        // Free these megabytes, for which each worker and init would otherwise need page tables.
         *root = Vec::new();
         sys::return_memory();
     }
@@ -113,7 +115,7 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
     })
 }
 
-/// What programs may not have is taken from this process already, so that no worker has to do it.
+/// Applies the programs' restrictions to the shim, so that workers inherit them.
 fn restricted(mut slot: Slot) -> Step<Slot> {
     if slot.parents.is_some() {
         restraint::restrict_programs()?;
@@ -122,8 +124,9 @@ fn restricted(mut slot: Slot) -> Step<Slot> {
     Ok(slot)
 }
 
-/// Makes an empty network namespace for programs. This process enters another one, which is empty too: the sockets in the programs'
-/// namespace are counted to find those that programs leave behind, and the runner's own would change that count.
+/// Creates an empty network namespace for programs, and moves this process into a second empty one.
+/// Leaked sockets are detected by counting those in the programs' namespace, and the runner's own
+/// sockets would distort that count.
 fn empty_network(proc: &OwnedFd) -> Result<OwnedFd> {
     let current = || sys::openat(proc.as_raw_fd(), c"self/ns/net", libc::O_RDONLY, 0);
     sys::unshare(libc::CLONE_NEWNET)?;
@@ -132,7 +135,7 @@ fn empty_network(proc: &OwnedFd) -> Result<OwnedFd> {
     Ok(programs)
 }
 
-/// The only sandbox of a virtual machine, whose worker speaks over the machine's port.
+/// The only sandbox of a virtual machine. Its worker communicates over the machine's serial port.
 pub(crate) struct OneSandbox {
     shim: Shim,
 }
@@ -171,13 +174,14 @@ impl OneSandbox {
 }
 
 struct Shim {
-    /// To the daemon. `None` in a forked worker, and in a virtual machine, whose one sandbox is never asked for.
+    /// The connection to the daemon. `None` in a forked worker and in a virtual machine, which
+    /// builds its only sandbox without a request.
     channel: Option<Channel>,
     slot: Slot,
     inits: Inits,
     sandboxes: Vec<Sandbox>,
-    /// The worker and the group of a native sandbox that has ended, for the next one, because making and removing them is slow. There is
-    /// one however many sandboxes there were, and it is the one whose group has the lowest number.
+    /// The worker and cgroup of an ended native sandbox, kept for reuse because creating and
+    /// removing them is slow. Only the one whose cgroup has the lowest number is kept.
     idle: Option<WorkerHandle>,
 }
 
@@ -195,7 +199,8 @@ impl Shim {
             let workers = self.sandboxes.iter().map(|it| it.worker.channel.raw());
             watched.extend(workers.map(sys::readable));
             sys::poll(&mut watched, None)?;
-            // From the back: `swap_remove` then moves none that is still to be looked at.
+            // Iterate backwards, so that `swap_remove` moves only entries that were already
+            // checked.
             for index in (0..self.sandboxes.len()).rev() {
                 if watched[index + 1].revents != 0 {
                     let sandbox = self.sandboxes.swap_remove(index);
@@ -231,7 +236,7 @@ impl Shim {
                         let sandbox = self.sandboxes.swap_remove(index);
                         self.remove(sandbox)
                     }
-                    // Its worker had left it or died, so it is removed already.
+                    // The sandbox was already removed when its worker left it or died.
                     None => Ok(()),
                 };
                 self.reply(&ShimReply::Destroyed { id, result }, None)
@@ -259,12 +264,12 @@ impl Shim {
         };
         let number = (0..).find(|number| !is_taken(number)).unwrap_or(u32::MAX);
         let group = Group::make(parents, &format!("{group_prefix}-{number}"));
-        Ok(Room::Group(number, group.step("make the group")?))
+        Ok(Room::Group(number, group.step("create the cgroup")?))
     }
 
     fn prepare(&mut self, id: u64) -> Step<OwnedFd> {
         let idle = self.idle.take();
-        // The idle one may have been killed. Then, and whenever it cannot enter a sandbox, a new one is tried.
+        // The idle worker may have been killed. If it cannot enter the sandbox, try a new one.
         if let Some(Ok(socket)) = idle.map(|worker| self.connect(id, worker)) {
             return Ok(socket);
         }
@@ -304,7 +309,7 @@ impl Shim {
         Ok(WorkerHandle { pid, room, channel })
     }
 
-    /// Builds a sandbox whose worker speaks over `socket`.
+    /// Builds a sandbox whose worker communicates over `socket`.
     fn build(&mut self, id: u64, worker: WorkerHandle, socket: &OwnedFd) -> Step<()> {
         let mut sandbox = Sandbox {
             id,
@@ -331,7 +336,8 @@ impl Shim {
         Ok(())
     }
 
-    /// Kills, reaps and removes everything of a sandbox. Its worker becomes the idle one if it can, and else a new worker does.
+    /// Kills, reaps and removes everything in a sandbox. Its worker is kept as the idle worker if
+    /// possible, and is otherwise replaced.
     fn remove(&mut self, mut sandbox: Sandbox) -> Step<()> {
         if sandbox.init.is_none() {
             return self.tear_down(sandbox).map(drop);
@@ -357,7 +363,7 @@ impl Shim {
         Ok(())
     }
 
-    /// Ends every process of a sandbox, and returns what had been made for its worker.
+    /// Kills every process of a sandbox, and returns its worker's cgroup or directory.
     fn tear_down(&mut self, sandbox: Sandbox) -> Step<Room> {
         let room = sandbox.worker.end()?;
         if let (Isolation::Trusted { base }, Room::Directory(name)) =
@@ -372,19 +378,21 @@ impl Shim {
         Ok(room)
     }
 
-    /// Forks an idle worker into the room of one that has ended, unless the idle one has a better room.
+    /// Forks an idle worker for the cgroup of an ended one, unless the current idle worker's cgroup
+    /// has a lower number.
     fn replace_worker(&mut self, room: Room) -> Step<()> {
         if !self.make_way(&room)? {
             return self.vacate(room);
         }
         if let (Room::Group(number, group), Some(parents)) = (room, &self.slot.parents) {
-            let group = group.emptied(parents).step("empty the groups")?;
+            let group = group.emptied(parents).step("empty the cgroups")?;
             self.idle = Some(self.fork_worker(Room::Group(number, group))?);
         }
         Ok(())
     }
 
-    /// Dismisses the idle worker if its group has a higher number than that of `room`. Says whether there is none now.
+    /// Stops the idle worker if its cgroup has a higher number than that of `room`. Returns whether
+    /// there is now no idle worker.
     fn make_way(&mut self, room: &Room) -> Step<bool> {
         let is_worse = |idle: &mut WorkerHandle| idle.room.number() > room.number();
         if let Some(idle) = self.idle.take_if(is_worse) {
@@ -393,7 +401,7 @@ impl Shim {
         Ok(self.idle.is_none())
     }
 
-    /// Ends a worker that is in no sandbox.
+    /// Stops a worker that is not in a sandbox, and removes its cgroup.
     fn dismiss(&self, worker: WorkerHandle) -> Step<()> {
         self.vacate(worker.end()?)
     }
@@ -401,13 +409,13 @@ impl Shim {
     fn vacate(&self, room: Room) -> Step<()> {
         match (room, &self.slot.parents) {
             (Room::Group(_, group), Some(parents)) => {
-                group.remove(parents).step("remove the groups")
+                group.remove(parents).step("remove the cgroups")
             }
             _ => Ok(()),
         }
     }
 
-    /// The children that belong to other sandboxes than the one being removed, or to none.
+    /// Returns the children to keep: the processes of the other sandboxes and the idle worker.
     fn lasting(&self) -> Vec<libc::pid_t> {
         let sandboxes = self.sandboxes.iter();
         let theirs =
@@ -416,15 +424,15 @@ impl Shim {
         theirs.chain([idle]).flatten().collect()
     }
 
-    /// Kills and reaps an init; `spared` is its worker, if that lives on.
+    /// Kills and reaps an init. `spared` is its worker, if that keeps running.
     fn end_init(&mut self, init: init::Started, spared: Option<libc::pid_t>) -> Step<()> {
         let wanted = init.pid;
-        // It ends only after every process of its namespace. Some of those may be
-        // children of a dead worker, which this process has to reap.
+        // An init exits only after every process in its namespace. Some of those may be children of
+        // a dead worker, which this process has to reap.
         let _ = sys::kill(wanted, libc::SIGKILL);
         let deadline = sys::now_ns() + 5_000_000_000;
         let others: Vec<_> = self.lasting().into_iter().chain(spared).collect();
-        // Usually no program is left and the init ends by itself, so that no children need be listed.
+        // Usually no program remains and the init exits promptly, which avoids listing children.
         if let Ok(pidfd) = sys::pidfd_open(wanted) {
             let _ = sys::poll(&mut [sys::readable(pidfd.as_raw_fd())], Some(UNAIDED));
         }

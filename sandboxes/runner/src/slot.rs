@@ -1,4 +1,4 @@
-//! What the sandboxes of a slot share, and what its shim and its workers tell each other.
+//! The state that a slot's sandboxes share, and the messages between its shim and workers.
 
 use std::os::fd::OwnedFd;
 
@@ -7,32 +7,36 @@ use runner::protocol::{Fault, Setup};
 
 use crate::groups::{Group, Parents};
 
-/// What the shim tells a worker.
+/// A message from the shim to a worker.
 #[derive(Encode, Decode)]
 pub(crate) enum ToWorker {
-    /// Serve a new sandbox. The descriptors are the host's socket and, in a native sandbox, that of its init.
+    /// Serves a new sandbox. The descriptors are the host's socket and, for a native sandbox, the
+    /// init's socket.
     Enter,
-    /// Read from the host now. Only the worker of a virtual machine waits for this.
+    /// Starts reading from the host. Only the worker of a virtual machine waits for this.
     Begin,
 }
 
-/// What a worker tells the shim.
+/// A message from a worker to the shim.
 #[derive(Encode, Decode)]
 pub(crate) enum FromWorker {
-    /// It is in its sandbox, or has failed and ends.
+    /// The worker has entered its sandbox, or has failed and is exiting.
     Entered(Result<(), Fault>),
-    /// The host has ended the sandbox between two requests. The worker holds nothing of it, and can serve another.
+    /// The host ended the sandbox between two requests. The worker has released it and can serve
+    /// another.
     Left,
 }
 
-/// What every worker of the slot inherits.
+/// The state that every worker of the slot inherits.
 pub(crate) struct Slot {
     pub(crate) setup: Setup,
-    /// This kernel runs nothing but one sandbox, which has all of its memory: it is a virtual machine's.
+    /// Whether a single sandbox has this kernel and all its memory to itself, as in a virtual
+    /// machine.
     pub(crate) is_alone: bool,
-    /// The shim has done [`crate::restraint::restrict_programs`], and its workers inherit it.
+    /// Whether the shim has called [`crate::restraint::restrict_programs`], whose effect workers
+    /// inherit.
     pub(crate) is_restricted: bool,
-    /// Where the groups of sandboxes are made; `None` for trusted ones.
+    /// The parent cgroups of sandboxes. `None` if the backend has no cgroups.
     pub(crate) parents: Option<Parents>,
     /// The network namespace of the programs; `None` where the runner does not choose it.
     pub(crate) network: Option<OwnedFd>,
@@ -41,9 +45,9 @@ pub(crate) struct Slot {
     pub(crate) null: OwnedFd,
 }
 
-/// What the shim has made for a new worker.
+/// The cgroup or directory that the shim assigns to a new worker.
 pub(crate) enum Room {
-    /// Its number among those of the slot, and itself.
+    /// A cgroup and its number within the slot.
     Group(u32, Group),
     /// The name of a trusted sandbox's directory.
     Directory(String),

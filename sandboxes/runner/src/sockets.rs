@@ -1,7 +1,9 @@
-//! Sockets that outlive the processes that had them: those in flight within each other, which the kernel collects only when
-//! some local socket is closed. Until then their names are taken, and a listening one still listens.
+//! Cleans up sockets that outlive their processes. Sockets that were sent over each other form a
+//! cycle, which the kernel collects only when some Unix socket is closed. Until then, their names
+//! stay bound and a listening socket keeps listening.
 //!
-//! The network namespace is the slot's, so the count may change for other reasons: a number that stays is taken for the new normal.
+//! The network namespace is shared by the slot, so the count can change for other reasons. A count
+//! that does not go down becomes the new baseline.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -10,7 +12,7 @@ use std::time::Duration;
 use crate::descriptors::aside;
 use crate::sys;
 
-/// How often, and how long in between, the kernel's collector is given time.
+/// How many times, and at which interval, to wait for the kernel's garbage collector.
 const LOOKS: u32 = 50;
 const BETWEEN_LOOKS: Duration = Duration::from_micros(200);
 
@@ -21,7 +23,7 @@ pub(crate) struct Sockets {
 }
 
 impl Sockets {
-    /// Counts those that are there before any program is; `proc` is the host's `/proc`.
+    /// Records the baseline count before any program runs. `proc` is the host's `/proc`.
     pub(crate) fn count_from(proc: &OwnedFd) -> Result<Self> {
         let path = c"thread-self/net/sockstat";
         let counts = aside(sys::openat(proc.as_raw_fd(), path, libc::O_RDONLY, 0)?)?;
@@ -40,19 +42,19 @@ impl Sockets {
         Ok(count.fold(0, |number, digit| number * 10 + u64::from(digit - b'0')))
     }
 
-    /// Whether there were none after the last run.
+    /// Whether no sockets remained after the last run.
     pub(crate) fn are_gone(&self) -> bool {
         self.usual == 0
     }
 
-    /// Has the sockets collected that dead processes left in flight.
+    /// Makes the kernel collect the in-flight sockets that dead processes left.
     pub(crate) fn collect(&mut self) -> Result<()> {
         let mut now = self.now()?;
         for _ in 0..LOOKS {
             if now <= self.usual {
                 break;
             }
-            // Closing a socket is what starts the collector.
+            // Closing a socket triggers the garbage collector.
             drop(sys::packet_pair()?);
             std::thread::sleep(BETWEEN_LOOKS);
             now = self.now()?;

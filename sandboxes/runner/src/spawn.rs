@@ -1,7 +1,10 @@
-//! Starting a program: one `clone` that shares the worker's memory and suspends the worker until the program has been executed.
+//! Starts a program with one `clone` that shares the worker's memory and suspends the worker until
+//! the program has been executed.
 //!
-//! The child runs [`child`] on its own stack inside the worker's memory. **Invariant:** between `clone` and `execveat` it allocates
-//! nothing, takes no lock and makes only raw system calls. If one fails, it writes a [`Failure`], which the worker reads.
+//! The child runs [`child`] on its own stack in the worker's memory.
+//!
+//! **Invariant:** between `clone` and `execveat`, the child does not allocate, takes no lock and
+//! makes only raw system calls. If one fails, it writes a [`Failure`] for the worker to read.
 
 use std::ffi::CString;
 use std::io::{Error, Result};
@@ -14,14 +17,14 @@ use crate::groups::Join;
 use crate::seccomp::password;
 use crate::sys;
 
-/// What the child needs, laid out before it exists.
+/// Everything that the child needs, prepared before `clone`.
 pub(crate) struct Launch {
     pub(crate) program: Program,
     pub(crate) args: Vec<CString>,
     pub(crate) env: Vec<CString>,
     pub(crate) stdin: RawFd,
     pub(crate) stdout: RawFd,
-    /// Whether that is its standard error, too.
+    /// Whether standard error is redirected to standard output.
     pub(crate) joins_errors: bool,
     /// The directory it starts in; `None` for the worker's own.
     pub(crate) directory: Option<RawFd>,
@@ -30,13 +33,13 @@ pub(crate) struct Launch {
     pub(crate) session: bool,
     pub(crate) table: ChildTable,
     pub(crate) limits: Rlimits,
-    /// The processor it is pinned to, where it does not inherit that from the worker.
+    /// The CPU to pin the program to, if it does not inherit the worker's affinity.
     pub(crate) processor: Option<libc::cpu_set_t>,
 }
 
 /// What is executed.
 pub(crate) enum Program {
-    /// What is at [`descriptors::PROGRAM`].
+    /// The file that is open as [`descriptors::PROGRAM`].
     File,
     Path(CString),
 }
@@ -48,7 +51,7 @@ pub(crate) struct Rlimits {
     pub(crate) file_bytes: u64,
     pub(crate) stack_bytes: u64,
     pub(crate) open_files: u64,
-    /// The most processes of the user, where no control group counts them and the user is the slot's own.
+    /// `RLIMIT_NPROC`, used if no cgroup counts processes and the slot has its own user.
     pub(crate) processes: Option<u64>,
 }
 
@@ -59,17 +62,18 @@ struct Failure {
     errno: c_int,
 }
 
-/// What [`start`] came to.
+/// The result of [`start`].
 pub(crate) enum Started {
-    /// It runs (or has already ended, unreaped).
+    /// The program is running, or has ended and has not been reaped.
     Running(libc::pid_t),
-    /// The kernel had no memory for it within its limit.
+    /// The program could not start within its memory limit.
     OutOfMemory,
-    /// The kernel would not execute it.
+    /// The kernel refused to execute the program.
     NotExecuted(Error),
 }
 
-/// The child makes raw system calls only. Small, because each worker touches all of it once.
+/// The child makes only raw system calls. The stack is small because each worker touches all of it
+/// once.
 const STACK_BYTES: usize = 16 << 10;
 
 /// The stack that children run on. One is enough, because the worker is suspended meanwhile.
@@ -122,7 +126,8 @@ pub(crate) fn start(launch: &Launch, join: &Join, stack: &mut ChildStack) -> Res
     }
     sys::wait(pid, 0)?;
     let error = Error::from_raw_os_error(failure.errno);
-    // Once the child has joined the run's group, what the kernel allocates for it counts against the run's limit.
+    // Once the child has joined the run's group, what the kernel allocates for it counts against
+    // the run's limit.
     if failure.step != JOIN && is_lack_of_memory(failure.errno, launch) {
         return Ok(Started::OutOfMemory);
     }
@@ -135,13 +140,14 @@ pub(crate) fn start(launch: &Launch, join: &Join, stack: &mut ChildStack) -> Res
     ))
 }
 
-/// Up to this size of arguments and variables, with their pointers, the kernel never finds them too long (`ARG_MAX`).
+/// The kernel accepts arguments and environment of up to this size, including pointers (`ARG_MAX`).
 const ALWAYS_ACCEPTED_BYTES: usize = 128 << 10;
 
-/// More than a loader puts on a new stack besides arguments and variables.
+/// An upper bound on what the loader puts on a new stack besides arguments and environment.
 const LOADER_BYTES: usize = 8 << 10;
 
-/// Where there is no room to copy the arguments to, Linux says `E2BIG` and gVisor `EFAULT`.
+/// Whether `errno` means that memory ran out. If the arguments cannot be copied for lack of memory,
+/// Linux returns `E2BIG` and gVisor returns `EFAULT`.
 fn is_lack_of_memory(errno: c_int, launch: &Launch) -> bool {
     let strings = launch.args.iter().chain(&launch.env);
     let bytes: usize = strings
@@ -158,8 +164,8 @@ fn is_lack_of_memory(errno: c_int, launch: &Launch) -> bool {
 const FLAGS: c_int = libc::CLONE_VM | libc::CLONE_VFORK;
 
 fn clone_plain(flags: c_int, stack: &mut ChildStack, argument: *mut c_void) -> Result<libc::pid_t> {
-    // SAFETY: the stack is ours and unused; CLONE_VFORK suspends us until the child has left our memory, so `argument` and
-    // everything it points to stay valid.
+    // SAFETY: the stack is unused. CLONE_VFORK suspends the worker until the child executes or
+    // exits, so `argument` and everything it points to stay valid.
     sys::check(unsafe { libc::clone(entry, stack.top(), flags | libc::SIGCHLD, argument) })
 }
 
@@ -182,20 +188,21 @@ fn clone_into(
 
 /// Runs in the child.
 extern "C" fn entry(argument: *mut c_void) -> c_int {
-    // SAFETY: `start` passes a `Context` that outlives the child's stay in our memory.
+    // SAFETY: `start` passes a `Context` that stays valid while the child shares this memory.
     let context = unsafe { &*argument.cast::<Context<'_>>() };
     let step = child(context);
     context.failure.set(Failure {
         step,
         errno: sys::last_errno().max(1),
     });
-    // SAFETY: ends the child; the memory it shares with us stays as it is.
+    // SAFETY: exits the child without changing the shared memory.
     unsafe { libc::syscall(libc::SYS_exit_group, 127) };
     127
 }
 
-/// Makes a process group, to be killed as one. A session is made only where the program must not share the worker's: the kernel makes a
-/// scheduling group for each (5 us), and the worker's has no terminal that could be taken.
+/// Creates a process group, so that it can be killed as a whole. A new session is created only if
+/// the program must not share the worker's. Each session costs a scheduling group (5 us), and the
+/// worker's session has no terminal that a program could take over.
 fn make_process_group(session: bool) -> bool {
     // SAFETY: no pointers.
     let made = unsafe {
@@ -208,7 +215,8 @@ fn make_process_group(session: bool) -> bool {
     made >= 0
 }
 
-/// Stays on this processor. A process that is created in a control group gets the group's processors, which may be all of them.
+/// Pins the process to a CPU. A process created in a cgroup gets that cgroup's CPUs, which may be
+/// all of them.
 fn pin(processor: &libc::cpu_set_t) -> bool {
     let (own, size) = (0, size_of_val(processor));
     // SAFETY: the pointer is to a whole set and its size is passed.
@@ -225,10 +233,11 @@ fn pin(processor: &libc::cpu_set_t) -> bool {
 }
 
 /// The first and the last step from `clone` to the program.
-const JOIN: &str = "join the group";
+const JOIN: &str = "join the cgroup";
 const EXECUTE: &str = "execute";
 
-/// The steps from `clone` to the program; returns the name of the one that failed.
+/// Sets up the child and executes the program. Returns only on failure, with the name of the failed
+/// step.
 fn child(context: &Context<'_>) -> &'static str {
     let launch = context.launch;
     if let Join::Tasks(tasks) = context.join {
@@ -275,12 +284,13 @@ fn child(context: &Context<'_>) -> &'static str {
     if launch.table.close_others().is_err() {
         return "close the worker's descriptors";
     }
-    // SAFETY: no pointers. The table of descriptors is the child's own by now.
+    // SAFETY: no pointers. The child has its own descriptor table by now.
     if launch.joins_errors && unsafe { libc::syscall(libc::SYS_dup3, 1, 2, 0) } < 0 {
-        return "join its outputs";
+        return "redirect standard error";
     }
     if let Some(uid) = launch.uid {
-        // SAFETY: no pointers. The raw call is used because the library's would signal other threads.
+        // SAFETY: no pointers. The raw call is used because the library's would signal other
+        // threads.
         if unsafe { libc::syscall(libc::SYS_setresuid, uid, uid, uid) } < 0 {
             return "change user";
         }
@@ -289,7 +299,8 @@ fn child(context: &Context<'_>) -> &'static str {
         Program::File => (descriptors::PROGRAM, c"".as_ptr(), libc::AT_EMPTY_PATH),
         Program::Path(path) => (libc::AT_FDCWD, path.as_ptr(), 0),
     };
-    // SAFETY: `path` is NUL-terminated, both vectors are NULL-terminated, and all of it outlives the child's stay here.
+    // SAFETY: `path` is NUL-terminated, both vectors are NULL-terminated, and all stay valid while
+    // the child shares this memory.
     unsafe {
         libc::syscall(
             libc::SYS_execveat,

@@ -1,9 +1,9 @@
-//! Frames over a plain stream of bytes, for back ends whose two sides share no descriptors: what travels beside a frame elsewhere
-//! follows it here. A frame whose header counts `n` descriptors is followed by `n` attachments: mode (1 byte, 1 is
-//! executable), length (8 bytes, little endian), the bytes of a file.
+//! Sends frames over a plain byte stream, for sandbox backends that cannot pass descriptors. A
+//! frame whose header counts `n` descriptors is followed by `n` attachments. Each consists of a
+//! mode (1 byte, 1 means executable), a length (8 bytes, little endian) and the file's content.
 //!
-//! **Invariants:** the content of a file is never held in memory of ours, it goes from file to stream and from stream to a sealed
-//! memory file piece by piece; nothing is made from a length before it is checked.
+//! **Invariants:** a large file is never buffered as a whole. It is copied in chunks from the file
+//! to the stream, and from the stream to a sealed memfd. Every length is checked before it is used.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -15,16 +15,17 @@ use bincode::{Decode, Encode};
 
 use crate::frames::{self, FrameError, HEADER};
 
-/// Bytes before the content of an attachment.
+/// The size of an attachment's header.
 const HEAD: usize = 9;
 
-/// A file up to this size is read when it is queued, so that it travels in one piece with its frame.
+/// A file of up to this size is read when it is queued, so that it is written together with its
+/// frame.
 pub const SMALL_BYTES: u64 = 16 << 10;
 
-/// What is read from a larger file at once.
+/// The chunk size for larger files.
 const PIECE_BYTES: usize = 128 << 10;
 
-/// Frames that may wait for their reader: more than any conversation has unanswered.
+/// The maximum number of queued incoming frames. No valid connection has this many outstanding.
 const MOST_FRAMES: usize = 1024;
 
 fn broken(error: &FrameError) -> Error {
@@ -35,11 +36,11 @@ fn invalid(what: &str) -> Error {
     Error::new(ErrorKind::InvalidData, what.to_owned())
 }
 
-/// What has been read from a stream, as far as it goes.
+/// An incremental decoder of frames and attachments.
 pub struct Incoming {
     /// The frame being read, header included.
     frame: Vec<u8>,
-    /// Its attachments so far, once the frame itself is whole.
+    /// The attachments received so far, once the frame itself is complete.
     attachments: Option<Attachments>,
     whole: VecDeque<(Vec<u8>, Vec<OwnedFd>)>,
     most_bytes: u64,
@@ -71,15 +72,16 @@ impl Default for Incoming {
 }
 
 impl Incoming {
-    /// From now on the attachments of one frame may have this many bytes together.
+    /// Limits the total size of the attachments of each frame.
     pub fn accept_at_most(&mut self, bytes: u64) {
         self.most_bytes = bytes;
     }
 
-    /// Takes in what was read.
+    /// Decodes bytes that were read from the stream.
     ///
     /// # Errors
-    /// When it is no frame, promises too much, or a memory file cannot be made. The conversation is broken then.
+    /// Fails if the data is not a valid frame, exceeds a limit, or a memfd cannot be created. The
+    /// connection is then unusable.
     pub fn take(&mut self, mut bytes: &[u8]) -> Result<()> {
         while !bytes.is_empty() {
             bytes = match &mut self.attachments {
@@ -101,7 +103,7 @@ impl Incoming {
         Ok(rest)
     }
 
-    /// Moves on when the frame, or the last of its attachments, is whole.
+    /// Advances to the next state if the frame, or its last attachment, is complete.
     fn finish_frame(&mut self) -> Result<()> {
         if self.attachments.is_none() {
             let Some(header) = frames::header(&self.frame).map_err(|error| broken(&error))? else {
@@ -120,7 +122,7 @@ impl Incoming {
         }
         if let Some(attachments) = self.attachments.take_if(|all| all.missing == 0) {
             if self.whole.len() >= MOST_FRAMES {
-                return Err(invalid("more frames than anybody asked for"));
+                return Err(invalid("the peer sent too many unread frames"));
             }
             let frame = std::mem::take(&mut self.frame);
             self.whole.push_back((frame, attachments.files));
@@ -128,10 +130,10 @@ impl Incoming {
         Ok(())
     }
 
-    /// The next whole message with the files that came with it.
+    /// Returns the next complete message with its attached files.
     ///
     /// # Errors
-    /// When the frame is no such message.
+    /// Fails if the frame is not a valid message of type `M`.
     pub fn message<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
         let Some((frame, files)) = self.whole.pop_front() else {
             return Ok(None);
@@ -196,11 +198,11 @@ fn memory_file() -> Result<File> {
     if fd < 0 {
         return Err(Error::last_os_error());
     }
-    // SAFETY: the kernel has just made it for us.
+    // SAFETY: the kernel has just created the descriptor, and nothing else owns it.
     Ok(unsafe { File::from_raw_fd(fd) })
 }
 
-/// Nobody can change it any more; its offset is at its beginning.
+/// Makes a memfd immutable and rewinds it.
 fn seal(file: File, executable: bool) -> Result<OwnedFd> {
     let fd = file.as_raw_fd();
     let seals = libc::F_SEAL_SEAL | libc::F_SEAL_SHRINK | libc::F_SEAL_GROW | libc::F_SEAL_WRITE;
@@ -217,7 +219,7 @@ fn seal(file: File, executable: bool) -> Result<OwnedFd> {
     Ok(file.into())
 }
 
-/// What has still to be written to a stream.
+/// The queue of data to write to a stream.
 #[derive(Default)]
 pub struct Outgoing {
     parts: VecDeque<Part>,
@@ -230,7 +232,7 @@ enum Part {
     },
     File {
         file: File,
-        /// Where the next piece is read.
+        /// The offset of the next chunk.
         offset: u64,
         left: u64,
         piece: Vec<u8>,
@@ -238,27 +240,28 @@ enum Part {
     },
 }
 
-/// A file that travels with a message.
+/// A file that is sent with a message.
 #[derive(Clone, Copy)]
 pub struct Enclosed<'a> {
-    /// The file; read from offset 0 while it is sent, so it must not change until then.
+    /// The file. It is read from offset 0 while it is sent, so it must not change until then.
     pub file: BorrowedFd<'a>,
-    /// Not more than this is sent.
+    /// The maximum number of bytes to send.
     pub most_bytes: u64,
 }
 
 impl Outgoing {
-    /// Queues a message and the files that come with it.
+    /// Queues a message and its attached files.
     ///
     /// # Errors
-    /// When the message is too long, or a file cannot be looked at or is none; what was queued is then useless.
+    /// Fails if the message is too long, or if a file is unreadable or not a regular file. The
+    /// queue is then unusable.
     pub fn push<M: Encode>(&mut self, message: &M, files: &[Enclosed<'_>]) -> Result<()> {
         frames::encode(message, files.len(), self.tail()).map_err(|error| broken(&error))?;
         for enclosed in files {
             let file = File::from(enclosed.file.try_clone_to_owned()?);
             let metadata = file.metadata()?;
             if !metadata.is_file() {
-                return Err(invalid("only files can travel over a stream"));
+                return Err(invalid("only regular files can be sent over a stream"));
             }
             let length = metadata.len().min(enclosed.most_bytes);
             let tail = self.tail();
@@ -281,7 +284,7 @@ impl Outgoing {
         Ok(())
     }
 
-    /// The bytes at the end of the queue, to be added to.
+    /// Returns the buffer at the end of the queue, for appending.
     fn tail(&mut self) -> &mut Vec<u8> {
         if !matches!(self.parts.back(), Some(Part::Bytes { .. })) {
             self.parts.push_back(Part::Bytes {
@@ -291,7 +294,7 @@ impl Outgoing {
         }
         match self.parts.back_mut() {
             Some(Part::Bytes { bytes, .. }) => bytes,
-            _ => unreachable!("the last part was just made sure of"),
+            _ => unreachable!("the last part is always a byte buffer here"),
         }
     }
 
@@ -301,7 +304,7 @@ impl Outgoing {
         self.parts.is_empty()
     }
 
-    /// Bytes waiting, those of large files included.
+    /// Returns the number of queued bytes, including those of large files.
     #[must_use]
     pub fn len(&self) -> u64 {
         let waiting = |part: &Part| match part {
@@ -313,10 +316,10 @@ impl Outgoing {
         self.parts.iter().map(waiting).sum()
     }
 
-    /// What is to be written next; empty when nothing is left.
+    /// Returns the next bytes to write, or an empty slice if the queue is empty.
     ///
     /// # Errors
-    /// When a file cannot be read, or has become shorter.
+    /// Fails if a file cannot be read or has become shorter.
     pub fn chunk(&mut self) -> Result<&[u8]> {
         match self.parts.front_mut() {
             None => Ok(&[]),
@@ -342,7 +345,7 @@ impl Outgoing {
         }
     }
 
-    /// Notes that so much of [`Outgoing::chunk`] was written.
+    /// Records that `count` bytes of [`Outgoing::chunk`] were written.
     pub fn advance(&mut self, count: usize) {
         let done = match self.parts.front_mut() {
             None => false,
@@ -386,7 +389,7 @@ mod tests {
     fn wire(outgoing: &mut Outgoing) -> Vec<u8> {
         let mut wire = Vec::new();
         while !outgoing.is_empty() {
-            // In odd pieces, as a full pipe would take them.
+            // Use odd chunk sizes, as with partial writes to a full pipe.
             let chunk = outgoing.chunk().unwrap();
             let now = chunk.len().min(7919);
             wire.extend_from_slice(&chunk[..now]);
@@ -403,7 +406,7 @@ mod tests {
         (bytes, metadata.mode() & 0o111 != 0)
     }
 
-    /// However a stream is cut, the same frames and files come out.
+    /// The decoded frames and files do not depend on how the stream is split.
     #[test]
     fn frames_and_files_come_back_as_they_went() {
         let large: Vec<u8> = (0..700_001_u32).map(|number| number as u8).collect();
@@ -490,7 +493,7 @@ mod tests {
                     (state >> 56) as u8
                 })
                 .collect();
-            // Lengths that are believed, so that what follows is looked at too.
+            // Use a valid header, so that the data after it is parsed too.
             bytes[..5].copy_from_slice(&[20, 0, 0, 0, 3]);
             if incoming.take(&bytes).is_ok() {
                 let _ = incoming.message::<Request>();

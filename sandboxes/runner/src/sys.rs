@@ -1,5 +1,4 @@
-//! System calls as functions that return `io::Result`: the only place, with `spawn.rs`, where the runner touches raw pointers
-//! of the kernel's interface. Nothing here decides anything.
+//! Thin wrappers of system calls that return `io::Result`. They contain no policy.
 
 pub(crate) mod bare;
 mod clocks;
@@ -17,7 +16,7 @@ pub(crate) use self::mounts::{
 };
 pub(crate) use self::signals::{child_dies_within, heed_signals, outlive_readers, watch_children};
 
-/// Turns -1 into the error it stands for.
+/// Converts a negative return value into the current OS error.
 pub(crate) fn check(value: libc::c_int) -> Result<libc::c_int> {
     if value < 0 {
         Err(Error::last_os_error())
@@ -38,11 +37,11 @@ pub(crate) fn check_long(value: libc::c_long) -> Result<libc::c_long> {
 /// Takes ownership of a descriptor the kernel has just made.
 pub(crate) fn owned(value: libc::c_int) -> Result<OwnedFd> {
     let fd = check(value)?;
-    // SAFETY: the kernel has just returned `fd` to us and nobody else knows it.
+    // SAFETY: the kernel has just returned `fd`, and nothing else owns it.
     Ok(unsafe { OwnedFd::from_raw_fd(fd) })
 }
 
-/// A C string; a NUL inside is an invalid argument.
+/// Converts text to a C string. An interior NUL results in `EINVAL`.
 pub(crate) fn c(text: &str) -> Result<CString> {
     CString::new(text).map_err(|_| Error::from_raw_os_error(libc::EINVAL))
 }
@@ -83,7 +82,8 @@ pub(crate) fn open_beneath(
         mode: u64::from(mode),
         resolve: RESOLVE_NO_XDEV | RESOLVE_NO_MAGICLINKS | RESOLVE_NO_SYMLINKS | RESOLVE_BENEATH,
     };
-    // SAFETY: `how` is the kernel's `struct open_how` and its size is passed; `path` is NUL-terminated.
+    // SAFETY: `how` is the kernel's `struct open_how` and its size is passed; `path` is
+    // NUL-terminated.
     let fd = unsafe {
         libc::syscall(
             libc::SYS_openat2,
@@ -102,8 +102,9 @@ pub(crate) fn open_beneath(
     }
 }
 
-/// One component that is no link, nor a way up, cannot lead elsewhere. gVisor's kernel follows a link where a directory is asked
-/// for, `O_NOFOLLOW` or not, so what was opened has to be what has that name.
+/// A fallback for `openat2` that opens a single component, which must be neither a link nor `..`.
+/// gVisor follows a link despite `O_NOFOLLOW` if a directory is requested, so this checks that the
+/// opened file is the entry with that name.
 fn open_component(directory: RawFd, path: &CStr, flags: libc::c_int, mode: u32) -> Result<OwnedFd> {
     let bytes = path.to_bytes();
     if bytes.contains(&b'/') || bytes == b".." {
@@ -203,7 +204,7 @@ pub(crate) fn memfd(name: &CStr, flags: libc::c_uint) -> Result<OwnedFd> {
     owned(unsafe { libc::memfd_create(name.as_ptr(), flags | libc::MFD_CLOEXEC) })
 }
 
-/// Makes a memory file unchangeable for good.
+/// Makes a memfd permanently immutable.
 pub(crate) fn seal(fd: RawFd) -> Result<()> {
     let seals = libc::F_SEAL_SEAL | libc::F_SEAL_SHRINK | libc::F_SEAL_GROW | libc::F_SEAL_WRITE;
     // SAFETY: no pointers.
@@ -240,14 +241,15 @@ pub(crate) fn prctl(option: libc::c_int, value: libc::c_ulong) -> Result<()> {
     check(unsafe { libc::prctl(option, value, zero, zero, zero) }).map(drop)
 }
 
-/// What people see in a list of processes.
+/// Sets the name that process listings show.
 pub(crate) fn name_process(name: &CStr) {
     let arguments = [libc::PR_SET_NAME.into(), bare::at(name), 0, 0, 0];
-    // SAFETY: the name is NUL-terminated; the kernel cuts what is too long. A name is never worth a failure.
+    // SAFETY: the name is NUL-terminated, and the kernel truncates it if necessary. Errors are
+    // ignored because the name is cosmetic.
     let _ = unsafe { bare::call(libc::SYS_prctl, arguments) };
 }
 
-/// The set of this processor only.
+/// Returns a CPU set that contains only `cpu`.
 pub(crate) fn processor(cpu: u32) -> Result<libc::cpu_set_t> {
     // SAFETY: `cpu_set_t` is plain data for which zero is valid.
     let mut set: libc::cpu_set_t = unsafe { std::mem::zeroed() };
@@ -275,14 +277,16 @@ pub(crate) fn set_limit(resource: libc::__rlimit_resource_t, value: u64) -> Resu
     check(unsafe { libc::setrlimit(resource, &raw const limit) }).map(drop)
 }
 
-/// No core file and no core handler. The limit is one byte: where `core_pattern` pipes cores to a program of the host, the kernel
-/// ignores a limit of zero and starts that program (core(5)). A hard limit that is zero already stays so, unless we may raise it.
+/// Disables core files and core handlers. The limit is one byte because the kernel ignores a limit
+/// of zero if `core_pattern` pipes cores to a host program (core(5)). A hard limit of zero is kept
+/// if this process may not raise it.
 pub(crate) fn forbid_cores() -> Result<()> {
     set_limit(libc::RLIMIT_CORE, 1).or_else(|_| set_limit(libc::RLIMIT_CORE, 0))
 }
 
-/// A stack of this size, which the program may raise as far as we could: recursive programs ask for an endless one before they
-/// begin and take a refusal for an error. It is the memory limit that holds.
+/// Sets the soft stack limit and lets the program raise it up to the runner's hard limit. Recursive
+/// programs often request an unlimited stack at startup and treat a refusal as an error. The memory
+/// limit still applies.
 pub(crate) fn set_stack(bytes: u64) -> Result<()> {
     let mut limit = libc::rlimit {
         rlim_cur: 0,
@@ -296,12 +300,12 @@ pub(crate) fn set_stack(bytes: u64) -> Result<()> {
     check(unsafe { libc::setrlimit(libc::RLIMIT_STACK, &raw const limit) }).map(drop)
 }
 
-/// Two ends of a packet socket.
+/// Creates a pair of connected packet sockets.
 pub(crate) fn packet_pair() -> Result<(OwnedFd, OwnedFd)> {
     socket_pair(libc::SOCK_SEQPACKET)
 }
 
-/// Two ends of a stream socket.
+/// Creates a pair of connected stream sockets.
 pub(crate) fn stream_pair() -> Result<(OwnedFd, OwnedFd)> {
     socket_pair(libc::SOCK_STREAM)
 }
@@ -327,7 +331,7 @@ pub(crate) fn pipe() -> Result<(OwnedFd, OwnedFd)> {
     Ok((owned(pair[0])?, owned(pair[1])?))
 }
 
-/// Lets [`poll`] wait until there is something to read; it passes over a negative descriptor.
+/// Returns a [`poll`] entry that waits for `fd` to be readable. A negative descriptor is ignored.
 pub(crate) fn readable(fd: RawFd) -> libc::pollfd {
     libc::pollfd {
         fd,
@@ -347,7 +351,8 @@ pub(crate) fn poll(
     let pointer = timeout
         .as_ref()
         .map_or(std::ptr::null(), std::ptr::from_ref);
-    // SAFETY: pointer and length are those of `fds`; the timeout is null or lives until the call returns.
+    // SAFETY: pointer and length are those of `fds`; the timeout is null or lives until the call
+    // returns.
     let count = unsafe {
         libc::ppoll(
             fds.as_mut_ptr(),
@@ -374,7 +379,7 @@ pub(crate) fn kill(pid: libc::pid_t, signal: libc::c_int) -> Result<()> {
     check(unsafe { libc::kill(pid, signal) }).map(drop)
 }
 
-/// Waits for a child; `None` when `flags` say not to block and none is there yet.
+/// Waits for a child. Returns `None` if `flags` has `WNOHANG` and no child has exited.
 pub(crate) fn wait(
     pid: libc::pid_t,
     flags: libc::c_int,
@@ -395,9 +400,10 @@ pub(crate) fn wait(
     }
 }
 
-/// Whether a child has ended; it stays to be reaped.
+/// Whether a child has exited. This does not reap it.
 pub(crate) fn has_ended(pid: libc::pid_t) -> Result<bool> {
-    // SAFETY: `siginfo_t` is plain data for which zero is valid, and its process id is meaningful after `waitid`.
+    // SAFETY: `siginfo_t` is plain data for which zero is valid, and its process id is meaningful
+    // after `waitid`.
     unsafe {
         let mut info: libc::siginfo_t = std::mem::zeroed();
         let flags = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT | libc::__WALL;
@@ -409,7 +415,8 @@ pub(crate) fn has_ended(pid: libc::pid_t) -> Result<bool> {
 
 /// A child that is dead and not reaped yet, if there is one.
 pub(crate) fn any_dead_child() -> Result<Option<libc::pid_t>> {
-    // SAFETY: `siginfo_t` is plain data for which zero is valid; the call fills it in, and the union is read as what it wrote.
+    // SAFETY: `siginfo_t` is plain data for which zero is valid; the call fills it in, and the
+    // union is read as what it wrote.
     unsafe {
         let mut info: libc::siginfo_t = std::mem::zeroed();
         let flags = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT;
@@ -421,15 +428,16 @@ pub(crate) fn any_dead_child() -> Result<Option<libc::pid_t>> {
     }
 }
 
-/// Gives the kernel back what has been freed.
+/// Returns freed heap memory to the kernel.
 pub(crate) fn return_memory() {
     // SAFETY: touches free memory only.
     unsafe { libc::malloc_trim(0) };
 }
 
-/// The most that this process has had in memory, bytes.
+/// Returns the peak resident memory of this process in bytes.
 pub(crate) fn peak_bytes() -> u64 {
-    // SAFETY: `rusage` is plain data for which zero is valid; the call fills it in, and cannot fail for this process.
+    // SAFETY: `rusage` is plain data for which zero is valid; the call fills it in, and cannot fail
+    // for this process.
     let usage = unsafe {
         let mut usage: libc::rusage = std::mem::zeroed();
         libc::getrusage(libc::RUSAGE_SELF, &raw mut usage);
@@ -438,7 +446,7 @@ pub(crate) fn peak_bytes() -> u64 {
     usage.ru_maxrss.cast_unsigned() * 1024
 }
 
-/// Has this much more in memory for a moment, and returns [`peak_bytes`].
+/// Briefly maps and populates `bytes` of memory, then returns [`peak_bytes`].
 pub(crate) fn raise_peak(bytes: usize) -> Result<u64> {
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_POPULATE;
     let access = libc::PROT_READ | libc::PROT_WRITE;
@@ -453,9 +461,9 @@ pub(crate) fn raise_peak(bytes: usize) -> Result<u64> {
     Ok(peak_bytes())
 }
 
-/// `fork`: in the child `Ok(0)`.
+/// Forks the process. Returns `Ok(0)` in the child.
 ///
-/// The runner has one thread, so the child may do whatever it likes.
+/// The runner is single-threaded, so the child may call any function.
 pub(crate) fn fork() -> Result<libc::pid_t> {
     // SAFETY: the process has exactly one thread.
     check(unsafe { libc::fork() })

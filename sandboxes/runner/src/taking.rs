@@ -1,4 +1,4 @@
-//! Known files out of a directory a program wrote to, whatever else it left there.
+//! Copies named files out of a directory that a program wrote to, ignoring its other contents.
 
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
@@ -8,8 +8,8 @@ use crate::faults::{Named, Step, refused};
 use crate::files::{components, kind_name, sealed_copy};
 use crate::sys;
 
-/// A copy of the beginning of each file that is there. Files that are not asked for are not looked at, however many they are;
-/// what is asked for must be a regular file.
+/// Copies the beginning of each wanted file that exists. Wanted files must be regular files. Other
+/// files are not inspected, however many there are.
 pub(crate) fn take(
     work: &OwnedFd,
     directory: &str,
@@ -45,10 +45,10 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
     let flags = libc::O_PATH | libc::O_NOFOLLOW;
     let probe = match sys::openat(directory.as_raw_fd(), name, flags, 0) {
         Err(error) if error.raw_os_error() == Some(libc::ENOENT) => return Ok(None),
-        opened => opened.step("look at a file")?,
+        opened => opened.step("stat a file")?,
     };
     let kind = sys::fstat(probe.as_raw_fd())
-        .step("look at a file")?
+        .step("stat a file")?
         .st_mode
         & libc::S_IFMT;
     if kind != libc::S_IFREG {
@@ -61,7 +61,7 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
     let flags = libc::O_RDONLY | libc::O_NONBLOCK;
     let file = sys::open_beneath(directory.as_fd(), name, flags, 0).step("open a file")?;
     let len = sys::fstat(file.as_raw_fd())
-        .step("look at a file")?
+        .step("stat a file")?
         .st_size
         .cast_unsigned();
     let copy = sealed_copy(&file, len.min(wanted.most_bytes), false).step("copy a file")?;

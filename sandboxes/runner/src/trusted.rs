@@ -1,8 +1,10 @@
-//! How runs are measured and ended in trusted sandboxes, which have no namespaces, no control groups and no filter.
+//! Measures and stops runs in trusted sandboxes, which have no namespaces, cgroups or seccomp
+//! filter.
 //!
-//! The worker is the subreaper of everything that a program starts. So even a process that was forked twice, with a session of its own,
-//! becomes a child of the worker and is killed before the outcome is told. CPU time is the kernel's account of reaped processes. Memory is
-//! the largest resident set, looked at every [`LOOK_NS`].
+//! The worker is the subreaper of everything that a program starts. Even a double-forked process in
+//! its own session becomes the worker's child, and is killed before the result is reported. CPU
+//! time is the kernel's count for the reaped processes. Memory is the peak resident set size,
+//! sampled every [`LOOK_NS`].
 
 use std::io::Result;
 use std::os::fd::OwnedFd;
@@ -11,7 +13,7 @@ use crate::ended_run::Counters;
 use crate::processes::{cpu_ns, descendants, kill_children, peak};
 use crate::sys;
 
-/// How often memory and children are looked at.
+/// The interval for sampling memory and child processes.
 pub(crate) const LOOK_NS: u64 = 10_000_000;
 
 /// The counters of one sandbox.
@@ -38,7 +40,8 @@ impl<'a> Trusted<'a> {
         self.over = false;
     }
 
-    /// Looks at the program and all it started, and kills them when they hold too much memory. Returns their CPU time, nanoseconds.
+    /// Samples the program and its descendants, and kills them if they exceed the memory limit.
+    /// Returns their CPU time in nanoseconds.
     pub(crate) fn look(&mut self, pid: libc::pid_t) -> u64 {
         let family = descendants(self.proc);
         let mut memory = 0;
@@ -71,7 +74,8 @@ impl<'a> Trusted<'a> {
         }
     }
 
-    /// Kills and reaps everything that is left, and says what the run used. `usage` is the program's.
+    /// Kills and reaps all remaining processes, and returns the run's resource usage. `usage` is
+    /// that of the main process.
     pub(crate) fn settle(&mut self, usage: &libc::rusage) -> Result<Counters> {
         let mut counters = Counters {
             cpu_ns: cpu_ns(usage),
@@ -84,7 +88,7 @@ impl<'a> Trusted<'a> {
             counters.memory_bytes = counters.memory_bytes.max(peak(&usage));
         }
         counters.memory_bytes = counters.memory_bytes.max(self.peak);
-        // A peak between two looks shows only when the process is reaped.
+        // A peak between two samples is visible only when the process is reaped.
         counters.oom_kills = u64::from(self.over || counters.memory_bytes > self.memory_limit);
         Ok(counters)
     }

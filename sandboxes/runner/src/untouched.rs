@@ -1,9 +1,11 @@
-//! Whether programs left a work directory alone, by one look at it instead of listing and restoring it.
+//! Detects with one `fstat` that programs left a work directory unchanged, to avoid listing and
+//! resetting it.
 //!
-//! Whatever a program does to a directory, or to what is directly in it, moves the directory's time of change to the kernel's
-//! clock of that moment, and no program can move it elsewhere (inode(7)). So a time that is the one that was seen, and is before
-//! the first program began, means that there was no change. The clock ticks every few milliseconds: within the tick of the last
-//! change nothing is known, and the directory has to be listed.
+//! Any change to a directory or its list of entries sets its ctime to the current time, and
+//! programs cannot set the ctime to anything else (inode(7)). The directory is therefore unchanged
+//! if its ctime equals the recorded one and precedes the start of the first program. The clock
+//! ticks only every few milliseconds. If a program starts in the same tick as the last change, the
+//! check is inconclusive and the directory has to be listed.
 
 use std::io::Result;
 use std::os::fd::RawFd;
@@ -13,11 +15,11 @@ use crate::{files, sys};
 /// Seconds and nanoseconds.
 type Moment = (i64, i64);
 
-/// What is known of one work directory.
+/// The recorded timestamps of one work directory.
 pub(crate) struct Untouched {
-    /// Times of change and of reading when it was last known to be empty and plain.
+    /// The ctime and atime when the directory was last known to be empty and reset.
     seen: Option<(Moment, Moment)>,
-    /// When the first program after that began.
+    /// When the first program after that started.
     since: Option<Moment>,
 }
 
@@ -30,7 +32,8 @@ fn look(directory: RawFd) -> Result<(Moment, Moment)> {
 }
 
 impl Untouched {
-    /// Makes a new, empty directory plain. A sandbox is made ahead, so the clock has ticked when its first program begins.
+    /// Resets a new, empty directory. Sandboxes are created in advance, so the clock has ticked by
+    /// the time the first program starts.
     pub(crate) fn of_empty(directory: RawFd) -> Result<Self> {
         files::make_plain(directory)?;
         Ok(Self {
@@ -39,24 +42,24 @@ impl Untouched {
         })
     }
 
-    /// A program is about to begin.
+    /// Records that a program is about to start.
     pub(crate) fn begin(&mut self) {
         self.since.get_or_insert_with(sys::coarse_time);
     }
 
-    /// We ourselves are about to change it.
+    /// Discards the recorded timestamps, because the worker itself changes the directory.
     pub(crate) fn forget(&mut self) {
         self.seen = None;
     }
 
-    /// It is empty and plain now.
+    /// Records that the directory is now empty and reset.
     pub(crate) fn remember(&mut self, directory: RawFd) -> Result<()> {
         self.seen = Some(look(directory)?);
         self.since = None;
         Ok(())
     }
 
-    /// Whether it certainly still is.
+    /// Whether the directory is certainly unchanged.
     pub(crate) fn holds(&mut self, directory: RawFd) -> Result<bool> {
         let (Some(seen), Some(since)) = (self.seen, self.since) else {
             return Ok(false);

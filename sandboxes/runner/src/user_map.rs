@@ -1,11 +1,11 @@
-//! Which users of the host the users of a sandbox are: part of what the host tells a shim.
+//! The mapping of sandbox users to host users, which is part of a shim's setup.
 
 use bincode::{Decode, Encode};
 
-/// What the user of the programs, [`crate::protocol::Setup::uid`], is on the host.
+/// How the programs' user, [`crate::protocol::Setup::uid`], maps to a host user.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Users {
-    /// The same user: the shim is root.
+    /// The same user id as on the host. The shim runs as root.
     Host,
     /// One of the daemon's subordinate users, in a user namespace in which the shim is user 0.
     Subordinate(UserMap),
@@ -13,19 +13,19 @@ pub enum Users {
     Single,
 }
 
-/// Users of a namespace that are subordinate users of the daemon's.
+/// Maps the users of a namespace to the daemon's subordinate users.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct UserMap {
     /// The set-uid program that maps users.
     pub newuidmap: String,
-    /// The one that maps groups.
+    /// The set-uid program that maps groups.
     pub newgidmap: String,
-    /// The first user and group inside; those of every slot are among them.
+    /// The first user and group id in the namespace. The range covers the users of all slots.
     pub inside: u32,
     /// The first user on the host.
     pub first_uid: u32,
     /// The first group on the host.
     pub first_gid: u32,
-    /// How many.
+    /// The number of mapped ids.
     pub count: u32,
 }

@@ -1,8 +1,9 @@
-//! User namespaces: how a shim that is not root becomes able to build a sandbox.
+//! Sets up the user namespace that lets a shim build sandboxes without root.
 //!
-//! With subordinate users (`/etc/subuid`), two set-uid programs of the host write the maps, and programs run as users that no other
-//! process has. Without them, the kernel lets a process map only its own user. Programs then run as the daemon's user, and other
-//! mechanisms keep them from what it owns: see `worker.rs` and `init.rs`. The host decides which form is used.
+//! With subordinate users (`/etc/subuid`), the host's `newuidmap` and `newgidmap` write the maps,
+//! and programs run as users that no other process has. Without them, the kernel lets a process map
+//! only its own user. Programs then run as the daemon's user, and other mechanisms protect its
+//! files and processes: see `worker.rs` and `init.rs`. The host chooses between the two.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -13,11 +14,12 @@ use runner::protocol::{UserMap, Users};
 use crate::faults::{Named, Step};
 use crate::sys;
 
-/// The longest complaint of a mapping program that is passed on.
+/// The maximum length of an error message that is reported from a mapping program.
 const COMPLAINT: usize = 400;
 
-/// Enters a user namespace where one is needed, with every capability inside it. `uid` is the programs' user. This process has
-/// to be readable still: the maps are written through its files in `proc`.
+/// Enters a user namespace if one is needed, with all capabilities in it. `uid` is the programs'
+/// user. This process must still be dumpable, because the maps are written through its files in
+/// `proc`.
 pub(crate) fn enter(users: &Users, uid: Option<u32>, proc: &OwnedFd) -> Step<()> {
     match users {
         Users::Host => Ok(()),
@@ -34,8 +36,8 @@ fn single(inside: u32, proc: &OwnedFd) -> Step<()> {
         let file = sys::openat(proc.as_raw_fd(), &sys::c(path)?, libc::O_WRONLY, 0)?;
         sys::write_all(file.as_raw_fd(), text.as_bytes())
     };
-    // The kernel's condition for a map of groups by an ordinary user.
-    write("self/setgroups", "deny").step("give up changing groups")?;
+    // The kernel requires this before an unprivileged user can write a group map.
+    write("self/setgroups", "deny").step("disable setgroups")?;
     write("self/uid_map", &format!("{inside} {uid} 1")).step("map our own user")?;
     write("self/gid_map", &format!("{inside} {gid} 1")).step("map our own group")
 }
@@ -43,7 +45,8 @@ fn single(inside: u32, proc: &OwnedFd) -> Step<()> {
 fn subordinate(map: &UserMap) -> Step<()> {
     let (ours, theirs) = sys::stream_pair().step("make the mapper's socket")?;
     let shim = std::process::id();
-    // Forked before this process leaves the host's user namespace: the mapping programs have their privileges only there.
+    // Fork before leaving the host's user namespace, because the mapping programs are privileged
+    // only there.
     let mapper = sys::fork().step("fork the mapper")?;
     if mapper == 0 {
         drop(ours);
@@ -61,7 +64,7 @@ fn subordinate(map: &UserMap) -> Step<()> {
     let complaint = made.and_then(|()| {
         sys::write_all(ours.as_raw_fd(), &[1]).step("ask the mapper")?;
         let mut complaint = [0_u8; COMPLAINT];
-        let length = sys::read(ours.as_raw_fd(), &mut complaint).step("hear from the mapper")?;
+        let length = sys::read(ours.as_raw_fd(), &mut complaint).step("read the mapper's result")?;
         Ok(String::from_utf8_lossy(&complaint[..length]).into_owned())
     });
     drop(ours);
@@ -95,8 +98,8 @@ fn write_maps(map: &UserMap, shim: u32) -> std::result::Result<(), String> {
     Ok(())
 }
 
-/// Finds out whether a sandbox could be built here, by trying the steps that a host may refuse to an ordinary user. Writes nothing to the
-/// socket if all of them work, else which one failed and why.
+/// Checks whether a sandbox can be built by trying the steps that a host may deny to an
+/// unprivileged user. Writes the failed step and its error to the socket, or nothing on success.
 pub(crate) fn trial(socket: &OwnedFd, args: &[String]) -> Result<()> {
     let users = match args {
         [newuidmap, newgidmap, numbers @ ..] if numbers.len() == 4 => {

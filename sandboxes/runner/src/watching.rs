@@ -1,4 +1,5 @@
-//! Watches a run: waits for the program's end, looks at its counters meanwhile, and stops it when they exceed a limit.
+//! Monitors a run: waits for the program to exit, checks its counters and stops it if it exceeds a
+//! limit.
 
 use std::io::ErrorKind;
 use std::os::fd::AsRawFd;
@@ -13,14 +14,14 @@ use crate::outputs::OutputFile;
 use crate::worker::Worker;
 use crate::{runnable, sys};
 
-/// For so long only the program's end is waited for: most runs are short, and handling a request for a later run would take CPU time
-/// from this one.
+/// For this long, the worker waits only for the program to exit. Most runs are short, and handling
+/// a request for a later run would take CPU time from this one.
 const DEAF_NS: u64 = 5_000_000;
-/// How long outcomes of earlier runs may be held back.
+/// How long the results of earlier runs may stay buffered.
 const HOLD_NS: u64 = 1_000_000;
-/// The shortest time between two looks at the counters.
+/// The minimum interval between checks of the counters.
 const MIN_LOOK_NS: u64 = 1_000_000;
-/// Between kills of a run that does not end at once.
+/// The interval between kill attempts if a run does not end immediately.
 const REPEAT_KILL_NS: u64 = 20_000_000;
 
 impl Worker<'_> {
@@ -70,19 +71,20 @@ impl Worker<'_> {
             if death && let Some(death) = self.dead(pid, output)? {
                 return Ok(Death { stopped, ..death });
             }
-            self.channel.flush().step("answer the host")?;
+            self.channel.flush().step("reply to the host")?;
             if watched[1].revents != 0 {
                 self.stderr.drain().step("read standard error")?;
             }
             if watched[2].revents != 0 {
                 if !self.channel.fill(false).step("read a request")? {
-                    return Err(broken("hear from the host"));
+                    return Err(broken("receive a message from the host"));
                 }
                 self.accept()?;
             }
             if let Some(pump) = output.pump() {
                 pump.work(&mut self.heard, &mut self.channel)?;
-                // Looking at the counters costs more than passing on a message, so it is done only when it is due.
+                // Checking the counters costs more than relaying a message, so do it only when it
+                // is due.
                 if sys::now_ns() < due && run.number > self.cancelled_through {
                     continue;
                 }
@@ -92,13 +94,14 @@ impl Worker<'_> {
                 stopped = self.look(run, output, pid, &mut look)?;
             }
             if stopped.is_some() {
-                // Repeated until the program has ended: a process that was just being made may have been missed.
+                // Repeat until the program has ended, because a kill can miss a process that is
+                // being forked.
                 self.jail.kill(pid)?;
             }
         }
     }
 
-    /// Nanoseconds until something has to be looked at.
+    /// Returns the nanoseconds until the next check is due.
     fn nothing_before(&self, output: &mut OutputFile, look: &Look) -> u64 {
         let now = sys::now_ns();
         let pulse = output.dialogue().map(|dialogue| dialogue.next_in(now));
@@ -107,7 +110,7 @@ impl Worker<'_> {
         look.next_in(now).min(soonest.unwrap_or(u64::MAX))
     }
 
-    /// Looks at the counters of a running program, and says why it has to be stopped, if so.
+    /// Checks the counters of a running program. Returns the reason to stop it, if there is one.
     fn look(
         &mut self,
         run: &RunRequest,
@@ -133,7 +136,8 @@ impl Worker<'_> {
         Ok(stopped)
     }
 
-    /// Looks at a dialogue when it is time, tells the host of it, and says whether the program has written too much.
+    /// Checks a dialogue if that is due and sends a pulse to the host. Returns a stop reason if the
+    /// program has exceeded the output limit.
     fn pulse(
         &mut self,
         dialogue: &mut Dialogue,
@@ -157,14 +161,14 @@ impl Worker<'_> {
         };
         self.channel
             .send(&Reply::Pulse(pulse), &[])
-            .step("tell the host of a dialogue")?;
+            .step("send the dialogue's status to the host")?;
         let written = dialogue.written(self.proc, pid);
         Ok((written > run.output_bytes).then_some(Stopped::Output))
     }
 
-    /// Takes note that a child has died.
+    /// Consumes a `SIGCHLD` notification.
     fn told_of_death(&self) -> Step<bool> {
-        // One message may stand for several children, so its content does not matter.
+        // One notification can cover several children, so its content is ignored.
         let mut told = [0_u8; size_of::<libc::signalfd_siginfo>()];
         match sys::read(self.deaths.as_raw_fd(), &mut told) {
             Ok(_) => Ok(true),
@@ -173,11 +177,12 @@ impl Worker<'_> {
             {
                 Ok(true)
             }
-            Err(error) => Err(error).step("hear of a death"),
+            Err(error) => Err(error).step("read a child's exit notification"),
         }
     }
 
-    /// The program's end, if it was the program that ended: it may have been an orphan, or a process of an earlier run.
+    /// Reaps the program if it has exited. The signal may instead have come from an orphan or from
+    /// a process of an earlier run.
     fn dead(&mut self, pid: libc::pid_t, output: &mut OutputFile) -> Step<Option<Death>> {
         let ended_ns = sys::now_ns();
         self.jail.reap_orphans(pid)?;
@@ -186,7 +191,7 @@ impl Worker<'_> {
             if !sys::has_ended(pid).step("look for the program")? {
                 return Ok(None);
             }
-            // What it has written is not known any more once it is reaped.
+            // The count of written bytes is unavailable after the process is reaped.
             piped_bytes = dialogue.written(self.proc, pid);
         }
         let talks = output.dialogue().is_some();
@@ -194,7 +199,8 @@ impl Worker<'_> {
         let before = before.and_then(dialogue::account);
         let reaped = sys::wait(pid, libc::WNOHANG).step("reap the program")?;
         if let (Some(dialogue), Some(before)) = (output.dialogue(), before) {
-            // In a user namespace the account of a dead process cannot be read, but it is added to this process's when it is reaped.
+            // In a user namespace, the I/O counters of a zombie are unreadable. Reaping adds them
+            // to this process's counters.
             let after = self.account.and_then(dialogue::account);
             let inherited = after.unwrap_or(before).saturating_sub(before);
             piped_bytes = piped_bytes.max(dialogue.inherited(inherited));

@@ -1,8 +1,10 @@
-//! The worker of a sandbox: it takes requests from the host in order and starts the programs.
+//! The worker of a sandbox handles the host's requests in order and starts the programs.
 //!
-//! It lives in the sandbox's namespaces, except for that of process ids: programs are started in the init's and cannot see the worker.
-//! It is root and keeps its capabilities (a program loses them by changing user), but has the same system call filter as the
-//! programs. **Invariant:** when the host's socket closes, every process of the sandbox dies.
+//! It is in all of the sandbox's namespaces except the PID namespace, so programs cannot see it. It
+//! runs as root and keeps its capabilities, which a program loses when it changes user. It has the
+//! same seccomp filter as the programs.
+//!
+//! **Invariant:** when the host's socket closes, every process in the sandbox is killed.
 
 use std::collections::VecDeque;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -25,54 +27,56 @@ use crate::spawn::ChildStack;
 use crate::untouched::Untouched;
 use crate::{restraint, sys, taking};
 
-/// Descriptors beside one reply.
+/// The maximum number of descriptors per reply.
 const FILES_PER_REPLY: usize = 64;
 
-/// While more runs are queued, the outcomes of short runs are sent together, at most this many. The host queues more runs than this,
-/// so the worker never waits for it.
+/// While more runs are queued, the results of short runs are sent in batches of up to this size.
+/// The host queues more runs than this, so the worker never waits for it.
 const OUTCOMES_HELD: usize = 10;
 
-/// Everything a worker holds of one sandbox.
+/// A worker's state for one sandbox.
 pub(crate) struct Worker<'a> {
     pub(crate) channel: Channel,
     pub(crate) jail: Jail<'a>,
-    /// This process's own descriptors, as files to open again.
+    /// `/proc/self/fd`, for reopening descriptors.
     pub(crate) own: &'a OwnedFd,
     /// The host's `/proc`.
     pub(crate) proc: &'a OwnedFd,
     pub(crate) null: &'a OwnedFd,
-    /// `/proc/self/io`: what this process and all that it has reaped have written, among other things.
+    /// `/proc/self/io`, which counts the bytes written by this process and its reaped children.
     pub(crate) account: Option<&'a OwnedFd>,
     pub(crate) uid: Option<u32>,
-    /// Programs run as the worker's own user. Files that they must not change have to be protected against their owner, too.
+    /// Whether programs run as the worker's user. Files that they must not change then need
+    /// protection from their own owner.
     pub(crate) shares_user: bool,
-    /// Files that the host made for programs still belong to the worker's user, and have to be given to the programs'.
+    /// Whether files from the host belong to the worker's user and must be transferred to the
+    /// programs' user.
     pub(crate) gives_files: bool,
-    /// Whether each program gets a session of its own. In a container the worker is PID 1, and a program in its session could slow it
-    /// down and wake it.
+    /// Whether each program gets its own session. In a container the worker is PID 1, and a program
+    /// in the same session could lower its priority or wake it.
     pub(crate) new_sessions: bool,
     pub(crate) child_table: ChildTable,
-    /// The processor that each program has to be pinned to, in a container whose set of processors does not hold in the groups that
-    /// programs are created in.
+    /// The CPU to pin each program to, in a container whose CPU set does not apply to the programs'
+    /// cgroups.
     pub(crate) processor: Option<libc::cpu_set_t>,
     pub(crate) outputs: Outputs,
     pub(crate) stderr: StandardError,
     pub(crate) stack: ChildStack,
-    /// Whether some run has brought a file as its program.
+    /// Whether an earlier run has passed an executable file.
     pub(crate) has_program: bool,
     /// Readable when a child has died.
     pub(crate) deaths: &'a OwnedFd,
     /// Runs up to this number are cancelled.
     pub(crate) cancelled_through: u64,
     pub(crate) runs_started: u64,
-    /// Input of dialogues over a stream that no run has taken yet. It is never much: the host waits until it is taken.
+    /// Relayed dialogue input that no run has consumed yet. Flow control keeps it small.
     pub(crate) heard: VecDeque<(u64, Piped)>,
     pub(crate) work: Option<OwnedFd>,
     pub(crate) untouched: Untouched,
     pub(crate) place: OwnedFd,
-    /// The box as programs see it, where that is another mount.
+    /// The box as programs see it, if that is a separate mount.
     pub(crate) seen_box: Option<OwnedFd>,
-    /// Files of the box that are mounts.
+    /// The paths of the files that are mounted in the box.
     shown: Vec<String>,
     /// Where programs start, when that is not the work directory.
     pub(crate) here: Option<OwnedFd>,
@@ -80,7 +84,7 @@ pub(crate) struct Worker<'a> {
     queue: VecDeque<(Request, Vec<OwnedFd>)>,
 }
 
-/// What a worker's process holds whichever sandbox it serves.
+/// The state of a worker process that is reused across sandboxes.
 pub(crate) struct Process {
     own: OwnedFd,
     account: Option<OwnedFd>,
@@ -89,7 +93,8 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Restricts this process as programs are to be, for good. Its root is that of a sandbox by now.
+    /// Irreversibly applies the programs' restrictions to this process, which must already be in a
+    /// sandbox's root.
     pub(crate) fn restrict(slot: &Slot) -> Step<Self> {
         let kept = |file| aside(file).step("keep a descriptor");
         let directory = libc::O_RDONLY | libc::O_DIRECTORY;
@@ -108,7 +113,8 @@ impl Process {
 }
 
 impl<'a> Worker<'a> {
-    /// A worker in what has been built around it; `places` are the work directory and the box.
+    /// Creates the worker for a prepared sandbox. The last argument is the work directory and the
+    /// box.
     pub(crate) fn assemble(
         slot: &'a Slot,
         channel: Channel,
@@ -123,7 +129,7 @@ impl<'a> Worker<'a> {
             }
             _ => None,
         };
-        let untouched = Untouched::of_empty(work.as_raw_fd()).step("look at the work directory")?;
+        let untouched = Untouched::of_empty(work.as_raw_fd()).step("stat the work directory")?;
         Ok(Worker {
             channel,
             jail,
@@ -162,15 +168,15 @@ impl Worker<'_> {
         loop {
             self.accept()?;
             if self.queue.is_empty() && self.channel.held() > 0 {
-                // A read ends with the first request that has descriptors, so more may wait than were read. Whether the host
-                // is gone shows below.
+                // A read stops after the first request with descriptors, so more requests may be
+                // waiting. A disconnect is detected below.
                 self.channel.fill(false).step("read a request")?;
                 self.accept()?;
             }
             match self.queue.pop_front() {
                 Some((request, descriptors)) => self.handle(request, descriptors)?,
                 None if self.channel.held() > 0 => {
-                    self.channel.flush().step("answer the host")?;
+                    self.channel.flush().step("reply to the host")?;
                 }
                 None if self.channel.fill(true).step("read a request")? => {}
                 None => return Ok(()),
@@ -270,10 +276,10 @@ impl Worker<'_> {
             self.hand_over_output(&finished)?;
         } else {
             let held = self.channel.hold_back(&finished, output);
-            held.step("answer the host")?;
+            held.step("reply to the host")?;
         }
         if fatal.is_some() || self.channel.held() >= OUTCOMES_HELD {
-            self.channel.flush().step("answer the host")?;
+            self.channel.flush().step("reply to the host")?;
         }
         if let Some(fault) = fatal {
             return Err(fault);
@@ -281,16 +287,18 @@ impl Worker<'_> {
         if keep_work { Ok(()) } else { self.empty_work() }
     }
 
-    /// Sends an outcome with the file of its output. Nothing of it stays here, so its memory is free as soon as the host has read it.
+    /// Sends a result with its output file. The worker keeps no reference, so the memory is freed
+    /// as soon as the host has read it.
     fn hand_over_output(&mut self, finished: &Reply) -> Step<()> {
-        descriptors::let_go(self.null).step("let go of the program's streams")?;
+        descriptors::let_go(self.null).step("close the program's streams")?;
         let file = self.outputs.take();
         let file = file.ok_or_else(|| broken("find the output"))?;
         let sent = self.channel.send(finished, &[file.as_raw_fd()]);
-        sent.step("answer the host")
+        sent.step("reply to the host")
     }
 
-    /// Puts files into the box. A file that is mounted there cannot be replaced, so mounts with the same paths are removed first.
+    /// Puts files into the box. A file that is mounted there cannot be replaced, so mounts with the
+    /// same paths are removed first.
     fn place(&mut self, files: &[FileToPlace], descriptors: Vec<OwnedFd>) -> Step<()> {
         for file in files {
             if let Some(at) = self.shown.iter().position(|path| *path == file.path) {
@@ -307,7 +315,7 @@ impl Worker<'_> {
     }
 
     fn reply(&mut self, reply: &Reply) -> Step<()> {
-        self.channel.send(reply, &[]).step("answer the host")
+        self.channel.send(reply, &[]).step("reply to the host")
     }
 
     fn send_collected(
@@ -336,7 +344,7 @@ impl Worker<'_> {
                     },
                     &descriptors,
                 )
-                .step("answer the host")?;
+                .step("reply to the host")?;
             if !more {
                 return Ok(());
             }
@@ -353,12 +361,12 @@ impl Worker<'_> {
             .take()
             .ok_or_else(|| broken("find the work directory"))?;
         let untouched = self.untouched.holds(work.as_raw_fd());
-        if untouched.step("look at the work directory")? {
+        if untouched.step("stat the work directory")? {
             self.work = Some(work);
             return Ok(());
         }
         let work = self.work.insert(self.jail.empty_work(work)?);
         let known = self.untouched.remember(work.as_raw_fd());
-        known.step("look at the work directory")
+        known.step("stat the work directory")
     }
 }

@@ -1,4 +1,4 @@
-//! The shim's handle of a worker: sends it into a sandbox, hears that it has left, and ends it.
+//! The shim's handle for a worker: assigns it a sandbox, waits for it to leave and kills it.
 
 use std::os::fd::RawFd;
 use std::time::Duration;
@@ -8,7 +8,8 @@ use crate::faults::{Named, Step, broken};
 use crate::slot::{FromWorker, Room, ToWorker};
 use crate::sys;
 
-/// How long a worker may take to leave a sandbox that the host has ended. One that takes longer is in the middle of a run.
+/// How long a worker may take to leave a sandbox that the host has ended. One that takes longer is
+/// in the middle of a run.
 const LEAVING: Duration = Duration::from_millis(5);
 
 /// One worker, a child of this process.
@@ -20,9 +21,9 @@ pub(crate) struct WorkerHandle {
 }
 
 impl WorkerHandle {
-    /// Sends it into a sandbox, and waits until it is there.
+    /// Assigns a sandbox to the worker and waits until it has entered.
     pub(crate) fn enter(&mut self, descriptors: &[RawFd]) -> Step<()> {
-        // One that has failed already may have said why.
+        // Ignore send errors: a worker that has already failed may have sent the reason.
         let _ = self.channel.send(&ToWorker::Enter, descriptors);
         match self.channel.receive().step("read the worker's status")? {
             Some((FromWorker::Entered(result), _)) => result,
@@ -30,14 +31,14 @@ impl WorkerHandle {
         }
     }
 
-    /// Whether it leaves its sandbox, and can serve another.
+    /// Waits briefly for the worker to leave its sandbox. Returns whether it did and can be reused.
     pub(crate) fn leaves(&mut self) -> bool {
         let mut watched = [sys::readable(self.channel.raw())];
         sys::poll(&mut watched, Some(LEAVING)).is_ok_and(|ready| ready > 0)
             && matches!(self.channel.receive(), Ok(Some((FromWorker::Left, _))))
     }
 
-    /// Kills and reaps it.
+    /// Kills and reaps the worker.
     pub(crate) fn end(self) -> Step<Room> {
         let _ = sys::kill(self.pid, libc::SIGKILL);
         sys::wait(self.pid, 0).step("reap the worker")?;

@@ -1,39 +1,42 @@
-//! What the host says to the init of a workspace: first a [`Plan`], then [`Request`]s. Each is answered by a `Result<(), Fault>`, in order.
+//! The protocol between the host and the init of a workspace. The host sends a [`Plan`] and then
+//! [`Request`]s. Each gets a `Result<(), Fault>` as its reply, in order.
 
 use bincode::{Decode, Encode};
 
 use crate::protocol::Isolation;
 
-/// Where commands start.
+/// The directory in which commands start.
 pub const WORK: &str = "/work";
 
-/// What a workspace is made of. Beside it travel the files by which programs join their control groups; beside its answer, the master of
-/// the terminal.
+/// The setup of a workspace. It comes with the descriptors through which programs join their
+/// cgroups. The reply comes with the pty master.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Plan {
-    /// `None` where a container engine has made the namespaces and the root.
+    /// The isolation to set up, or `None` if a container engine has created the namespaces and the
+    /// root.
     pub native: Option<Isolation>,
     /// User and group of the programs.
     pub uid: u32,
 }
 
-/// Something that only who is inside can do.
+/// An operation that must run inside the workspace.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum Request {
-    /// Answered with a socket that gives the program's status as wait(2) has it, once it has ended. A descriptor beside the request is its
-    /// standard input and output; without one it has the terminal.
+    /// Starts a program. The reply has a socket that delivers the wait(2) status when the program
+    /// exits. A descriptor sent with the request becomes its standard input and output. Otherwise
+    /// the program uses the terminal.
     Start(Command),
-    /// Answered with a TCP socket of the workspace's network, neither bound nor connected.
+    /// Creates an unbound, unconnected TCP socket in the workspace's network namespace.
     Socket,
 }
 
 /// A program to start.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Command {
-    /// The first is looked for in `PATH`.
+    /// The program and its arguments. The program is looked up in `PATH`.
     pub args: Vec<String>,
-    /// All of its variables.
+    /// The complete environment.
     pub env: Vec<(String, String)>,
-    /// Where it may run.
+    /// The CPUs on which the program may run.
     pub cpus: Vec<u32>,
 }

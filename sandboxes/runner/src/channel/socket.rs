@@ -1,4 +1,4 @@
-//! Frames with descriptors over a Unix stream socket, where host and runner share a kernel.
+//! Sends frames with descriptors over a Unix stream socket, when host and runner share a kernel.
 
 use std::collections::VecDeque;
 use std::io::{Error, ErrorKind, Result};
@@ -9,20 +9,20 @@ use runner::frames::{self, HEADER, MAX_DESCRIPTORS};
 
 use crate::sys;
 
-/// Room that is kept for later messages. Every process that is forked pays for all memory of its parent.
+/// The buffer capacity kept between messages. It is small because the cost of a fork grows with the
+/// parent's memory.
 const KEPT_BYTES: usize = 64 << 10;
 
-/// One conversation.
 pub(crate) struct Socket {
     socket: OwnedFd,
     bytes: Vec<u8>,
     start: usize,
     descriptors: VecDeque<OwnedFd>,
-    /// Encoded, not sent yet.
+    /// Encoded frames that have not been sent yet.
     out: Vec<u8>,
 }
 
-/// Room for the descriptors of one message, aligned as the kernel wants it.
+/// An aligned control buffer for the descriptors of one message.
 #[repr(align(8))]
 struct ControlSpace([u8; 16 + 4 * MAX_DESCRIPTORS + 8]);
 
@@ -45,7 +45,8 @@ impl Socket {
         self.socket.as_raw_fd()
     }
 
-    /// The next whole message and its descriptors, if it has arrived; never blocks, never asks the kernel.
+    /// Returns the next complete buffered message and its descriptors, without making a system
+    /// call.
     pub(crate) fn buffered<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
         let waiting = &self.bytes[self.start..];
         let Some(header) = frames::header(waiting).map_err(|e| broken(&e))? else {
@@ -68,7 +69,7 @@ impl Socket {
         )))
     }
 
-    /// Reads what is there. `Ok(false)` means the other end is gone.
+    /// Reads available data into the buffer. Returns `Ok(false)` if the peer has disconnected.
     pub(crate) fn fill(&mut self, block: bool) -> Result<bool> {
         if self.start > 0 {
             self.bytes.drain(..self.start);
@@ -112,13 +113,15 @@ impl Socket {
         message.msg_control = control.0.as_mut_ptr().cast();
         message.msg_controllen = control.0.len();
         let flags = libc::MSG_CMSG_CLOEXEC | if block { 0 } else { libc::MSG_DONTWAIT };
-        // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
+        // SAFETY: every pointer in `message` is to memory that lives until the call returns, with
+        // its true length.
         let count = unsafe { libc::recvmsg(self.socket.as_raw_fd(), &raw mut message, flags) };
         let count = usize::try_from(count).map_err(|_| Error::last_os_error())?;
         // SAFETY: the kernel has filled `message` and its control area.
         let mut part = unsafe { libc::CMSG_FIRSTHDR(&raw const message) };
         while !part.is_null() {
-            // SAFETY: `part` was returned by CMSG_FIRSTHDR or CMSG_NXTHDR for this message and is not null.
+            // SAFETY: `part` was returned by CMSG_FIRSTHDR or CMSG_NXTHDR for this message and is
+            // not null.
             let head = unsafe { part.read_unaligned() };
             if head.cmsg_level == libc::SOL_SOCKET && head.cmsg_type == libc::SCM_RIGHTS {
                 // SAFETY: as above; the data of SCM_RIGHTS follows the header.
@@ -126,7 +129,7 @@ impl Socket {
                 // SAFETY: no pointers are followed.
                 let empty = unsafe { libc::CMSG_LEN(0) } as usize;
                 for index in 0..head.cmsg_len.saturating_sub(empty) / size_of::<RawFd>() {
-                    // SAFETY: the kernel wrote this many descriptors, and made them for us alone.
+                    // SAFETY: the kernel wrote this many new descriptors, which nothing else owns.
                     let fd = unsafe { OwnedFd::from_raw_fd(data.add(index).read_unaligned()) };
                     self.descriptors.push_back(fd);
                 }
@@ -140,12 +143,12 @@ impl Socket {
         Ok(count)
     }
 
-    /// Adds one message to what the next [`Socket::transmit_all`] sends.
+    /// Buffers a message for the next [`Socket::transmit_all`].
     pub(crate) fn hold<M: Encode>(&mut self, message: &M, descriptors: usize) -> Result<()> {
         frames::encode(message, descriptors, &mut self.out).map_err(|e| broken(&e))
     }
 
-    /// Sends what is held, these descriptors with its first byte; blocks until the other end has room.
+    /// Sends the buffer, attaching `descriptors` to its first byte. Blocks until all is written.
     pub(crate) fn transmit_all(&mut self, descriptors: &[RawFd]) -> Result<()> {
         let mut sent = self.transmit(0, descriptors)?;
         while sent < self.out.len() {
@@ -173,9 +176,11 @@ impl Socket {
             message.msg_control = control.0.as_mut_ptr().cast();
             // SAFETY: no pointers are followed.
             message.msg_controllen = unsafe { libc::CMSG_SPACE(bytes) } as usize;
-            // SAFETY: the control area is large enough for one header, by the size of `ControlSpace`.
+            // SAFETY: the control area is large enough for one header, by the size of
+            // `ControlSpace`.
             let part = unsafe { libc::CMSG_FIRSTHDR(&raw const message) };
-            // SAFETY: `part` points into `control`, which has room for MAX_DESCRIPTORS (checked by `encode`).
+            // SAFETY: `part` points into `control`, which has room for MAX_DESCRIPTORS (checked by
+            // `encode`).
             unsafe {
                 (*part).cmsg_level = libc::SOL_SOCKET;
                 (*part).cmsg_type = libc::SCM_RIGHTS;
@@ -187,7 +192,8 @@ impl Socket {
             }
         }
         loop {
-            // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its true length.
+            // SAFETY: every pointer in `message` is to memory that lives until the call returns,
+            // with its true length.
             let count = unsafe {
                 libc::sendmsg(
                     self.socket.as_raw_fd(),

@@ -1,4 +1,5 @@
-//! Frames with attachments over a pair of byte streams: a container's standard streams, a virtual machine's serial port.
+//! Sends frames with attachments over a pair of byte streams, such as a container's standard
+//! streams or a virtual machine's serial port.
 
 use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd, RawFd};
@@ -10,16 +11,15 @@ use runner::stream::{self, Incoming, Outgoing, SMALL_BYTES};
 use super::Enclosed;
 use crate::sys;
 
-/// What is read at once.
+/// The size of one read.
 const PIECE_BYTES: usize = 64 << 10;
 
-/// One conversation.
 pub(crate) struct Stream {
     reader: OwnedFd,
     writer: OwnedFd,
     incoming: Incoming,
     outgoing: Outgoing,
-    /// Kept between reads.
+    /// The read buffer, reused between reads.
     buffer: Vec<u8>,
 }
 
@@ -42,7 +42,7 @@ impl Stream {
         self.incoming.message()
     }
 
-    /// Reads what is there. `Ok(false)` means the other end is gone.
+    /// Reads available data into the buffer. Returns `Ok(false)` if the peer has disconnected.
     pub(crate) fn fill(&mut self, block: bool) -> Result<bool> {
         if !block && !self.is_readable()? {
             return Ok(true);
@@ -56,19 +56,20 @@ impl Stream {
         }
     }
 
-    /// Nobody else reads from it, so what is readable now can be read without waiting.
+    /// Whether a read would not block. There is no other reader, so the result stays valid.
     fn is_readable(&self) -> Result<bool> {
         let mut watched = [sys::readable(self.reader.as_raw_fd())];
         sys::poll(&mut watched, Some(Duration::ZERO))?;
         Ok(watched[0].revents != 0)
     }
 
-    /// Adds one message to what the next [`Stream::transmit_all`] sends.
+    /// Buffers a message for the next [`Stream::transmit_all`].
     pub(crate) fn hold<M: Encode>(&mut self, message: &M, files: &[Enclosed]) -> Result<()> {
         let files: Vec<_> = files
             .iter()
             .map(|enclosed| stream::Enclosed {
-                // SAFETY: the caller's file is open until this call returns; what lives longer is a duplicate.
+                // SAFETY: the caller's file stays open during this call. Only a duplicate is kept
+                // afterwards.
                 file: unsafe { BorrowedFd::borrow_raw(enclosed.file) },
                 most_bytes: enclosed.most_bytes,
             })
@@ -76,12 +77,13 @@ impl Stream {
         self.outgoing.push(message, &files)
     }
 
-    /// Whether what is held should not wait: it might fill the stream while a program runs.
+    /// Whether the buffer should be flushed now, because it could fill the stream while a program
+    /// runs.
     pub(crate) fn holds_much(&self) -> bool {
         self.outgoing.len() > SMALL_BYTES
     }
 
-    /// Sends what is held; blocks until the other end has room.
+    /// Sends the buffer. Blocks until all is written.
     pub(crate) fn transmit_all(&mut self) -> Result<()> {
         while !self.outgoing.is_empty() {
             let chunk = self.outgoing.chunk()?;

@@ -1,4 +1,4 @@
-//! Where the groups of sandboxes are made and removed: the slot's own part of the hierarchies.
+//! The parent cgroups of a slot, in which the cgroups of sandboxes are created and removed.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -9,14 +9,15 @@ use super::{file, is_near, make, number};
 use crate::descriptors::aside;
 use crate::sys;
 
-/// The group of a shim and its workers on version 2, beside the groups of programs.
+/// With cgroup v2, the cgroup of a shim and its workers. It is a sibling of the programs' cgroups.
 const SHIM: &str = "shim";
 
-/// The most groups that one sandbox has at a time, where each run needs its own; beyond that the oldest is removed first. Removing a group
-/// takes as long as making one, so most sandboxes remove none before their end.
+/// The maximum number of cgroups per sandbox when each run needs its own. Beyond that, the oldest
+/// is removed. Removing a cgroup is as slow as creating one, so most sandboxes remove none before
+/// they end.
 const GENERATIONS: u32 = 64;
 
-/// The directories groups are made in.
+/// The directories in which cgroups are created.
 pub(crate) enum Parents {
     V1 {
         memory: OwnedFd,
@@ -48,7 +49,7 @@ impl Parents {
         })
     }
 
-    /// On version 2, makes the group `name` for a slot, below which all of the slot's groups are.
+    /// With cgroup v2, creates the cgroup `name` that contains all cgroups of a slot.
     pub(crate) fn for_slot(self, name: &str) -> Result<Self> {
         Ok(match self {
             Self::V1 { .. } => self,
@@ -58,16 +59,18 @@ impl Parents {
         })
     }
 
-    /// Whether a worker has put another group in the place of this one, because a run left much, or each needs its own.
+    /// Whether a worker has replaced this cgroup, because a run left too much memory charged or
+    /// because each run needs its own.
     pub(super) fn have_later(&self, name: &str) -> bool {
-        // It removes the oldest of many, so one alone may be missing.
+        // The worker removes the oldest generation, so a single one may be missing.
         [1, 2].iter().any(|generation| {
             let later = sys::c(&group_name(name, *generation));
             later.is_ok_and(|later| sys::fstatat(self.memory().as_raw_fd(), &later, 0).is_ok())
         })
     }
 
-    /// Removes the groups of one sandbox. The processes in them are dead, but the kernel may need a moment to notice.
+    /// Removes the cgroups of one sandbox. Their processes are dead, but the kernel may need a
+    /// moment to release them.
     pub(super) fn remove(&self, name: &str) -> Result<()> {
         let roots: Vec<&OwnedFd> = match self {
             Self::V1 {
@@ -82,7 +85,8 @@ impl Parents {
             for generation in 0..GENERATIONS {
                 let removed = remove_group(root, &group_name(name, generation))?;
                 missing = if removed { 0 } else { missing + 1 };
-                // One alone may be missing: a worker removes the oldest before it makes the next, and may have died in between.
+                // A single generation may be missing: a worker removes the oldest before it creates
+                // the next, and may have died in between.
                 if missing > 1 {
                     break;
                 }
@@ -91,8 +95,8 @@ impl Parents {
         Ok(())
     }
 
-    /// Makes sure that there is no group with the name of this generation: removes the one from before, or says which generation after
-    /// it has a name that is free.
+    /// Frees a cgroup name by removing its earlier generation. Returns `generation`, or the next
+    /// one whose name could be freed.
     pub(super) fn make_room(&self, name: &str, generation: u32) -> Result<u32> {
         if generation < GENERATIONS {
             return Ok(generation);
@@ -116,7 +120,7 @@ impl Parents {
         }
     }
 
-    /// Whether the programs in these groups have reached the limit of memory that they have together.
+    /// Whether the programs in these cgroups have reached their combined memory limit.
     pub(crate) fn are_full(&self) -> bool {
         let read = |name: &str| {
             let file = file(self.memory().as_raw_fd(), name, libc::O_RDONLY);
@@ -126,17 +130,19 @@ impl Parents {
             Self::V1 { .. } => ("memory.limit_in_bytes", "memory.max_usage_in_bytes"),
             Self::V2 { .. } => ("memory.max", "memory.peak"),
         };
-        // Without a limit version 2 has no number there.
+        // With cgroup v2, the file contains no number if there is no limit.
         let both = (read(limit), read(peak));
         matches!(both, (Ok(limit), Ok(peak)) if is_near(peak, limit))
     }
 }
 
-/// Makes a group, makes it the root of a namespace, and moves this process into a group below it.
+/// Creates a cgroup, makes it the root of a cgroup namespace and moves this process into a child of
+/// it.
 ///
-/// In a hierarchy mounted with `nsdelegate`, as systemd does, not even root may start a process in a group outside of its own cgroup
-/// namespace. So worker and programs share a namespace, whose root holds the groups of both. Moving a process costs milliseconds on an
-/// idle machine, so this is done once for a slot and not for each sandbox.
+/// If the hierarchy is mounted with `nsdelegate`, as systemd does, not even root can start a
+/// process in a cgroup outside its own cgroup namespace. The worker and the programs therefore
+/// share a namespace whose root contains the cgroups of both. Moving a process takes milliseconds
+/// on an idle machine, so this is done once per slot and not for each sandbox.
 fn own_group(parent: &OwnedFd, name: &str) -> Result<OwnedFd> {
     make(parent, name)?;
     let own = file(parent.as_raw_fd(), name, libc::O_RDONLY | libc::O_DIRECTORY)?;
@@ -152,7 +158,8 @@ fn own_group(parent: &OwnedFd, name: &str) -> Result<OwnedFd> {
     Ok(own)
 }
 
-/// The name of the group of this generation. Generations are counted without end; names repeat after [`GENERATIONS`].
+/// Returns the cgroup name for a generation. Generations keep increasing, but names repeat after
+/// [`GENERATIONS`].
 pub(super) fn group_name(name: &str, generation: u32) -> String {
     match generation % GENERATIONS {
         0 => name.to_owned(),
@@ -160,7 +167,7 @@ pub(super) fn group_name(name: &str, generation: u32) -> String {
     }
 }
 
-/// Removes a group; returns whether there was one.
+/// Removes a cgroup and returns whether it existed.
 fn remove_group(root: &OwnedFd, name: &str) -> Result<bool> {
     let name = sys::c(name)?;
     let deadline = sys::now_ns() + 2_000_000_000;

@@ -1,4 +1,5 @@
-//! The paths and options of the mounts that every init of a slot makes, written out beforehand because an init cannot allocate.
+//! The mount paths and options for the inits of a slot. They are prepared in advance because an
+//! init cannot allocate.
 
 use std::ffi::CString;
 use std::io::Result;
@@ -8,18 +9,19 @@ use runner::protocol::Setup;
 use crate::root::{BOX, HOST_PROC, TREE};
 use crate::sys;
 
-/// What an init reads. It never changes.
+/// The immutable settings that an init reads.
 pub(super) struct Plan {
-    /// The root of the sandbox, which the next three are in.
+    /// The root of the sandbox, which contains the next three paths.
     pub(super) tree: CString,
     pub(super) proc: CString,
     pub(super) work: CString,
     pub(super) seen_box: CString,
     pub(super) work_options: CString,
     pub(super) box_options: CString,
-    /// Where the box is mounted writable, if programs run as the runner's user and so have to see it through a read-only mount.
+    /// The writable mount point of the box. It is set if programs run as the runner's user and must
+    /// therefore see the box through a read-only mount.
     pub(super) filled_box: Option<CString>,
-    /// The host's `/proc`, where it is still mounted.
+    /// The mount point of the host's `/proc`, if it is still mounted.
     pub(super) host_proc: Option<CString>,
 }
 

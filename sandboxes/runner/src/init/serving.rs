@@ -1,8 +1,9 @@
-//! What an init does, from its first instruction to its end.
+//! The code that runs in an init process.
 //!
-//! **Invariant:** it runs in the memory of its shim, which goes on meanwhile. So it writes nothing but its own stack: it does not allocate,
-//! does not panic, and makes its system calls past the C library, whose `errno` is the shim's. Only `close` goes through the library,
-//! and it does not fail for what an init opens.
+//! **Invariant:** an init shares the memory of its shim, which keeps running. It must therefore
+//! write only to its own stack. It does not allocate or panic, and it makes raw system calls
+//! because libc's `errno` belongs to the shim. Only `close` goes through libc, and it cannot fail
+//! for the files that an init opens.
 
 use std::ffi::CStr;
 use std::io::{Error, ErrorKind, Result};
@@ -16,18 +17,18 @@ use crate::handover;
 use crate::sys;
 use crate::sys::bare::{self, at};
 
-/// Where its end of the socket is.
+/// The descriptor of the init's end of the socket.
 const SOCKET: RawFd = 3;
 
-/// What the shim gives an init.
+/// The arguments that the shim passes to an init.
 pub(super) struct Given {
     pub(super) plan: &'static Plan,
     pub(super) socket: RawFd,
 }
 
-/// The first function of an init.
+/// The entry point of an init.
 pub(super) extern "C" fn entry(argument: *mut c_void) -> c_int {
-    // SAFETY: the shim passes a `Given` that it leaves alone until this process has been reaped.
+    // SAFETY: the shim passes a `Given` and does not touch it until this process has been reaped.
     let given = unsafe { &*argument.cast::<Given>() };
     let outcome = match prepare(given) {
         Ok(entrance) => welcome(entrance).and_then(|()| serve(given.plan)),
@@ -37,7 +38,7 @@ pub(super) extern "C" fn entry(argument: *mut c_void) -> c_int {
     1
 }
 
-/// A call whose arguments are numbers.
+/// Makes a system call without pointer arguments.
 fn plain(number: c_long, first: c_long, second: c_long) -> Result<()> {
     // SAFETY: this module passes only calls that follow no pointers.
     unsafe { bare::call(number, [first, second, 0, 0, 0]) }.map(drop)
@@ -85,7 +86,7 @@ fn kill_all() -> Result<()> {
     }
 }
 
-/// A path that was too long for a request has lost its end, and is refused.
+/// Parses the path in a request. A path that was too long has lost its NUL and is rejected.
 fn named(path: &[u8]) -> Result<&CStr> {
     CStr::from_bytes_with_nul(path).map_err(|_| Error::from_raw_os_error(libc::EINVAL))
 }
@@ -106,13 +107,15 @@ fn report(outcome: &Result<()>) -> Result<()> {
 }
 
 fn mount_work(target: &CStr, plan: &Plan) -> Result<()> {
-    // Listing the directory must not change its times: `untouched.rs` tells from them whether a program changed anything.
+    // Listing the directory must not change its timestamps, because `untouched.rs` uses them to
+    // detect changes.
     let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOATIME;
     sys::mount_named(c"tmpfs", target, c"tmpfs", flags, &plan.work_options)
 }
 
-/// Mounts the box, and opens it to put files into. Only the runner writes to it: where programs run as the runner's user, they see it
-/// through a read-only mount, and what is opened is the writable one, taken out of the tree.
+/// Mounts the box and opens it for placing files. Only the runner may write to it. If programs run
+/// as the runner's user, they see a read-only mount, and the returned descriptor refers to a
+/// detached writable mount.
 fn mount_box(plan: &Plan) -> Result<OwnedFd> {
     let flags = libc::MS_NOSUID | libc::MS_NODEV;
     let writable = plan.filled_box.as_ref().unwrap_or(&plan.seen_box);
@@ -133,7 +136,7 @@ fn keep_only(socket: RawFd) -> Result<()> {
     plain(libc::SYS_close_range, first.into(), last.into())
 }
 
-/// The kernel then reaps orphans as they die.
+/// Ignores `SIGCHLD`, so that the kernel reaps orphans automatically.
 fn ignore_children() -> Result<()> {
     // The kernel's `struct sigaction`: handler, flags, restorer, mask.
     let action = [libc::SIG_IGN, 0, 0, 0];
@@ -143,19 +146,20 @@ fn ignore_children() -> Result<()> {
     unsafe { bare::call(libc::SYS_rt_sigaction, [signal, action, 0, mask_bytes, 0]) }.map(drop)
 }
 
-/// Makes the sandbox. Returns its namespaces of process ids and of mounts, and its box.
+/// Sets up the sandbox. Returns its PID namespace, mount namespace and box.
 fn prepare(given: &Given) -> Result<[OwnedFd; 3]> {
     let plan = given.plan;
     keep_only(given.socket)?;
-    // Programs must not share its session: within one, any process may send `SIGCONT` to any other, whatever its user (kill(2)).
+    // Programs must not share the init's session. Within a session, any process can send `SIGCONT`
+    // to any other, regardless of its user (kill(2)).
     plain(libc::SYS_setsid, 0, 0)?;
     let (prctl, kill) = (libc::SYS_prctl, libc::SIGKILL.into());
     plain(prctl, libc::PR_SET_PDEATHSIG.into(), kill)?;
     plain(prctl, libc::PR_SET_DUMPABLE.into(), 0)?;
     sys::name_process(c"gavel-init");
     ignore_children()?;
-    // Read-only, because some of what a process may write there about itself reaches further: `autogroup` sets the priority of the
-    // whole session, which is the slot's and stays.
+    // Mount it read-only, because some per-process files affect other processes. `autogroup` sets
+    // the priority of the whole session, which belongs to the slot and outlives the sandbox.
     let hidden = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC | libc::MS_RDONLY;
     let options = c"hidepid=2,subset=pid";
     sys::mount_named(c"proc", &plan.proc, c"proc", hidden, options)?;

@@ -1,7 +1,8 @@
-//! How a shim starts inits: in its own memory, because copying that for each sandbox and freeing it again would be a third of
-//! what shim and init cost.
+//! Starts inits in the shim's own address space. Copying and freeing that for each sandbox would be
+//! a third of the cost of shim and init.
 //!
-//! **Invariant:** nothing that an init uses is ever freed, and its stack serves another one only after it has been reaped.
+//! **Invariant:** memory that an init uses is never freed, and its stack is reused only after it
+//! has been reaped.
 
 use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -16,7 +17,7 @@ use crate::sys::{self, Sharing};
 /// An init never recurses, and its largest variable is one request.
 const STACK_BYTES: usize = 32 << 10;
 
-/// The memory that one init has to itself.
+/// The memory that belongs exclusively to one init.
 struct Own {
     stack: [u128; STACK_BYTES / size_of::<u128>()],
     given: Given,
@@ -36,7 +37,8 @@ pub(crate) struct Started {
 }
 
 impl Inits {
-    /// Starts an init in new namespaces of process ids and mounts. Returns it, and the socket for [`super::Init::meet`].
+    /// Starts an init in new PID and mount namespaces. Returns it with the socket for
+    /// [`super::Init::meet`].
     pub(crate) fn start(&mut self, setup: &Setup) -> Result<(Started, OwnedFd)> {
         let plan = match self.plan {
             Some(plan) => plan,
@@ -52,7 +54,8 @@ impl Inits {
             NonNull::from(fresh).cast()
         });
         let place = own.as_ptr();
-        // SAFETY: `own` is never freed, and no init runs on it. From here on it is the new one's until `reaped` is called.
+        // SAFETY: `own` is never freed, and no init is using it. It belongs to the new init until
+        // `reaped` is called.
         let started = unsafe {
             (&raw mut (*place).given).write(given);
             let child = Sharing {
@@ -68,13 +71,13 @@ impl Inits {
         Ok((Started { pid, own }, ours))
     }
 
-    /// Takes back the memory of an init.
+    /// Reclaims the memory of an init.
     ///
     /// # Safety
-    /// The init has been reaped.
+    /// The init must have been reaped.
     #[expect(
         clippy::needless_pass_by_value,
-        reason = "its memory can be taken back only once"
+        reason = "its memory can be reclaimed only once"
     )]
     pub(crate) unsafe fn reaped(&mut self, init: Started) {
         self.unused.push(init.own);

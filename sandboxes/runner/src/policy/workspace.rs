@@ -1,7 +1,9 @@
-//! The policy of workspaces: that of judging, but for what builders cannot do without.
+//! The system call policy for workspaces: the judging policy, with exceptions that build tools
+//! need.
 //!
-//! File locks are allowed, since judged programs can neither take nor see one. Watches stay forbidden: by the files that it opens, a judged
-//! program could spell its secret input to a workspace.
+//! File locks are allowed, because judged programs can neither take nor observe them. Watches
+//! remain forbidden, because a judged program could leak its secret input to a workspace through
+//! the files that it opens.
 
 use super::{Action, RULES, Rule, When, given, rule};
 
@@ -15,7 +17,8 @@ const REPLACED: [libc::c_long; 4] = [
 const OWN: &[Rule] = &[
     // F_SETLEASE and F_NOTIFY are watches too.
     given(call!(SYS_fcntl), When::OneOf(1, &[1024, 1026, 1036, 1038])),
-    // AF_UNIX, AF_INET, AF_INET6; streams and datagrams; TCP and UDP. There is no interface but loopback.
+    // AF_UNIX, AF_INET, AF_INET6; streams and datagrams; TCP and UDP. There is no interface but
+    // loopback.
     rule(
         call!(SYS_socket),
         When::Unless(0, &[1, 2, 10]),
@@ -23,7 +26,8 @@ const OWN: &[Rule] = &[
     ),
     given(call!(SYS_socket), When::AnyBit(1, 0xc)),
     given(call!(SYS_socket), When::Unless(2, &[0, 6, 17])),
-    // As in judging, without TIOCSCTTY, which tmux needs, and with TIOCSETD, which loads line disciplines.
+    // As in judging, without TIOCSCTTY, which tmux needs, and with TIOCSETD, which loads line
+    // disciplines.
     given(
         call!(SYS_ioctl),
         When::OneOf(
@@ -40,7 +44,7 @@ const OWN: &[Rule] = &[
     ),
 ];
 
-/// All its rules.
+/// Returns the rules for workspaces.
 #[must_use]
 pub fn rules() -> Vec<&'static Rule> {
     RULES

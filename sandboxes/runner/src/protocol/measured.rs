@@ -1,4 +1,4 @@
-//! What a worker reports of a run.
+//! The result of a run, as reported by a worker.
 
 use bincode::{Decode, Encode};
 
@@ -11,22 +11,22 @@ pub enum Ended {
     Signal(i32),
 }
 
-/// Why the runner stopped it.
+/// Why the runner stopped a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Stopped {
-    /// CPU limit.
+    /// The program reached the CPU time limit.
     Cpu,
-    /// Wall limit.
+    /// The program reached the wall time limit.
     Wall,
-    /// Nearly no CPU for too long; never with [`super::Output::Pipe`].
+    /// The program used almost no CPU for too long. This never occurs with [`super::Output::Pipe`].
     Idle,
-    /// Output cap.
+    /// The program exceeded the output limit.
     Output,
-    /// The host said so.
+    /// The host cancelled the run.
     Cancelled,
 }
 
-/// What one run did.
+/// The exit status, resource usage and output of one run.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Measured {
     /// How the first process ended.
@@ -39,13 +39,14 @@ pub struct Measured {
     pub wall_ns: u64,
     /// When the first process ended, nanoseconds of the worker's monotonic clock.
     pub ended_ns: u64,
-    /// What a program with [`super::Output::Pipe`] wrote anywhere, as far as the kernel counts it.
+    /// The bytes that a program with [`super::Output::Pipe`] wrote to any file, as counted by the
+    /// kernel.
     pub piped_bytes: u64,
     /// Peak memory of the group, bytes.
     pub memory_bytes: u64,
-    /// Kills at the memory limit.
+    /// The number of processes killed at the memory limit.
     pub oom_kills: u64,
-    /// Processes still alive after the first one.
+    /// The number of processes that were still alive when the first one ended.
     pub left_over: u32,
     /// Size of the standard output, at most the cap.
     pub stdout_bytes: u64,
@@ -53,7 +54,7 @@ pub struct Measured {
     pub stdout: Vec<u8>,
     /// First bytes of the standard error.
     pub stderr: Vec<u8>,
-    /// How many there were.
+    /// The total size of standard error.
     pub stderr_bytes: u64,
     /// Bit `i` is set if standard error contained marker `i` of the request.
     pub markers_found: u64,

@@ -10,7 +10,8 @@ use crate::faults::{Named, Step, broken};
 use crate::root::{self, HOST_PROC, TREE};
 use crate::{handover, sys, users};
 
-/// Returns in a new process, PID 1 of them. The one that called waits for it, and ends.
+/// Creates the namespaces and returns in a forked process that is their PID 1. The calling process
+/// waits for it and then exits.
 pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<()> {
     let Isolation::Native { users, .. } = &isolation else {
         return Err(broken("build a workspace without a root"));
@@ -39,7 +40,7 @@ pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<()> {
         sys::exit_now(i32::from(sys::wait(init, 0).is_err()));
     }
     crate::restraint::tie_to_shim()?;
-    // Files are memory, which the programs' group bounds.
+    // These files are in memory, so the programs' cgroup limits their size.
     let files = format!("mode=700,uid={uid},gid={uid}");
     for (kind, place, flags, data) in [
         (
@@ -77,8 +78,9 @@ pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<()> {
         .step("enter the root")
 }
 
-/// Enters a network namespace that belongs to a user namespace of ours. Its owner may configure it, so the server needs no
-/// `CAP_NET_ADMIN`, which would reach the host's network.
+/// Enters a network namespace that belongs to a user namespace created by this user. The owner may
+/// configure it, so the server does not need `CAP_NET_ADMIN`, which would also apply to the host's
+/// network.
 fn owned_network() -> Result<()> {
     let (ours, theirs) = sys::packet_pair()?;
     let child = sys::fork()?;

@@ -1,4 +1,4 @@
-//! Starts the programs of a workspace: in their groups, on their CPUs, as their user, behind their filter.
+//! Starts the programs of a workspace with their cgroups, CPUs, user and seccomp filter.
 
 use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -14,12 +14,12 @@ pub(super) struct Programs {
     uid: u32,
     shares_user: bool,
     groups: Vec<OwnedFd>,
-    /// Held, so that the terminal outlasts each program.
+    /// Kept open so that the terminal outlives each program.
     terminal: OwnedFd,
 }
 
 impl Programs {
-    /// Also returns the master of their terminal.
+    /// Also returns the pty master of the programs' terminal.
     pub(super) fn new(uid: u32, shares_user: bool, groups: Vec<OwnedFd>) -> Step<(Self, OwnedFd)> {
         let (master, terminal) = open_terminal(uid).step("open a terminal")?;
         restraint::forbid_privileges()?;
@@ -72,7 +72,7 @@ impl Programs {
             sys::chdir(WORK)?;
             seccomp::load_for_workspace()
         };
-        // SAFETY: this process has one thread, so its child may do whatever it likes.
+        // SAFETY: this process is single-threaded, so the forked child may call any function.
         let child = unsafe { process.pre_exec(confine) }.spawn();
         Ok(child.step(&format!("start {name}"))?.id().cast_signed())
     }
@@ -92,7 +92,8 @@ fn open_terminal(uid: u32) -> Result<(OwnedFd, OwnedFd)> {
 
 fn run_on(cpus: &[u32]) -> Result<()> {
     let mut set = sys::processor(cpus.iter().copied().max().unwrap_or(0))?;
-    // SAFETY: the highest of them is inside the set; the pointer is to a whole set and its size is passed.
+    // SAFETY: the highest CPU number fits into the set. The pointer is to a whole set, and its size
+    // is passed.
     unsafe {
         cpus.iter()
             .for_each(|cpu| libc::CPU_SET(*cpu as usize, &mut set));

@@ -1,5 +1,5 @@
-//! System calls past the C library, for a process that runs in the memory of another: the library would write its errors into a variable
-//! that both have.
+//! Raw system calls that bypass libc, for a process that shares another's memory. libc would write
+//! to the `errno` variable that both share.
 
 use std::ffi::CStr;
 use std::io::{Error, Result};
@@ -9,16 +9,17 @@ use libc::{c_int, c_long, c_void};
 
 use crate::seccomp::password;
 
-/// Makes a system call, and touches no memory but what the call does.
+/// Makes a system call without touching any memory that the call itself does not.
 ///
 /// # Safety
-/// The arguments have to be those of the call, and what they point to has to live until it returns.
+/// The arguments must be valid for the call, and the memory that they point to must live until it
+/// returns.
 pub(crate) unsafe fn call(number: c_long, arguments: [c_long; 5]) -> Result<c_long> {
-    // SAFETY: the caller's promise.
+    // SAFETY: guaranteed by the caller.
     unsafe { call_with(number, arguments, 0) }
 }
 
-/// The same with a sixth argument.
+/// Like [`call`], with a sixth argument.
 ///
 /// # Safety
 /// As for [`call`].
@@ -29,7 +30,8 @@ pub(super) unsafe fn call_with(
 ) -> Result<c_long> {
     let [first, second, third, fourth, fifth] = arguments;
     let result: c_long;
-    // SAFETY: the caller's promise; the kernel changes no registers but those named here.
+    // SAFETY: the caller guarantees valid arguments. The kernel changes only the registers listed
+    // here.
     unsafe {
         std::arch::asm!(
             "syscall",
@@ -48,7 +50,7 @@ pub(super) unsafe fn call_with(
     checked(result)
 }
 
-/// A string as an argument.
+/// Converts a string to a system call argument.
 pub(crate) fn at(text: &CStr) -> c_long {
     text.as_ptr() as c_long
 }
@@ -63,12 +65,12 @@ fn checked(result: c_long) -> Result<c_long> {
 
 /// A child that runs in this process's memory.
 pub(crate) struct Sharing {
-    /// Flags of `clone3` beside `CLONE_VM`.
+    /// The `clone3` flags in addition to `CLONE_VM`.
     pub(crate) flags: c_int,
-    /// The directory of the control group that it is born in.
+    /// The directory of the cgroup in which the child is created.
     pub(crate) group: Option<RawFd>,
     pub(crate) stack: *mut [u128],
-    /// What it runs. This must not return.
+    /// The child's entry point, which must not return.
     pub(crate) entry: extern "C" fn(*mut c_void) -> c_int,
     pub(crate) argument: *mut c_void,
 }
@@ -90,10 +92,11 @@ struct CloneArgs {
 }
 
 impl Sharing {
-    /// Starts it.
+    /// Starts the child.
     ///
     /// # Safety
-    /// Until the child has ended or executed a program, its stack must be nobody else's and its argument must stay valid.
+    /// Until the child has exited or executed a program, nothing else may use its stack, and its
+    /// argument must stay valid.
     pub(crate) unsafe fn start(&self) -> Result<libc::pid_t> {
         const CLONE_INTO_CGROUP: u64 = 0x2_0000_0000;
         let into = self.group.map_or(0, |_| CLONE_INTO_CGROUP);
@@ -106,8 +109,8 @@ impl Sharing {
             ..CloneArgs::default()
         };
         let result: c_long;
-        // SAFETY: the kernel reads `args`, which is alive. The child starts on its own stack, calls `entry` with `argument` (kept in
-        // registers the kernel preserves) and never returns here.
+        // SAFETY: the kernel reads `args`, which is alive. The child starts on its own stack, calls
+        // `entry` with `argument` (kept in registers the kernel preserves) and never returns here.
         unsafe {
             std::arch::asm!(
                 "syscall",

@@ -1,16 +1,17 @@
-//! The clocks that are read here.
+//! Reads the system clocks.
 
 /// Nanoseconds of the monotonic clock.
 pub(crate) fn now_ns() -> u64 {
     read_clock(libc::CLOCK_MONOTONIC)
 }
 
-/// CPU time of this thread, nanoseconds. Asking also brings the account of its group up to date.
+/// Returns this thread's CPU time in nanoseconds. This also updates the CPU counter of its cgroup.
 pub(crate) fn own_cpu_ns() -> u64 {
     read_clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
-/// The clock that times of files are taken from: seconds and nanoseconds, ticking every few milliseconds.
+/// Reads the clock used for file timestamps, as seconds and nanoseconds. It ticks every few
+/// milliseconds.
 pub(crate) fn coarse_time() -> (i64, i64) {
     let time = read_timespec(libc::CLOCK_REALTIME_COARSE);
     (time.tv_sec, time.tv_nsec)

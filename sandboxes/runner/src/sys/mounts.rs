@@ -1,5 +1,6 @@
-//! Mounts, roots and namespaces: calls that the filter refuses to programs. The runner's own carry the password, whether the filter is
-//! loaded yet or not, as an argument that the kernel ignores. Those that take C strings allocate nothing, so an init can make them.
+//! System calls for mounts, roots and namespaces, which the seccomp filter denies to programs.
+//! These wrappers always pass the runner's password in an argument that the kernel ignores. Those
+//! that take C strings do not allocate, so an init can use them.
 
 use std::ffi::CStr;
 use std::io::Result;
@@ -16,7 +17,7 @@ use crate::seccomp::password;
 /// # Safety
 /// As for [`bare::call`].
 unsafe fn call(number: c_long, arguments: [c_long; 5]) -> Result<()> {
-    // SAFETY: the caller's promise; no call made here has a sixth argument.
+    // SAFETY: the caller guarantees valid arguments. No call in this module has a sixth argument.
     unsafe { bare::call_with(number, arguments, password()) }.map(drop)
 }
 
@@ -44,7 +45,7 @@ pub(crate) fn mount_named(
     unsafe { call(libc::SYS_mount, arguments) }
 }
 
-/// Moves a mount that is in no tree yet to a path.
+/// Attaches a detached mount at `target`.
 pub(crate) fn attach(mount: &OwnedFd, target: &CStr) -> Result<()> {
     const MOVE_MOUNT_F_EMPTY_PATH: c_long = 4;
     let (from, here) = (mount.as_raw_fd().into(), libc::AT_FDCWD.into());
@@ -53,8 +54,8 @@ pub(crate) fn attach(mount: &OwnedFd, target: &CStr) -> Result<()> {
     unsafe { call(libc::SYS_move_mount, arguments) }
 }
 
-/// Makes a mount, and with `AT_RECURSIVE` everything below it, read-only and blind to set-user-id bits, adding `more`. Flags
-/// that are set already stay, so that this works where the kernel has locked them.
+/// Makes a mount read-only and nosuid, and sets the attributes in `more`. With `AT_RECURSIVE`, this
+/// includes submounts. Existing flags are kept, so it also works if the kernel has locked them.
 pub(crate) fn protect(target: &CStr, more: u64, flags: c_int) -> Result<()> {
     #[repr(C)]
     struct Attributes {
@@ -98,20 +99,20 @@ pub(crate) fn chroot(path: &CStr) -> Result<()> {
 }
 
 pub(crate) fn unshare(flags: c_int) -> Result<()> {
-    // SAFETY: no pointers; the process has one thread, so nobody is surprised.
+    // SAFETY: no pointers. The process is single-threaded, so no other thread is affected.
     unsafe { call(libc::SYS_unshare, [flags.into(), 0, 0, 0, 0]) }
 }
 
 pub(crate) fn setns(namespace: RawFd, kind: c_int) -> Result<()> {
-    // SAFETY: no pointers; the process has one thread, so nobody is surprised.
+    // SAFETY: no pointers. The process is single-threaded, so no other thread is affected.
     unsafe { call(libc::SYS_setns, [namespace.into(), kind.into(), 0, 0, 0]) }
 }
 
-/// Names the host, as programs see it, and leaves its domain without a name.
+/// Sets the host name that programs see, and clears the domain name.
 pub(crate) fn name_host(name: &CStr) -> Result<()> {
     let length = name.count_bytes() as c_long;
     // SAFETY: pointer and length are those of the name.
     unsafe { call(libc::SYS_sethostname, [at(name), length, 0, 0, 0]) }?;
-    // SAFETY: of an empty name nothing is read.
+    // SAFETY: the length is zero, so nothing is read.
     unsafe { call(libc::SYS_setdomainname, [at(c""), 0, 0, 0, 0]) }
 }

@@ -1,4 +1,4 @@
-//! Signals that become something else: errors of calls, and descriptors to read.
+//! Signal handling: turns signals into errors or readable descriptors.
 
 use std::io::Result;
 use std::os::fd::OwnedFd;
@@ -6,16 +6,19 @@ use std::time::Duration;
 
 use super::{check, owned};
 
-/// Every signal does what it usually does. Programs inherit what is ignored: the language's runtime ignores broken pipes, `nohup`
-/// and shells in scripts ignore hang-ups, interrupts and quits for what they start beside them.
+/// Resets every signal to its default action, because programs inherit ignored signals. The Rust
+/// runtime ignores `SIGPIPE`. `nohup` and non-interactive shells ignore `SIGHUP`, `SIGINT` and
+/// `SIGQUIT` for background jobs.
 pub(crate) fn heed_signals() {
     for signal in 1..=libc::SIGRTMAX() {
-        // SAFETY: the default action installs no handler. Those that cannot be changed are refused, and need not be.
+        // SAFETY: the default action installs no handler. The call fails harmlessly for signals
+        // that cannot be changed.
         unsafe { libc::signal(signal, libc::SIG_DFL) };
     }
 }
 
-/// Writing to a pipe nobody reads is an error from now on, not a death. Children inherit the blocked signal.
+/// Blocks `SIGPIPE`, so that writing to a closed pipe returns an error. Children inherit the
+/// blocked signal.
 pub(crate) fn outlive_readers() -> Result<()> {
     // SAFETY: `sigset_t` is plain data for which zero is valid; the calls fill it in and read it.
     unsafe {
@@ -31,13 +34,15 @@ pub(crate) fn outlive_readers() -> Result<()> {
     }
 }
 
-/// Waits for the end of a child, whose signal is blocked; says whether one ended (or somebody else of its kind was told).
+/// Waits up to `time` for `SIGCHLD`, which must be blocked. Returns whether it arrived, which does
+/// not always mean that a child exited.
 pub(crate) fn child_dies_within(time: Duration) -> Result<bool> {
     let time = libc::timespec {
         tv_sec: libc::time_t::try_from(time.as_secs()).unwrap_or(libc::time_t::MAX),
         tv_nsec: libc::c_long::from(time.subsec_nanos().cast_signed()),
     };
-    // SAFETY: `sigset_t` is plain data for which zero is valid; the set and the time live until the call returns.
+    // SAFETY: `sigset_t` is plain data for which zero is valid; the set and the time live until the
+    // call returns.
     let signal = unsafe {
         let mut signals: libc::sigset_t = std::mem::zeroed();
         libc::sigemptyset(&raw mut signals);
@@ -51,9 +56,9 @@ pub(crate) fn child_dies_within(time: Duration) -> Result<bool> {
     }
 }
 
-/// From now on the end of a child is told by the descriptor instead of a signal. Children inherit the blocked signal.
+/// Blocks `SIGCHLD` and returns a signalfd for it. Children inherit the blocked signal.
 ///
-/// One descriptor serves all children: a pidfd for each would be a file that every run makes and frees.
+/// One descriptor serves all children, which avoids creating and freeing a pidfd for every run.
 pub(crate) fn watch_children() -> Result<OwnedFd> {
     // SAFETY: `sigset_t` is plain data for which zero is valid; the calls fill it in and read it.
     unsafe {
