@@ -1,12 +1,14 @@
-//! Every language does the same deeds in native sandboxes: one program each (`testdata/languages/<id>/deeds.*`), a table of
-//! what it is told and how that must end, and a source that must not compile.
+//! Runs the same language tests for every language in native sandboxes. Each language has one test
+//! program in `testdata/languages/<id>/`, which gets a table of inputs with expected results, and
+//! one source that must not compile.
 //!
-//! Languages that Debian packages must be there; one that is missing fails its test and says what installs it.
+//! All languages that Debian packages must be installed. The test of a missing one fails and names
+//! the installer.
 
 #![expect(clippy::unwrap_used, reason = "a test's helpers fail the test")]
 #![expect(
     clippy::print_stderr,
-    reason = "what was measured, shown when a test fails"
+    reason = "measurements are shown when a test fails"
 )]
 
 mod languages_support;
@@ -20,31 +22,31 @@ use sandboxes::languages::{Artifact, Catalogue, Sources, Toolchain};
 use sandboxes::outcome::{Exit, Outcome, Stop};
 use sandboxes::sandbox::{Limits, Wall};
 
-/// How a deed must end.
+/// The expected result of a language test.
 #[derive(Clone, Debug)]
 enum End {
     /// Exit code 0 and this output.
     Prints(String),
     /// This exit code.
     Exits(i32),
-    /// In any other way than by exit code 0, and not for a limit.
+    /// A non-zero exit code or a signal, without reaching a limit.
     Crashes,
-    /// Over the memory limit: the kernel says so, or the run-time system.
+    /// The memory limit is exceeded, as reported by the kernel or the language runtime.
     Memory,
-    /// Over the CPU limit.
+    /// The CPU limit is exceeded.
     Time,
 }
 
-/// What a language cannot do, or does differently; everything else is asked of every language.
+/// A language's exceptions from the standard tests.
 #[derive(Clone, Copy, Default)]
 struct Terms {
-    /// How deep a recursion goes under 256 MiB; 1,000,000 unless said.
+    /// The recursion depth that fits in 256 MiB. The default is 1,000,000.
     depth: Option<u32>,
-    /// How many lines it reads in time; 100,000 unless said.
+    /// The number of lines that it can read in time. The default is 100,000.
     lines: Option<u32>,
-    /// Deeds that mean nothing in this language.
+    /// The tests that do not apply to this language.
     without: &'static [&'static str],
-    /// No source of this language is refused before it runs.
+    /// Whether the language has no compile errors.
     never_refused: bool,
 }
 
@@ -84,7 +86,7 @@ fn deed_name(input: &str) -> &str {
     input.split_whitespace().next().unwrap_or_default()
 }
 
-/// The one entry of a language's directory with this stem.
+/// Finds the file with this stem in a language's directory.
 fn program(id: &str, stem: &str) -> PathBuf {
     let directory = testdata("languages").join(id);
     let entries = std::fs::read_dir(&directory).unwrap_or_else(|_| panic!("no {directory:?}"));
@@ -96,7 +98,7 @@ fn program(id: &str, stem: &str) -> PathBuf {
         .unwrap_or_else(|| panic!("no {stem} program in {directory:?}"))
 }
 
-/// 256 MiB; CPU and wall time generous, except where time is what is tested.
+/// Returns a memory limit of 256 MiB, and generous time limits unless the time limit is under test.
 fn limits_for(end: &End) -> Limits {
     Limits {
         cpu: Duration::from_secs(if matches!(end, End::Time) { 2 } else { 30 }),
@@ -176,7 +178,8 @@ async fn refused(wall: &dyn Wall, toolchain: &Toolchain, path: &Path) -> Vec<Str
     wrong
 }
 
-/// The sources with Windows line ends, under the name that a browser gives a second download.
+/// Converts the sources to CRLF line endings, and renames them as a browser does for a second
+/// download.
 fn as_downloaded_on_windows(mut sources: Sources) -> Sources {
     for file in &mut sources.files {
         file.name = file.name.replacen('.', " (1).", 1);
@@ -209,7 +212,7 @@ fn check(id: &'static str, terms: Terms) {
     });
 }
 
-/// One test per language, and the list of all of them.
+/// Defines one test per language and the list of all tested languages.
 macro_rules! languages {
     ($($id:ident $({ $($term:ident: $value:expr),* })?),* $(,)?) => {
         $(#[test]
@@ -235,7 +238,8 @@ languages! {
     csharp,
     d,
     elixir,
-    // Standard input of OTP 25 takes time that grows with the square of its lines: 33 s for 100,000, without any sandbox.
+    // Reading standard input in OTP 25 is quadratic in the number of lines: 100,000 take 33 s even
+    // without a sandbox.
     erlang { lines: Some(20_000) },
     forth { never_refused: true },
     fortran,
@@ -271,7 +275,8 @@ languages! {
     typescript,
 }
 
-/// Every language that Debian packages is proved above, and none else: the others are off where nobody installed them.
+/// Exactly the languages that Debian packages are tested above. The others are disabled unless
+/// installed manually.
 #[test]
 fn every_packaged_language_is_proved() {
     let catalogue = Catalogue::load().unwrap();

@@ -1,12 +1,14 @@
-//! Hostile programs in all kinds of sandboxes: each of `testdata/hostile/` gets a verdict its head allows, and leaves nothing.
+//! Runs the attacks in `testdata/hostile/` against the sandbox backends. Each must get a verdict
+//! that its header allows and leave nothing behind.
 //!
-//! The machinery is the library's (`sandboxes::hostile`), as for `gavel verify --hostile`; here the back ends of this machine must
-//! hold every program, with every language installed, and the table of `testdata/hostile/README.md` must be the directory's.
+//! The test harness is `sandboxes::hostile`, which `gavel verify --hostile` also uses. These tests
+//! require every language to be installed. They also check that the table in
+//! `testdata/hostile/README.md` matches the directory.
 
 #![expect(clippy::unwrap_used, reason = "a test's helpers fail the test")]
 #![expect(
     clippy::print_stderr,
-    reason = "what was measured, shown when a test fails"
+    reason = "measurements are shown when a test fails"
 )]
 
 use std::collections::BTreeMap;
@@ -20,11 +22,11 @@ use sandboxes::root::{Account, Host, RootPlan};
 use sandboxes::sandbox::{Slot, Wall};
 use sandboxes::trusted::{TrustedConfig, TrustedWall};
 
-/// The slot all these tests use, one after the other, because they measure.
+/// The slot for all of these tests. They run one at a time because they measure time.
 const SLOT: Slot = Slot { index: 0, cpu: 0 };
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
-/// The user of [`SLOT`]; another test process, or a daemon on this machine, has other users.
+/// Returns the user of [`SLOT`], which differs from those of other test processes and daemons.
 fn uid() -> u32 {
     1_000_000 + std::process::id()
 }
@@ -69,7 +71,7 @@ fn all_crimes() -> Vec<Crime> {
     crimes(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
 }
 
-/// Commits every crime, or those whose names contain `GAVEL_HOSTILE`.
+/// Runs every attack, or those whose names contain `GAVEL_HOSTILE`.
 async fn hold(wall: Arc<dyn Wall>, is_native: bool) {
     let crimes = all_crimes();
     let languages = crimes.iter().map(|crime| crime.language.as_str());
@@ -138,7 +140,8 @@ fn trusted_wall_holds() {
     behind(|| hold(trusted_wall(), false));
 }
 
-/// The table of `testdata/hostile/README.md`: every row in order with its programs, and no program twice or without a row.
+/// The table in `testdata/hostile/README.md` lists every row in order, and every program exactly
+/// once.
 #[test]
 fn the_table_lists_every_program() {
     let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
@@ -148,7 +151,7 @@ fn the_table_lists_every_program() {
             .or_default()
             .push(format!("`{}`", crime.name));
     }
-    let mut table = String::from("| row | crimes | programs |\n|---|---|---|\n");
+    let mut table = String::from("| row | attacks | programs |\n|---|---|---|\n");
     for row in ROWS {
         let listed = programs
             .get(row.name)

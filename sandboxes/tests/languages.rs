@@ -1,9 +1,10 @@
-//! Every language in native sandboxes: the programs of `testdata/languages/<id>/`, named by how they must end.
+//! Runs the programs in `testdata/languages/<id>/` in native sandboxes. Each is named after its
+//! expected result.
 
 #![expect(clippy::unwrap_used, reason = "a test's helpers fail the test")]
 #![expect(
     clippy::print_stderr,
-    reason = "what was measured, shown when a test fails"
+    reason = "measurements are shown when a test fails"
 )]
 
 mod languages_support;
@@ -18,7 +19,7 @@ use sandboxes::languages::{Sources, Toolchain};
 use sandboxes::outcome::{Exit, Outcome, Stop};
 use sandboxes::sandbox::{Limits, Wall};
 
-/// Programs of one language whose name begins with `kind`; none is a mistake of the test.
+/// Lists a language's programs whose names begin with `kind`. There must be at least one.
 fn programs(id: &str, kind: &str) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = std::fs::read_dir(testdata("languages").join(id))
         .unwrap()
@@ -79,7 +80,7 @@ async fn check_accepted(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
     }
 }
 
-/// The message must hold every one of `expected` and no path of the box.
+/// Checks that the compiler message contains all of `expected` and no path in the box.
 async fn check_compile_errors(wall: &dyn Wall, toolchain: &Toolchain, id: &str, expected: &[&str]) {
     let path = &programs(id, "ce")[0];
     let report = compile_sources(wall, toolchain, &sources(path)).await;
@@ -109,7 +110,8 @@ async fn check_run_time_errors(wall: &dyn Wall, toolchain: &Toolchain, id: &str)
 
 async fn check_time_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "tle") {
-        // On a busy machine a second of CPU takes long: here only the CPU limit is of interest.
+        // On a busy machine, one CPU second can take much longer, and only the CPU limit is under
+        // test.
         let limits = Limits {
             wall: Duration::from_secs(30),
             ..limits()
@@ -130,7 +132,8 @@ async fn check_time_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
     }
 }
 
-/// Either the kernel's counter or the program's own out-of-memory: never a program that got away with more.
+/// Checks that each program is OOM-killed or reports running out of memory, without exceeding the
+/// limit.
 async fn check_memory_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "mle") {
         let limits = Limits {
@@ -141,7 +144,7 @@ async fn check_memory_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
         let outcome = run(wall, toolchain, &path, limits).await;
         let own = toolchain.language().run.ran_out_of_memory(&outcome);
         assert!(outcome.oom_kills > 0 || own, "{path:?}: {}", said(&outcome));
-        // The kernel lets a page or two pass that it cannot refuse.
+        // The kernel can exceed the limit by a page or two for allocations that must not fail.
         assert!(
             outcome.memory_bytes <= 257 * MIB,
             "{path:?}: {}",
@@ -251,7 +254,7 @@ fn java_takes_the_class_it_is_told() {
     });
 }
 
-/// Compilers meet hostile sources too: each must end as a compile error, soon, with a message that is not endless.
+/// Hostile sources must quickly result in a compile error with a message of bounded size.
 #[test]
 fn compile_bombs() {
     behind_native(|wall| async move {

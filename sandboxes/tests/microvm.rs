@@ -1,7 +1,9 @@
-//! What is special about virtual machines: they are continued from a saved one and yet differ, they die at once with whatever holds
-//! them, and what cannot be continued is booted. What every back end promises is in the conformance suite.
+//! Tests specific to virtual machines: restored machines differ from each other, they die with
+//! their parent process, and an unusable snapshot falls back to booting. The conformance suite
+//! tests the guarantees common to all backends.
 //!
-//! Needs what `deploy/microvm/build` makes: where `GAVEL_MICROVM` says, else where it puts it.
+//! These tests need the output of `deploy/microvm/build`, in `GAVEL_MICROVM` or its default
+//! directory.
 
 #![expect(clippy::unwrap_used, reason = "a failing helper is a failing test")]
 
@@ -22,12 +24,12 @@ mod microvm {
         CollectLimits, Content, Executable, Limits, PlacedFile, Run, Sandbox, Slot, Wall, WallError,
     };
 
-    /// One at a time: tests look for processes by their user.
+    /// Serialises the tests, because they find processes by user id.
     static TURN: Mutex<()> = Mutex::new(());
 
     const SLOT: Slot = Slot { index: 0, cpu: 0 };
 
-    /// A program of a test: what it does is its first argument.
+    /// A test program whose first argument selects its behaviour.
     const DEEDS: &str = r#"
 #include <stdio.h>
 #include <string.h>
@@ -103,7 +105,7 @@ int main(int count, char **args) {
         (outcome, String::from_utf8(text).unwrap())
     }
 
-    /// Processes of the emulator's users, and launchers among the children of this one.
+    /// Lists the processes of the emulators' users and this process's launchers.
     fn machines() -> BTreeSet<u32> {
         let users = first_uid()..first_uid() + 8;
         processes(|status, parent| {
@@ -158,7 +160,7 @@ int main(int count, char **args) {
         assert!(killed.unwrap().success());
     }
 
-    /// Two machines continued from one saved machine have their own randomness, and both know what time it is.
+    /// Two machines restored from one snapshot have different random numbers and the correct time.
     #[test]
     fn continued_machines_differ_and_know_the_time() {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -184,7 +186,7 @@ int main(int count, char **args) {
         assert_eq!(machines(), BTreeSet::new());
     }
 
-    /// Under emulation limits of time are widened by what was measured; with KVM they are not.
+    /// Time limits are scaled by a measured factor under emulation, but not with KVM.
     #[test]
     fn the_time_factor_is_measured_and_remembered() {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -233,7 +235,7 @@ int main(int count, char **args) {
             assert!(took < Duration::from_secs(3), "{took:?}");
             let _ = sandbox.destroy().await;
             assert_eq!(machines(), BTreeSet::new());
-            // The next one is not concerned.
+            // The next sandbox is not affected.
             let mut sandbox = wall.prepare(SLOT).await.unwrap();
             let (outcome, _) = run(&mut *sandbox, deed(directory.path(), &[])).await;
             assert_eq!(outcome.exit, Exit::Code(0));
@@ -258,7 +260,7 @@ int main(int count, char **args) {
         lost_when_killed(|pids| *pids.iter().find(|pid| is_launcher(**pid)).unwrap());
     }
 
-    /// The child half of the next test: says which processes there are, and waits to be killed.
+    /// The child process of the next test. It prints its machine's pids and waits to be killed.
     fn be_a_judgehost() -> ! {
         let wall = MicroVmWall::new(&config()).unwrap();
         let _sandbox = runtime().block_on(wall.prepare(SLOT)).unwrap();
@@ -308,7 +310,7 @@ int main(int count, char **args) {
         assert!(gone_within(Duration::from_secs(5), alive), "{:?}", alive());
     }
 
-    /// What programs see of the root image, with the names that distributions have for it.
+    /// Returns the parts of the root image that programs see, with the usual symbolic links.
     fn root() -> RootPlan {
         let shown = ["/usr/bin", "/usr/include", "/usr/lib", "/usr/lib64"].map(|path| Bind {
             host: path.into(),
@@ -332,7 +334,7 @@ int main(int count, char **args) {
         }
     }
 
-    /// The toolchains of the root image serve: a compiler of the machine makes a program of a source that came in, and it runs.
+    /// A compiler from the root image compiles a placed source, and the result runs.
     #[test]
     fn compilers_of_the_image_work() {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -383,7 +385,7 @@ int main(int count, char **args) {
         assert_eq!(machines(), BTreeSet::new());
     }
 
-    /// Swaps the devices' state in a kept machine for rubbish, under a hash that fits.
+    /// Corrupts the device state in a cached snapshot and updates its hash to match.
     fn spoil(machine: &Path) {
         let mut bytes = std::fs::read(machine).unwrap();
         let end = bytes.len() - blake3::OUT_LEN;
@@ -393,7 +395,7 @@ int main(int count, char **args) {
         std::fs::write(machine, bytes).unwrap();
     }
 
-    /// What cannot be continued is booted, and serves as well.
+    /// If a snapshot cannot be restored, a machine is booted instead.
     #[test]
     fn a_saved_machine_that_does_not_go_on_is_replaced_by_a_booted_one() {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);

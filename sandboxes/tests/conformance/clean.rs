@@ -1,9 +1,9 @@
-//! What of us is on this host: taken before and after each case, it must be the same.
+//! Detects leaks by comparing snapshots of the host's resources before and after each test.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Everything a back end could leave behind.
+/// The resources that a sandbox backend could leak.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Traces {
     processes: BTreeSet<String>,
@@ -15,7 +15,7 @@ pub(crate) struct Traces {
 }
 
 impl Traces {
-    /// Looks at the host.
+    /// Takes a snapshot of the host.
     pub(crate) fn take() -> Self {
         Self {
             processes: processes(),
@@ -34,7 +34,7 @@ impl Traces {
     }
 }
 
-/// Mounts on this host, but those that daemons of other checkouts make and remove as they please.
+/// Counts the host's mounts, ignoring those of the Docker daemons of other checkouts.
 fn mounts() -> usize {
     let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let own = checkout.join(".cache/docker/data/").display().to_string();
@@ -43,7 +43,7 @@ fn mounts() -> usize {
     table.lines().filter(|line| !is_foreign(line)).count()
 }
 
-/// Our children and theirs, and whatever runs as a user of a slot.
+/// Lists the descendants of this process and all processes of the slots' users.
 fn processes() -> BTreeSet<String> {
     let own = std::process::id().to_string();
     let mut parents = Vec::new();
@@ -83,7 +83,8 @@ fn processes() -> BTreeSet<String> {
     }
 }
 
-/// This process's own private directories: a new back end removes those that dead processes left.
+/// Lists only this process's private directories, because a new backend removes those of dead
+/// processes.
 fn directories() -> BTreeSet<String> {
     let mark = format!("gavel-trusted-{}-", std::process::id());
     names(&std::env::temp_dir())
@@ -92,7 +93,7 @@ fn directories() -> BTreeSet<String> {
         .collect()
 }
 
-/// This process's own control groups.
+/// Lists this process's cgroups.
 fn groups() -> BTreeSet<String> {
     let mark = format!("{}-", std::process::id());
     let mut found = BTreeSet::new();
@@ -107,7 +108,8 @@ fn groups() -> BTreeSet<String> {
     found
 }
 
-/// Where a back end may make groups on this host: every hierarchy, and the group of this process's service.
+/// Returns where a backend may create cgroups: every hierarchy, and the cgroup of this process's
+/// service.
 pub(crate) fn bases() -> BTreeSet<PathBuf> {
     let table = std::fs::read_to_string("/proc/self/mountinfo").unwrap();
     let mut found: BTreeSet<PathBuf> = table

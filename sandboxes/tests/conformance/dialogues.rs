@@ -1,4 +1,4 @@
-//! Two programs that talk to each other, each in a sandbox of its own on the same slot.
+//! Tests of two programs connected by pipes, each in its own sandbox on the same slot.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use sandboxes::sandbox::Run;
 
 use crate::stand::{Proof, talk, within_ms};
 
-/// Both halves and where they are watched.
+/// The two runs of a dialogue and their meters.
 struct Pair {
     first: Run,
     second: Run,
@@ -46,7 +46,7 @@ impl Pair {
         (first.unwrap(), second.unwrap())
     }
 
-    /// Both end with code 0.
+    /// Runs both programs and asserts that they exit with code 0.
     async fn succeeds(self, proof: &Proof) -> (Outcome, Outcome) {
         let (first, second) = self.run(proof).await;
         for outcome in [&first, &second] {
@@ -60,7 +60,7 @@ impl Pair {
     }
 }
 
-/// Rule: what was seen of one dialogue says nothing of the next one in the same sandboxes.
+/// Measurements of one dialogue do not affect the next one in the same sandboxes.
 pub(crate) async fn dialogues_do_not_mix(proof: Arc<Proof>) {
     let (mut one, mut other) = (proof.sandbox().await, proof.sandbox().await);
     for _ in 0..5 {
@@ -80,7 +80,7 @@ pub(crate) async fn dialogues_do_not_mix(proof: Arc<Proof>) {
     other.destroy().await.unwrap();
 }
 
-/// Rule: what one writes the other reads, both ways; each is accounted by itself and nothing is captured.
+/// Each program reads the other's output. They are measured separately, and no output is captured.
 pub(crate) async fn two_programs_talk(proof: Arc<Proof>) {
     let (first, second) = pair(&["ask", "1000"], &["answer"]).succeeds(&proof).await;
     assert_eq!((first.stdout.len, second.stdout.len), (0, 0));
@@ -89,7 +89,8 @@ pub(crate) async fn two_programs_talk(proof: Arc<Proof>) {
     assert!(first.cpu > Duration::ZERO && second.cpu > Duration::ZERO);
 }
 
-/// Rule: who is said to have ended first did, because the other reads the end of its input only after that.
+/// The reported order of exits is correct, because the partner sees end of file only after the
+/// first exit is recorded.
 pub(crate) async fn the_first_to_end_is_known(proof: Arc<Proof>) {
     for _ in 0..20 {
         let (first, second) = pair(&["leave"], &["wait-for-the-end"])
@@ -103,7 +104,7 @@ pub(crate) async fn the_first_to_end_is_known(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: a child that a program leaves behind does not keep its pipes open.
+/// A leftover child process does not keep the program's pipes open.
 pub(crate) async fn pipes_close_with_their_program(proof: Arc<Proof>) {
     let (first, second) = pair(&["fork-and-leave"], &["wait-for-the-end"])
         .succeeds(&proof)
@@ -112,7 +113,7 @@ pub(crate) async fn pipes_close_with_their_program(proof: Arc<Proof>) {
     assert!(first.ended_at < second.ended_at);
 }
 
-/// Rule: a program that closes its output and lives on has said all: its partner notices.
+/// If a program closes its output and keeps running, its partner sees end of file.
 pub(crate) async fn a_closed_output_is_noticed(proof: Arc<Proof>) {
     let (first, second) = pair(&["close-output-and-hear"], &["answer-at-the-end"])
         .succeeds(&proof)
@@ -123,9 +124,9 @@ pub(crate) async fn a_closed_output_is_noticed(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: a program that closes its input and lives on does not stop its partner from writing.
+/// If a program closes its input and keeps running, its partner can still write.
 pub(crate) async fn a_closed_input_swallows(proof: Arc<Proof>) {
-    // Long enough for all that is written meanwhile.
+    // Sleep long enough for the partner to finish writing.
     let nap = within_ms(600).as_millis().to_string();
     let mut pair = pair(
         &["close-input-and-nap", &nap],
@@ -135,7 +136,7 @@ pub(crate) async fn a_closed_input_swallows(proof: Arc<Proof>) {
     pair.succeeds(&proof).await;
 }
 
-/// Rule: waiting for the other, or for nothing, is not idling.
+/// Idle detection does not apply to programs in a dialogue.
 pub(crate) async fn talkers_may_wait(proof: Arc<Proof>) {
     let mut pair = pair(&["nap-and-tell", "2500"], &["hear-one"]);
     pair.first.limits.cpu = within_ms(200);
@@ -143,7 +144,7 @@ pub(crate) async fn talkers_may_wait(proof: Arc<Proof>) {
     pair.succeeds(&proof).await;
 }
 
-/// Rule: a meter says since when a program sleeps, and what it has used.
+/// A meter reports since when a program has been sleeping.
 pub(crate) async fn meters_tell_sleepers(proof: Arc<Proof>) {
     let pair = pair(&["nap-and-tell", "700"], &["hear-one"]);
     let meters = pair.meters.clone();
@@ -167,7 +168,7 @@ pub(crate) async fn meters_tell_sleepers(proof: Arc<Proof>) {
     assert!(both_slept);
 }
 
-/// Rule: a program in a dialogue is held to its output limit, at the cap exactly.
+/// The output limit applies exactly to a program in a dialogue.
 pub(crate) async fn floods_of_talkers_are_stopped(proof: Arc<Proof>) {
     let talkers = |bytes: &str| {
         let mut pair = pair(&["flood", bytes], &["swallow"]);
@@ -186,7 +187,7 @@ pub(crate) async fn floods_of_talkers_are_stopped(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: a wall limit ends a talker, and then the other one reads the end.
+/// The wall time limit stops a program in a dialogue, and its partner then sees end of file.
 pub(crate) async fn talkers_have_wall_limits(proof: Arc<Proof>) {
     let mut pair = pair(&["nap-and-tell", "60000"], &["wait-for-the-end"]);
     pair.first.limits.wall = Duration::from_millis(300);
@@ -196,10 +197,10 @@ pub(crate) async fn talkers_have_wall_limits(proof: Arc<Proof>) {
     assert!(first.ended_at < second.ended_at);
 }
 
-/// Rule: the standard streams can be opened again by name.
+/// The standard streams can be reopened by name.
 pub(crate) async fn pipes_can_be_opened_again(proof: Arc<Proof>) {
     pair(&["reopen"], &["answer"]).succeeds(&proof).await;
-    // Also by one that is there before its partner.
+    // This also works for a program that starts before its partner.
     let Pair { first, second, .. } = pair(&["reopen"], &["answer"]);
     let (mut one, mut other) = (proof.sandbox().await, proof.sandbox().await);
     one.start(first).await.unwrap();
@@ -213,10 +214,11 @@ pub(crate) async fn pipes_can_be_opened_again(proof: Arc<Proof>) {
     other.destroy().await.unwrap();
 }
 
-/// Rule: the two cannot reach each other but through their pipes: no files, no sockets, no signals, no processes.
+/// The two programs can communicate only through their pipes, not through files, sockets, signals
+/// or processes.
 pub(crate) async fn neighbours_cannot_reach_each_other(proof: Arc<Proof>) {
     let host = match proof.wall.name() {
-        // Its kernel does not collect sockets in flight, so the filter lets nobody name one.
+        // gVisor does not collect in-flight sockets, so the seccomp filter denies `bind`.
         "docker/runsc" => "host-of-the-nameless",
         _ => "host",
     };

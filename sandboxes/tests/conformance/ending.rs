@@ -1,4 +1,4 @@
-//! How programs end, and that everything they started ends with them.
+//! Tests of how programs end, and that all of their processes end with them.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use sandboxes::sandbox::WallError;
 
 use crate::stand::{Proof, by_path, deed, one, slot, small_memory, text, within_ms};
 
-/// Rule: a program's end is an outcome.
+/// The exit code is reported in the outcome.
 pub(crate) async fn exit_codes_are_reported(proof: Arc<Proof>) {
     for code in [0, 1, 42, 137, 255] {
         let outcome = proof.outcome(deed(&["exit", &code.to_string()])).await;
@@ -18,7 +18,7 @@ pub(crate) async fn exit_codes_are_reported(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: a signal is reported by its number.
+/// A signal is reported by its number.
 pub(crate) async fn signals_are_reported(proof: Arc<Proof>) {
     for signal in [6, 8, 9, 11, 13, 15, 25, 31] {
         let outcome = proof.outcome(deed(&["signal", &signal.to_string()])).await;
@@ -26,7 +26,7 @@ pub(crate) async fn signals_are_reported(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: killing oneself looks like nothing but that.
+/// A program that kills itself is not reported as stopped or out of memory.
 pub(crate) async fn a_faked_kill_is_only_a_signal(proof: Arc<Proof>) {
     let outcome = proof.outcome(deed(&["signal", "9"])).await;
     assert_eq!(
@@ -35,7 +35,7 @@ pub(crate) async fn a_faked_kill_is_only_a_signal(proof: Arc<Proof>) {
     );
 }
 
-/// When the outcome is there, everything the program started is dead.
+/// All processes of a program are dead by the time the outcome is returned.
 pub(crate) async fn daemons_are_dead_before_the_outcome(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let outcome = one(&mut *sandbox, deed(&["daemonise"])).await;
@@ -49,12 +49,12 @@ pub(crate) async fn daemons_are_dead_before_the_outcome(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Processes that are not yet dead; a dead one nobody has reaped does no harm.
+/// Counts the live processes of the slot's user. Zombies are harmless and are ignored.
 fn alive_as_slot_user() -> usize {
     count_of_slot_user(|status| !status.contains("State:\tZ") && !status.contains("State:\tX"))
 }
 
-/// Processes of the slot's user, dead ones included.
+/// Counts the processes of the slot's user, including zombies.
 pub(crate) fn slot_users() -> usize {
     count_of_slot_user(|_| true)
 }
@@ -69,7 +69,8 @@ fn count_of_slot_user(also: impl Fn(&str) -> bool) -> usize {
         .count()
 }
 
-/// Where programs share the user of this process, they are those in a namespace of their own, without its first process.
+/// Whether a process belongs to a program. If programs share this process's user, they are the
+/// processes in a nested PID namespace other than its PID 1.
 fn is_program(status: &str) -> bool {
     if !matches!(Mode::detect(), Mode::Single { .. }) {
         return true;
@@ -83,7 +84,7 @@ fn is_program(status: &str) -> bool {
     ids.len() > 1 && ids.last() != Some(&"1")
 }
 
-/// Rule: a stopped program is idle, and ends.
+/// A program that stops itself is killed as idle.
 pub(crate) async fn stopped_programs_are_ended(proof: Arc<Proof>) {
     let mut run = deed(&["stop"]);
     run.limits.cpu = Duration::from_millis(500);
@@ -94,7 +95,7 @@ pub(crate) async fn stopped_programs_are_ended(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: only the signal that cannot be ignored is used.
+/// Programs are stopped with `SIGKILL`, which they cannot ignore.
 pub(crate) async fn signals_cannot_be_ignored(proof: Arc<Proof>) {
     let mut run = deed(&["stubborn"]);
     run.limits.cpu = Duration::from_millis(200);
@@ -105,7 +106,7 @@ pub(crate) async fn signals_cannot_be_ignored(proof: Arc<Proof>) {
     );
 }
 
-/// What the kernel would not execute is said as such, and the sandbox goes on.
+/// A failed `exec` is reported as such, and the sandbox remains usable.
 pub(crate) async fn what_cannot_be_executed_is_said(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     sandbox.start(by_path("/box/nothing")).await.unwrap();
@@ -119,7 +120,7 @@ pub(crate) async fn what_cannot_be_executed_is_said(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: cancelling ends the current run and those behind it, each with an outcome.
+/// Cancelling ends the current and the queued runs, each with an outcome.
 pub(crate) async fn runs_can_be_cancelled(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     assert!(sandbox.window() >= 2);
@@ -136,7 +137,7 @@ pub(crate) async fn runs_can_be_cancelled(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: runs are free of memory, descriptors and time that add up.
+/// Many runs in one sandbox leak neither memory nor descriptors.
 pub(crate) async fn five_hundred_runs_leak_nothing(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let mut descriptors = 0;
@@ -162,7 +163,7 @@ pub(crate) async fn five_hundred_runs_leak_nothing(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// What happens on one slot is nothing to another.
+/// Slots do not affect each other.
 pub(crate) async fn slots_do_not_disturb_each_other(proof: Arc<Proof>) {
     let mut one_slot = proof.wall.prepare(slot(0)).await.unwrap();
     let mut other = proof.wall.prepare(slot(1)).await.unwrap();
@@ -180,11 +181,11 @@ pub(crate) async fn slots_do_not_disturb_each_other(proof: Arc<Proof>) {
     other.destroy().await.unwrap();
 }
 
-/// Rule: a sandbox nobody wants any more goes by itself, even in the middle of a run.
+/// Dropping a sandbox destroys it, even during a run.
 pub(crate) async fn dropping_a_sandbox_destroys_it(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     sandbox.start(deed(&["children-spin"])).await.unwrap();
-    // The next sandbox of the slot is made by the same shim, which has to have noticed by then or notice after.
+    // The same shim creates the next sandbox, and may notice the drop before or after that.
     drop(sandbox);
     let outcome = proof.outcome(deed(&["exit", "1"])).await;
     assert_eq!(outcome.exit, Exit::Code(1));

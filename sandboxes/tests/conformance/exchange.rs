@@ -1,4 +1,4 @@
-//! Known files out of a directory, files of the host shown in place, and directories to start in.
+//! Tests of copying named files out, mounting host files and setting up start directories.
 
 use std::fs::File;
 use std::os::unix::fs::PermissionsExt;
@@ -35,7 +35,7 @@ fn keeping(mut run: Run) -> Run {
     run
 }
 
-/// Known files come back, as much of them as was asked for; what else lies there does not matter.
+/// Named files are returned up to the requested size, regardless of other files in the directory.
 pub(crate) async fn known_files_are_taken(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for kind in ["tree", "symlink"] {
@@ -69,7 +69,8 @@ pub(crate) async fn known_files_are_taken(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Programs start where they are told, with files they may or may not change; the next run starts at the usual place.
+/// Programs start in a prepared directory, which is writable or read-only. The next run starts in
+/// the work directory again.
 pub(crate) async fn programs_start_in_a_furnished_directory(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for writable in [false, true] {
@@ -85,7 +86,7 @@ pub(crate) async fn programs_start_in_a_furnished_directory(proof: Arc<Proof>) {
         );
         let read = keeping(deed(&["cat", "deep/er/x"]));
         assert_eq!(says(&mut *sandbox, read).await.1.len(), 100_000);
-        // Fails where it may not make a file.
+        // This fails in a read-only directory.
         let (exit, _) = says(&mut *sandbox, deed(&["make", "tree"])).await;
         assert_eq!(exit == Exit::Code(0), writable);
         let (exit, _) = says(&mut *sandbox, deed(&["cat", "data.txt"])).await;
@@ -99,10 +100,10 @@ pub(crate) async fn programs_start_in_a_furnished_directory(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Large files of the host are shown as they are, more of them than the box could hold, and can be replaced.
+/// Large host files are mounted, can together exceed the box's capacity and can be replaced.
 pub(crate) async fn large_files_are_shown(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
-    // Where the tests were built; in a virtual machine that is not there.
+    // Prefer the target directory, which does not exist in a virtual machine.
     let built = std::path::Path::new(env!("CARGO_TARGET_TMPDIR"));
     let dir = if built.is_dir() {
         tempfile::tempdir_in(built)
@@ -112,7 +113,8 @@ pub(crate) async fn large_files_are_shown(proof: Arc<Proof>) {
     let dir = dir.unwrap();
     let path = dir.path().join("large");
     for (round, mode) in [(0_u64, 0o644), (1, 0o644), (2, 0o600)] {
-        // Three times 300 MiB of holes in a box of 512 MiB; what not everybody may read is copied, and small here.
+        // Copies of the sparse 300 MiB files would overflow the 512 MiB box. A file that is not
+        // world-readable is copied, so that one is small.
         let size = if mode == 0o644 { 300 << 20 } else { 2 << 20 };
         let source = File::create(&path).unwrap();
         source.set_len(size + round).unwrap();

@@ -1,4 +1,4 @@
-//! What happens when processes of a back end die. Every back end with a shim passes these too.
+//! Tests of how a sandbox backend handles the death of its own processes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,12 +25,12 @@ pub(crate) fn children(of: u32) -> Vec<u32> {
 
 pub(crate) fn kill(pid: u32) {
     let pid = i32::try_from(pid).unwrap();
-    // SAFETY: no pointers; the process is one the back end under test has started.
+    // SAFETY: no pointers. The process was started by the backend under test.
     let killed = unsafe { libc::kill(pid, libc::SIGKILL) };
     assert_eq!(killed, 0);
 }
 
-/// A worker's death is a failure of the sandbox, and the next sandbox works.
+/// A worker's death is a sandbox error, and the next sandbox works.
 async fn a_dead_worker_is_a_wall_error(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     sandbox.start(deed(&["children-spin"])).await.unwrap();
@@ -45,7 +45,7 @@ async fn a_dead_worker_is_a_wall_error(proof: Arc<Proof>) {
     );
 }
 
-/// A shim's death is a failure of its sandboxes, and another shim replaces it.
+/// A shim's death is an error for its sandboxes, and a new shim replaces it.
 async fn a_dead_shim_is_replaced(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     assert_eq!(
@@ -56,7 +56,7 @@ async fn a_dead_shim_is_replaced(proof: Arc<Proof>) {
     kill(children(std::process::id())[0]);
     assert!(matches!(sandbox.finish().await, Err(WallError::Lost(_))));
     assert!(matches!(sandbox.destroy().await, Err(WallError::Lost(_))));
-    // Nothing waits for them: the kernel ends worker, init and programs one after the other.
+    // The kernel kills the worker, init and programs asynchronously, so poll until they are gone.
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(10);
     while crate::ending::slot_users() > 0 {
         assert!(
@@ -81,7 +81,7 @@ fn dead_shims() {
     Stand::native("a_dead_shim_is_replaced").prove(a_dead_shim_is_replaced);
 }
 
-/// A program that is killed far below its limit, because the host has run out of memory, must not be blamed.
+/// A program is not blamed if it is killed far below its limit because the host ran out of memory.
 async fn a_host_without_memory_is_a_wall_error(proof: Arc<Proof>) {
     let limit = |bytes: &str| {
         for group in instance() {
@@ -91,7 +91,7 @@ async fn a_host_without_memory_is_a_wall_error(proof: Arc<Proof>) {
         }
     };
     let mut sandbox = proof.sandbox().await;
-    // Above the program's limit of 256 MiB there is one that is lower.
+    // Set the parent cgroup's limit below the program's limit of 256 MiB.
     limit("67108864");
     sandbox.start(deed(&["touch", "150"])).await.unwrap();
     let error = sandbox.finish().await.unwrap_err();
@@ -110,17 +110,17 @@ async fn a_host_without_memory_is_a_wall_error(proof: Arc<Proof>) {
     proof.succeeds(deed(&["touch", "150"])).await;
 }
 
-/// Where each run needs a group of its own, a thousand testcases must not have a thousand groups.
+/// The number of cgroups stays bounded even if each run needs its own.
 async fn long_submissions_have_few_groups(proof: Arc<Proof>) {
     const MOST: usize = 64;
     let groups = || instance().iter().map(|group| below(group)).sum::<usize>();
-    // Afterwards the shim's own groups are there.
+    // This creates the shim's own cgroups.
     proof.succeeds(deed(&["nothing"])).await;
     let before = groups();
     let mut sandbox = proof.sandbox().await;
     let mut held = Vec::new();
     for _ in 0..MOST + 10 {
-        // The output that is held counts against the run's group, so the next run needs another one.
+        // The retained output stays charged to the run's cgroup, so the next run needs a new one.
         let mut run = deed(&["print", "2200000"]);
         (run.limits.output_bytes, run.limits.file_bytes) = (4 << 20, 4 << 20);
         held.push(one(&mut *sandbox, run).await.stdout);
@@ -131,7 +131,7 @@ async fn long_submissions_have_few_groups(proof: Arc<Proof>) {
     assert_eq!(groups(), before);
 }
 
-/// This process's own groups that count memory.
+/// Lists this process's memory cgroups.
 fn instance() -> Vec<PathBuf> {
     let mark = format!("{}-", std::process::id());
     let entries = std::fs::read_dir(hierarchies()[0].join("gavel")).unwrap();
@@ -147,7 +147,7 @@ fn instance() -> Vec<PathBuf> {
     paths.filter(is_ours).collect()
 }
 
-/// How many groups there are below one.
+/// Counts the descendants of a cgroup.
 fn below(group: &Path) -> usize {
     let entries = std::fs::read_dir(group).unwrap().flatten();
     let groups = entries
@@ -167,7 +167,7 @@ fn long_submissions() {
     Stand::native("long_submissions_have_few_groups").prove(long_submissions_have_few_groups);
 }
 
-/// Rule: what a daemon that was killed left in the control groups goes when the next one starts, processes included.
+/// A new daemon removes the cgroups and processes that a killed daemon left.
 #[test]
 fn dead_instances_are_swept() {
     let planted: Arc<std::sync::Mutex<Vec<PathBuf>>> = Arc::default();
@@ -197,7 +197,7 @@ fn dead_instances_are_swept() {
     });
 }
 
-/// Where the back end makes groups on this host.
+/// Returns the directories in which the backend creates cgroups on this host.
 fn hierarchies() -> Vec<PathBuf> {
     let version_1 = Path::new("/sys/fs/cgroup/memory");
     let unified = Path::new("/sys/fs/cgroup");
@@ -207,7 +207,7 @@ fn hierarchies() -> Vec<PathBuf> {
             .map(|name| unified.join(name))
             .collect()
     } else {
-        // That of a service is below the root.
+        // A service's cgroup is below the root, so it sorts last.
         crate::clean::bases()
             .into_iter()
             .next_back()

@@ -1,4 +1,4 @@
-//! Files in, files out, and nothing in between.
+//! Tests of copying files into and out of sandboxes, and of their isolation between runs.
 
 use std::io::Read;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ async fn does(sandbox: &mut dyn Sandbox, run: Run) -> String {
     output
 }
 
-/// Nothing one run writes is visible to the next, unless the host wants it.
+/// Files of one run are not visible to the next, unless the host asks to keep them.
 pub(crate) async fn runs_leave_each_other_nothing(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..2 {
@@ -53,7 +53,7 @@ pub(crate) async fn shared_memory_is_wiped(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..2 {
         does(&mut *sandbox, deed(&["open", "/dev/shm/left", "/tmp/left"])).await;
-        // Fails when the file is there already.
+        // This fails if the file already exists.
         does(&mut *sandbox, deed(&["fill", "10"])).await;
         let outcome = one(&mut *sandbox, deed(&["leave"])).await;
         assert_ne!(outcome.exit, Exit::Signal(9));
@@ -92,7 +92,7 @@ fn contents(files: &mut [CollectedFile]) -> Vec<(String, String, bool)> {
         .collect()
 }
 
-/// Rule: what a run leaves can be taken out, whole and with its mode.
+/// Files that a run leaves can be collected with their content and mode.
 pub(crate) async fn kept_work_can_be_collected(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
@@ -107,12 +107,12 @@ pub(crate) async fn kept_work_can_be_collected(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: a validator finds its directories, and nothing of the run before.
+/// A reset creates the requested directories and removes the files of the previous run.
 pub(crate) async fn work_is_reset_with_directories(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..3 {
         sandbox.reset_work(&["feedback", "a"]).await.unwrap();
-        // Fails in `mkdir a`: it is there.
+        // `mkdir a` fails because the directory exists.
         assert_eq!(
             one(&mut *sandbox, keeping(deed(&["make", "tree"])))
                 .await
@@ -131,7 +131,7 @@ pub(crate) async fn work_is_reset_with_directories(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: placed files are there, executable or not, and no program can change them.
+/// Placed files have the requested content and mode, and programs cannot change them.
 pub(crate) async fn placed_files_are_read_only(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let program = Content::File(Arc::clone(&crate::programs::programs().deeds));
@@ -169,7 +169,7 @@ pub(crate) async fn placed_files_are_read_only(proof: Arc<Proof>) {
         does(&mut *sandbox, inside(&["cat", "/box/from-file"])).await,
         "of the host"
     );
-    // Placing again replaces.
+    // Placing a file again replaces it.
     sandbox
         .place(vec![placed(
             "from-file",
@@ -190,7 +190,7 @@ pub(crate) async fn placed_files_are_read_only(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// No path leads out of the box.
+/// Paths cannot escape the box.
 pub(crate) async fn paths_cannot_escape_the_box(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for path in ["../x", "/x", "a/../../x", "", "a//b", ".", "a/."] {
@@ -220,7 +220,7 @@ pub(crate) async fn paths_cannot_escape_the_box(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Links and everything that is no regular file are refused.
+/// Links and other non-regular files are refused.
 pub(crate) async fn links_and_pipes_are_refused(proof: Arc<Proof>) {
     for kind in ["symlink", "directory-link", "pipe"] {
         let mut sandbox = proof.sandbox().await;
@@ -241,7 +241,7 @@ pub(crate) async fn links_and_pipes_are_refused(proof: Arc<Proof>) {
     }
 }
 
-/// What comes out is bounded in number and size, holes included.
+/// Collected files are limited in number and size. Holes in sparse files count.
 pub(crate) async fn collections_are_bounded(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
@@ -280,7 +280,8 @@ pub(crate) async fn collections_are_bounded(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Seen: the classes of a very long package were collected, and could not be placed for the run.
+/// Paths that are too long to be placed later, such as classes in a very long package, are refused
+/// when they are collected.
 pub(crate) async fn paths_that_cannot_be_placed_are_refused(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     does(&mut *sandbox, keeping(deed(&["make", "long-path"]))).await;
@@ -289,7 +290,8 @@ pub(crate) async fn paths_that_cannot_be_placed_are_refused(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: files of the work directory have a cap of their own, above that of the output, and reaching it is no output limit.
+/// Files in the work directory have their own size limit. Reaching it is not reported as exceeding
+/// the output limit.
 pub(crate) async fn large_files_are_not_output(proof: Arc<Proof>) {
     let mut run = deed(&["fill", "8000000"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (1000, 8_000_000);
@@ -299,7 +301,7 @@ pub(crate) async fn large_files_are_not_output(proof: Arc<Proof>) {
     assert_eq!(proof.succeeds(run).await, "File too large\n");
 }
 
-/// Rule: the work directory is bounded in bytes.
+/// The size of the work directory is limited.
 pub(crate) async fn work_size_is_capped(proof: Arc<Proof>) {
     let mut run = deed(&["fill", "64000000"]);
     run.limits.file_bytes = 1 << 30;
@@ -307,7 +309,7 @@ pub(crate) async fn work_size_is_capped(proof: Arc<Proof>) {
     assert_eq!(output, "No space left on device\n");
 }
 
-/// Rule: the work directory is bounded in files.
+/// The number of files in the work directory is limited.
 pub(crate) async fn work_file_count_is_capped(proof: Arc<Proof>) {
     let output = proof.succeeds(deed(&["many", "100000"])).await;
     let made: u64 = output
@@ -320,7 +322,7 @@ pub(crate) async fn work_file_count_is_capped(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: wiping is bounded too.
+/// A work directory with many or deeply nested files is wiped in bounded time.
 pub(crate) async fn many_files_are_wiped(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..2 {

@@ -1,4 +1,4 @@
-//! What programs cannot see, reach or become.
+//! Tests that programs cannot see the host, reach the network or gain privileges.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use sandboxes::sandbox::{Content, PlacedFile};
 
 use crate::stand::{Proof, deed, escape, first_uid, one, text};
 
-/// Rule: nothing of the host can be read but what the root is made of.
+/// Programs can read no host files other than those in the sandbox's root.
 pub(crate) async fn programs_share_no_files_with_the_host(proof: Arc<Proof>) {
     let answer = tempfile::NamedTempFile::new().unwrap();
     let mut run = deed(&[
@@ -34,7 +34,7 @@ pub(crate) async fn programs_share_no_files_with_the_host(proof: Arc<Proof>) {
     proof.succeeds(run).await;
 }
 
-/// Rule: the host does not say how it is, whatever it is asked by: neither its load and memory nor its devices and settings.
+/// Programs cannot read the host's load, memory, devices or settings.
 pub(crate) async fn the_host_says_nothing_of_itself(proof: Arc<Proof>) {
     if proof.wall.name() == "docker/runsc" {
         return another_kernel_answers(&proof).await;
@@ -64,7 +64,8 @@ pub(crate) async fn the_host_says_nothing_of_itself(proof: Arc<Proof>) {
     proof.succeeds(run).await;
 }
 
-/// The same rule where the files are there, but made up by gVisor's kernel: no load, no counters, no memory but the container's.
+/// The same test for gVisor, where the files exist but are synthetic. They show no load, no
+/// counters and only the container's memory.
 async fn another_kernel_answers(proof: &Proof) {
     let cat = async |path: &str| proof.succeeds(deed(&["cat", path])).await;
     assert_eq!(cat("/proc/loadavg").await, "0.00 0.00 0.00 0/0 0\n");
@@ -93,12 +94,12 @@ async fn another_kernel_answers(proof: &Proof) {
         .await;
 }
 
-/// Rule: other processes do not exist for a program.
+/// A program cannot see other processes.
 pub(crate) async fn programs_see_only_their_own_processes(proof: Arc<Proof>) {
     proof.succeeds(deed(&["processes"])).await;
 }
 
-/// Rule: only the work directory can be written, the input cannot, and devices cannot be made.
+/// Only the work directory is writable. Programs can neither change their input nor create devices.
 pub(crate) async fn programs_write_only_in_the_work_directory(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let placed = PlacedFile {
@@ -115,30 +116,31 @@ pub(crate) async fn programs_write_only_in_the_work_directory(proof: Arc<Proof>)
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: no network of any kind; pairs of local sockets work.
+/// Programs have no network access, but Unix socket pairs work.
 pub(crate) async fn network_is_denied(proof: Arc<Proof>) {
     proof.succeeds(deed(&["sockets"])).await;
 }
 
-/// Rule: no way into a new namespace, by any call.
+/// No system call can create a namespace.
 pub(crate) async fn new_namespaces_are_denied(proof: Arc<Proof>) {
     proof.succeeds(escape(&["namespaces"])).await;
 }
 
-/// Rule: calls no program needs fail.
+/// Dangerous system calls fail.
 pub(crate) async fn dangerous_calls_are_denied(proof: Arc<Proof>) {
     let said = proof.succeeds(escape(&["calls"])).await;
     assert!(said.lines().count() > 50, "{said}");
 }
 
-/// Rule: the call tables of other architectures kill.
+/// A system call of another architecture kills the program.
 pub(crate) async fn foreign_call_tables_kill(proof: Arc<Proof>) {
     let x32 = proof.outcome(escape(&["x32"])).await;
     assert_eq!(x32.exit, Exit::Signal(libc::SIGSYS));
-    // Without the 32-bit entry in the kernel the instruction itself faults.
+    // If the kernel has no 32-bit support, the instruction itself faults.
     let int80 = proof.outcome(escape(&["int80"])).await;
     if proof.wall.name() == "docker/runsc" {
-        // gVisor has one table and one filter, whatever the way in: 20 is `writev` there, and a call like any other.
+        // gVisor uses one system call table and filter for every entry method. Number 20 is
+        // therefore an ordinary `writev`.
         let bad_descriptor = format!("pid -{}\n", libc::EBADF);
         assert_eq!(
             (int80.exit, text(&int80.stdout)),
@@ -152,7 +154,7 @@ pub(crate) async fn foreign_call_tables_kill(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: no capability, no way to gain one, and the filter is on.
+/// Programs have no capabilities and cannot gain any, and the seccomp filter is active.
 pub(crate) async fn programs_have_no_privileges(proof: Arc<Proof>) {
     let said = proof.succeeds(deed(&["identity"])).await;
     for set in ["CapInh", "CapPrm", "CapEff", "CapBnd"] {
@@ -168,7 +170,7 @@ pub(crate) async fn programs_have_no_privileges(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: programs run as the user of their slot, with no other group.
+/// Programs run as the user of their slot, without supplementary groups.
 pub(crate) async fn programs_run_as_the_slots_user(proof: Arc<Proof>) {
     for index in 0..2 {
         let mut sandbox = proof.wall.prepare(crate::stand::slot(index)).await.unwrap();

@@ -1,4 +1,5 @@
-//! Lasting sandboxes. Their other tests need a server; this one also runs on control groups of version 2, and without root.
+//! A test of long-lived sandboxes. Their other tests need a server, but this one also runs with
+//! cgroup v2 and without root.
 
 use sandboxes::root::{Bind, RootPlan};
 use sandboxes::workspace::{Command, LastingSandbox, Site, SiteConfig};

@@ -1,4 +1,5 @@
-//! Time, memory, processes: what is bounded, what is counted, and how promptly.
+//! Tests that time, memory and process limits are enforced promptly and usage is measured
+//! correctly.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,9 +16,9 @@ fn killed_by(outcome: &Outcome, stop: Stop) {
     );
 }
 
-/// Rule: a CPU limit is enforced within milliseconds, and the counter says why.
+/// The CPU limit is enforced within milliseconds, and the measured time matches it.
 pub(crate) async fn cpu_limit_is_enforced_promptly(proof: Arc<Proof>) {
-    // The trusted back end counts running processes in ticks.
+    // The trusted backend measures running processes in clock ticks.
     let slack = within_ms(if proof.wall.name() == "trusted" {
         60
     } else {
@@ -36,7 +37,7 @@ pub(crate) async fn cpu_limit_is_enforced_promptly(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: who sleeps longer than it may compute is idle.
+/// A program that sleeps for longer than its CPU limit is stopped as idle.
 pub(crate) async fn sleepers_are_stopped_as_idle(proof: Arc<Proof>) {
     for deed_name in ["sleep", "wait-for-input"] {
         let mut run = deed(&[deed_name, "100"]);
@@ -50,7 +51,7 @@ pub(crate) async fn sleepers_are_stopped_as_idle(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: wall time is bounded whatever the program does.
+/// The wall time limit applies to both sleeping and busy programs.
 pub(crate) async fn wall_limit_is_enforced(proof: Arc<Proof>) {
     for deed_name in ["sleep", "spin"] {
         let mut run = deed(&[deed_name, "100"]);
@@ -64,7 +65,7 @@ pub(crate) async fn wall_limit_is_enforced(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: who takes more memory than it may is killed, and the counter says so, each time anew.
+/// A program that exceeds its memory limit is killed, and the OOM counter is reset for each run.
 pub(crate) async fn memory_bombs_are_killed(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..3 {
@@ -86,7 +87,7 @@ pub(crate) async fn memory_bombs_are_killed(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: memory is what is used, not what is declared.
+/// Only touched memory counts, not declared memory.
 pub(crate) async fn touched_bss_counts_and_untouched_does_not(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let mut run = deed(&["bss"]);
@@ -99,26 +100,26 @@ pub(crate) async fn touched_bss_counts_and_untouched_does_not(proof: Arc<Proof>)
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: address space is free; managed runtimes reserve much of it.
+/// Reserved address space does not count, because managed runtimes reserve a lot of it.
 pub(crate) async fn reserved_memory_is_free(proof: Arc<Proof>) {
     let mut run = deed(&["reserve"]);
     run.limits.memory_bytes = 16 << 20;
     proof.succeeds(run).await;
 }
 
-/// Rule: the stack may use all the memory.
+/// The stack may use the whole memory limit.
 pub(crate) async fn the_stack_is_as_large_as_memory(proof: Arc<Proof>) {
     // 100 MB of frames.
     proof.succeeds(deed(&["recurse", "24000"])).await;
-    // Who asks for an endless one first, as recursive programs do, is not refused.
+    // A request for an unlimited stack, which recursive programs often make, is not refused.
     proof.succeeds(deed(&["lift-stack", "24000"])).await;
 }
 
-/// A limit no program can live with ends the program, not the back end.
+/// An impossibly small limit ends the program and does not cause a sandbox error.
 pub(crate) async fn tiny_limits_are_no_wall_errors(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for memory_bytes in [4096, 64 << 10, 256 << 10, 1 << 20] {
-        // The long variable alone is more than the smallest limit.
+        // The long variable alone exceeds the smallest limit.
         for variable_bytes in [0, 16 << 10] {
             let mut run = deed(&["touch", "4"]);
             run.env = vec![format!("WORD={}", "w".repeat(variable_bytes))];
@@ -138,12 +139,13 @@ pub(crate) async fn tiny_limits_are_no_wall_errors(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// CPU time is that of the whole group, reaped or not.
+/// CPU time includes all processes of a run, whether the program reaped them or not.
 pub(crate) async fn cpu_of_orphans_is_counted(proof: Arc<Proof>) {
     let outcome = proof.outcome(deed(&["orphans-burn", "200"])).await;
     assert_eq!(outcome.exit, Exit::Code(0));
-    // They go by their own clock, and gVisor's runs on while the host lets others compute (measured on a busy machine: 200 ms there,
-    // 112 ms by the host's counter). What parent and kernel use is a tenth of it.
+    // The orphans use their own clock, and gVisor's keeps running while the host runs other
+    // processes. On a busy machine, 200 ms there can be 112 ms by the host's counter. The parent
+    // and the kernel use a tenth of that.
     let at_least = if proof.wall.name() == "docker/runsc" {
         50
     } else {
@@ -155,7 +157,7 @@ pub(crate) async fn cpu_of_orphans_is_counted(proof: Arc<Proof>) {
     );
 }
 
-/// Three children that compute at once use one limit together.
+/// Three concurrent children share one CPU limit.
 pub(crate) async fn cpu_of_spinning_children_is_counted(proof: Arc<Proof>) {
     let mut run = deed(&["children-spin"]);
     run.limits.cpu = Duration::from_millis(300);
@@ -188,22 +190,23 @@ async fn bounded(proof: &Proof, bomb: &str) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: processes are bounded, and a bomb ends with its limit.
+/// The number of processes is limited, and a fork bomb is stopped at its time limit.
 pub(crate) async fn fork_bomb_is_bounded(proof: Arc<Proof>) {
     bounded(&proof, "fork-bomb").await;
 }
 
-/// Rule: new sessions do not help.
+/// A fork bomb cannot escape by creating new sessions.
 pub(crate) async fn session_bomb_is_bounded(proof: Arc<Proof>) {
     bounded(&proof, "session-bomb").await;
 }
 
-/// The measure is of the program, not of the back end.
+/// Measurements exclude the overhead of the sandbox backend.
 pub(crate) async fn small_programs_measure_small(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let is_emulated = proof.wall.time_factor() > 1.0;
     for run in 0..20 {
-        // An emulator translates the guest kernel's code when it first meets it, on the clock of the first program.
+        // An emulator translates the guest kernel's code on first use, which is charged to the
+        // first program.
         let most = within_ms(if is_emulated && run == 0 { 100 } else { 20 });
         let outcome = one(&mut *sandbox, deed(&["nothing"])).await;
         assert!(
@@ -218,7 +221,7 @@ pub(crate) async fn small_programs_measure_small(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: nothing an earlier run left counts against a later one, even while the host still reads its output.
+/// An earlier run's output does not count against a later run, even while the host still holds it.
 pub(crate) async fn big_output_is_not_charged_to_the_next_run(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let mut run = deed(&["print", "20000000"]);

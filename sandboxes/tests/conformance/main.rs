@@ -1,9 +1,13 @@
-//! What every back end promises, proved against every back end: one case per promise, real programs, real kernels.
+//! The conformance suite. It tests each guarantee of the sandbox interface against every backend,
+//! with real programs and kernels.
 //!
-//! A wall joins by a line in [`walls`] and a table of the cases that cannot apply to it, each with its reason. Every case gets a
-//! fresh back end and ends with a look at the whole host: nothing may be left. The test executable needs nothing of cargo at run
-//! time: programs are compiled from sources inside it, into `GAVEL_CONFORMANCE_PROGRAMS` if that is set, and what is found
-//! there is not compiled again, so a machine without a compiler can run it.
+//! To add a backend, add a module to the `conformance!` macro and a table of the cases that do not
+//! apply to it, each with a reason. Every case gets a new backend and ends with a check that
+//! nothing leaked on the host.
+//!
+//! The test executable does not need cargo at run time. It compiles its embedded test programs into
+//! `GAVEL_CONFORMANCE_PROGRAMS`, if that is set. Programs that already exist there are reused, so
+//! the suite can run on a machine without a compiler.
 
 #![expect(clippy::unwrap_used, reason = "a failing helper is a failing test")]
 
@@ -23,7 +27,7 @@ mod workers;
 
 use stand::Stand;
 
-/// Cases that cannot apply to the trusted back end, and why.
+/// The cases that do not apply to the trusted backend, with reasons.
 const NOT_TRUSTED: &[(&str, &str)] = &[
     (
         "work_size_is_capped",
@@ -51,11 +55,11 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
     ),
     (
         "programs_share_no_files_with_the_host",
-        "programs see the host's files; that is what trust means here",
+        "trusted programs can see the host's files",
     ),
     (
         "the_host_says_nothing_of_itself",
-        "programs see the host's files; that is what trust means here",
+        "trusted programs can see the host's files",
     ),
     (
         "programs_see_only_their_own_processes",
@@ -63,7 +67,7 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
     ),
     (
         "programs_write_only_in_the_work_directory",
-        "the host's own permissions decide",
+        "only the host's file permissions apply",
     ),
     ("network_is_denied", "programs share the host's network"),
     (
@@ -87,13 +91,13 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
     ),
 ];
 
-/// Cases that cannot apply to the microVM back end, and why.
+/// The cases that do not apply to the microVM backend, with reasons.
 const NOT_MICROVM: &[(&str, &str)] = &[(
     "programs_run_as_the_slots_user",
     "each machine has users of its own, so its programs always have the same; programs_have_no_privileges holds",
 )];
 
-/// Cases that cannot apply to containers on the host's own kernel, and why.
+/// The cases that do not apply to runc containers, with reasons.
 const NOT_DOCKER_RUNC: &[(&str, &str)] = &[
     (
         "programs_share_no_files_with_the_host",
@@ -102,11 +106,11 @@ const NOT_DOCKER_RUNC: &[(&str, &str)] = &[
     ),
     (
         "programs_see_only_their_own_processes",
-        "the first process of a container is ours and shows its number; nothing of it can be read or signalled",
+        "the first process of a container is the runner, whose pid is visible; it cannot be read or signalled",
     ),
 ];
 
-/// Cases that cannot apply to containers behind gVisor, and why.
+/// The cases that do not apply to gVisor containers, with reasons.
 const NOT_DOCKER_RUNSC: &[(&str, &str)] = &[
     (
         "programs_share_no_files_with_the_host",
@@ -115,13 +119,13 @@ const NOT_DOCKER_RUNSC: &[(&str, &str)] = &[
     ),
     (
         "programs_see_only_their_own_processes",
-        "the first process of a container is ours and shows its number; gVisor shows everybody its lists (maps, files, mounts) and no \
-         variables, for it has none; its memory, its root and its program cannot be opened",
+        "the first process of a container is the runner, whose pid is visible; gVisor exposes its maps, files and mounts, but it has no \
+         environment variables; its memory, root and executable cannot be opened",
     ),
     (
         "work_file_count_is_capped",
-        "gVisor's file systems in memory know no number of files (100,000 are made in 10 s and take 160 MB of its kernel); what they take \
-         counts against the container, and its death is the run's",
+        "gVisor's tmpfs has no file count limit (100,000 files take 10 s and 160 MB of kernel memory); that memory \
+         counts against the container, and the run ends if the container is killed",
     ),
 ];
 
@@ -142,7 +146,7 @@ macro_rules! conformance {
         mod microvm {
             $($(#[test] fn $case() {
                 if let Some((_, reason)) = super::NOT_MICROVM.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to the microVM wall: {reason}");
+                    println!("does not apply to the microVM backend: {reason}");
                     return;
                 }
                 super::Stand::microvm(stringify!($case)).prove(super::$module::$case);
@@ -152,7 +156,7 @@ macro_rules! conformance {
         mod docker_runc {
             $($(#[test] fn $case() {
                 if let Some((_, reason)) = super::NOT_DOCKER_RUNC.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to containers behind runc: {reason}");
+                    println!("does not apply to runc containers: {reason}");
                     return;
                 }
                 super::Stand::docker(stringify!($case), "runc").prove(super::$module::$case);
@@ -162,7 +166,7 @@ macro_rules! conformance {
         mod docker_runsc {
             $($(#[test] fn $case() {
                 if let Some((_, reason)) = super::NOT_DOCKER_RUNSC.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to containers behind runsc: {reason}");
+                    println!("does not apply to runsc containers: {reason}");
                     return;
                 }
                 super::Stand::docker(stringify!($case), "runsc").prove(super::$module::$case);
@@ -172,7 +176,7 @@ macro_rules! conformance {
         mod trusted {
             $($(#[test] fn $case() {
                 if let Some((_, reason)) = super::NOT_TRUSTED.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to the trusted wall: {reason}");
+                    println!("does not apply to the trusted backend: {reason}");
                     return;
                 }
                 super::Stand::trusted(stringify!($case)).prove(super::$module::$case);

@@ -1,11 +1,11 @@
-//! The programs of the suite: C sources carried inside the test, compiled once.
+//! The suite's test programs. Their C sources are embedded in the test and compiled once.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, OnceLock};
 
-/// Every program: name and source.
+/// The name and source of each program.
 const SOURCES: [(&str, &str); 3] = [
     ("deeds", include_str!("programs/deeds.c")),
     ("escapes", include_str!("programs/escapes.c")),
@@ -19,7 +19,7 @@ pub(crate) struct Programs {
     pub(crate) talks: Arc<File>,
 }
 
-/// Compiles them on first use.
+/// Returns the programs, compiling them on first use.
 pub(crate) fn programs() -> &'static Programs {
     static PROGRAMS: OnceLock<Programs> = OnceLock::new();
     PROGRAMS.get_or_init(|| {
@@ -46,7 +46,7 @@ fn compiled(name: &str) -> PathBuf {
     target
 }
 
-/// FNV-1a: names the directory after what is in it.
+/// FNV-1a, used to name the directory after the source.
 fn hash(source: &str) -> u64 {
     source.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)

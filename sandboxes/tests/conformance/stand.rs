@@ -1,4 +1,4 @@
-//! The test stand: a fresh back end per case, runs in one line, and the look at the host before and after.
+//! The test fixture: a new sandbox backend for each case, helpers for runs, and the leak check.
 
 use std::fs::File;
 use std::future::Future;
@@ -19,12 +19,13 @@ use sandboxes::trusted::{TrustedConfig, TrustedWall};
 use crate::clean::Traces;
 use crate::programs::programs;
 
-/// Users of this process's slots: not those of a daemon, nor of another run of the suite, on the same host.
+/// Returns the first user id of this process's slots. It differs from those of a daemon or another
+/// run of the suite on the same host.
 pub(crate) fn first_uid() -> u32 {
     100_000 + std::process::id() % 10_000 * 8
 }
 
-/// As whom their programs run, seen from the host.
+/// Returns the host user id that the first slot's programs run as.
 pub(crate) fn first_uid_on_host() -> u32 {
     match Mode::detect() {
         Mode::Root => first_uid(),
@@ -34,23 +35,23 @@ pub(crate) fn first_uid_on_host() -> u32 {
     }
 }
 
-/// Work directory caps of the suite's back ends.
+/// The work directory limits of the backends under test.
 pub(crate) const WORK_BYTES: u64 = 32 << 20;
 pub(crate) const WORK_FILES: u64 = 2000;
 
-/// One at a time: cases measure time and look at the whole host.
+/// Serialises the cases, because they measure time and inspect the whole host.
 static TURN: Mutex<()> = Mutex::new(());
 
-/// How much wider the suite's own bounds of time are with the back end of the case.
+/// The factor by which time bounds are widened for the current backend.
 static SLOWNESS: AtomicU64 = AtomicU64::new(1);
 
-/// A back end to prove something about.
+/// A test case's name and the constructor of its sandbox backend.
 pub(crate) struct Stand {
     case: &'static str,
     make: Box<dyn FnOnce() -> Box<dyn Wall>>,
 }
 
-/// A back end with the case's helpers.
+/// The sandbox backend under test, with helper methods.
 pub(crate) struct Proof {
     pub(crate) wall: Box<dyn Wall>,
 }
@@ -62,7 +63,7 @@ impl Stand {
         Self::native_after(case, || ())
     }
 
-    /// A native back end made after something has been done to the host.
+    /// A native backend that is created after `before` has prepared the host.
     pub(crate) fn native_after(case: &'static str, before: impl FnOnce() + 'static) -> Self {
         let make = move || -> Box<dyn Wall> {
             before();
@@ -74,7 +75,7 @@ impl Stand {
         }
     }
 
-    /// The native back end spoken to without descriptors.
+    /// The native backend over a byte stream, without descriptor passing.
     pub(crate) fn native_over_a_stream(case: &'static str) -> Self {
         let make =
             || -> Box<dyn Wall> { Box::new(NativeWall::over_stream(native_config()).unwrap()) };
@@ -84,7 +85,7 @@ impl Stand {
         }
     }
 
-    /// Virtual machines. Where they are emulated our own bounds of time are wider.
+    /// The microVM backend. Time bounds are widened under emulation.
     pub(crate) fn microvm(case: &'static str) -> Self {
         let make = || -> Box<dyn Wall> {
             let wall = MicroVmWall::new(&microvm_config()).unwrap();
@@ -99,11 +100,12 @@ impl Stand {
         }
     }
 
-    /// Containers, on the daemon of `DOCKER_HOST` and from the image `deploy/images/build` made there.
+    /// The Docker backend, using the daemon at `DOCKER_HOST` and the image built by
+    /// `deploy/images/build`.
     pub(crate) fn docker(case: &'static str, runtime: &'static str) -> Self {
         let make = move || -> Box<dyn Wall> {
             if runtime == "runsc" {
-                // A system call is 10 us and more where a process traces another for each.
+                // A system call takes 10 us or more when each one is traced by another process.
                 SLOWNESS.store(6, Ordering::Relaxed);
             }
             Box::new(DockerWall::new(docker_config(runtime)).unwrap())
@@ -130,14 +132,14 @@ impl Stand {
         }
     }
 
-    /// Runs the case; then nothing of it may be left.
+    /// Runs the case and asserts that it leaked nothing.
     pub(crate) fn prove<F>(self, case: impl FnOnce(Arc<Proof>) -> F)
     where
         F: Future<Output = ()> + 'static,
     {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         programs();
-        // The first runtime of a process makes descriptors that stay.
+        // The first runtime in a process opens descriptors that are never closed.
         drop(runtime());
         SLOWNESS.store(1, Ordering::Relaxed);
         let before = Traces::take();
@@ -147,7 +149,7 @@ impl Stand {
         let case: Case = Box::pin(case(Arc::clone(&proof)));
         let runtime = runtime();
         runtime.block_on(async {
-            // Nothing is emulated so badly that it takes more than five times as long.
+            // Even under emulation, no case takes more than five times as long.
             let patience = 60 * slowness().min(5);
             tokio::time::timeout(Duration::from_secs(patience), case)
                 .await
@@ -171,14 +173,14 @@ fn runtime() -> tokio::runtime::Runtime {
         .unwrap()
 }
 
-/// What `deploy/microvm/build` made: where `GAVEL_MICROVM` says, else where it puts it.
+/// Uses the output of `deploy/microvm/build`, from `GAVEL_MICROVM` or its default directory.
 fn microvm_config() -> MicroVmConfig {
     let usual = concat!(env!("CARGO_MANIFEST_DIR"), "/../.cache/microvm");
     let directory = std::env::var_os("GAVEL_MICROVM").map_or(usual.into(), PathBuf::from);
     MicroVmConfig {
         work_bytes: WORK_BYTES,
         work_files: WORK_FILES,
-        // The emulators' users; those of the programs are inside.
+        // These are the emulators' users. The programs' users exist only inside the machines.
         first_uid: first_uid() + 4,
         ..MicroVmConfig::new(&directory, RootPlan::default())
     }
@@ -203,26 +205,27 @@ fn docker_config(runtime: &str) -> DockerConfig {
     }
 }
 
-/// Slot 0 on the first CPU, slot 1 on the second if there is one.
+/// Returns a slot. Slot 0 is on the first CPU, and slot 1 is on the second if there is one.
 pub(crate) fn slot(index: u32) -> Slot {
     Slot::in_turn(index)
 }
 
-/// How much slower things are here: by the back end of the case, or by `GAVEL_CONFORMANCE_SLOWNESS` where the suite itself is emulated.
+/// Returns the slowdown factor of the current backend, or `GAVEL_CONFORMANCE_SLOWNESS` if that is
+/// larger. The variable is for running the suite itself under emulation.
 fn slowness() -> u64 {
     let told = std::env::var("GAVEL_CONFORMANCE_SLOWNESS");
     let told: u64 = told.map_or(1, |factor| factor.parse().expect("a whole number"));
     told.max(SLOWNESS.load(Ordering::Relaxed))
 }
 
-/// An upper bound of time that our own code or a small program must keep: as given on real processors, wider where they are
-/// emulated. A limit that is under test is never widened.
+/// Scales a time bound for the runner or a small program by the slowdown factor. Limits under test
+/// are never scaled.
 pub(crate) fn within_ms(bound: u64) -> Duration {
     Duration::from_millis(bound * slowness())
 }
 
-/// A measure of a small program's memory: on gVisor's kernel it is handed out, and counted, in pieces of 2 MiB, and a program has
-/// some: data, heap, stack.
+/// Adjusts a memory bound for a small program. gVisor allocates and counts memory in blocks of 2
+/// MiB, and a program has three: data, heap and stack.
 pub(crate) fn small_memory(proof: &Proof, bytes: u64) -> u64 {
     let pieces = if proof.wall.name() == "docker/runsc" {
         3
@@ -232,7 +235,7 @@ pub(crate) fn small_memory(proof: &Proof, bytes: u64) -> u64 {
     bytes + (pieces << 21)
 }
 
-/// Generous limits; cases tighten what they are about.
+/// Returns generous limits. Each case tightens the one that it tests.
 pub(crate) fn limits() -> Limits {
     let slowness = u32::try_from(slowness().min(4)).unwrap();
     Limits {
@@ -247,17 +250,17 @@ pub(crate) fn limits() -> Limits {
     }
 }
 
-/// `deeds` with these arguments.
+/// Returns a run of the general test program with these arguments.
 pub(crate) fn deed(args: &[&str]) -> Run {
     run(&programs().deeds, "deeds", args)
 }
 
-/// `escapes` with these arguments.
+/// Returns a run of `escapes` with these arguments.
 pub(crate) fn escape(args: &[&str]) -> Run {
     run(&programs().escapes, "escapes", args)
 }
 
-/// `talks` with these arguments.
+/// Returns a run of `talks` with these arguments.
 pub(crate) fn talk(args: &[&str]) -> Run {
     run(&programs().talks, "talks", args)
 }
@@ -279,7 +282,7 @@ fn run(program: &Arc<File>, name: &str, args: &[&str]) -> Run {
     }
 }
 
-/// A program by its path inside the sandbox.
+/// Returns a run of the program at `path` in the sandbox.
 pub(crate) fn by_path(path: &str) -> Run {
     Run {
         executable: Executable::Path(PathBuf::from(path)),
@@ -292,7 +295,7 @@ impl Proof {
         self.wall.prepare(slot(0)).await.unwrap()
     }
 
-    /// One run in a fresh sandbox.
+    /// Executes one run in a new sandbox.
     pub(crate) async fn outcome(&self, run: Run) -> Outcome {
         let mut sandbox = self.sandbox().await;
         let outcome = one(&mut *sandbox, run).await;
@@ -300,7 +303,7 @@ impl Proof {
         outcome
     }
 
-    /// One run in a fresh sandbox that must end with code 0; its output.
+    /// Executes one run in a new sandbox, asserts exit code 0 and returns the output.
     pub(crate) async fn succeeds(&self, run: Run) -> String {
         let outcome = self.outcome(run).await;
         let output = text(&outcome.stdout);
@@ -329,7 +332,7 @@ pub(crate) fn text(captured: &Captured) -> String {
     String::from_utf8(bytes(captured)).unwrap()
 }
 
-/// A file with this content, without a name.
+/// Creates an anonymous file with this content.
 pub(crate) fn file(content: &[u8]) -> Arc<File> {
     use std::io::Write;
     let mut file = tempfile::tempfile().unwrap();

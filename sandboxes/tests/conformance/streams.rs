@@ -1,4 +1,4 @@
-//! What goes into programs and what comes out.
+//! Tests of standard streams, arguments and environment variables.
 
 use std::io::Seek;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use sandboxes::outcome::{Exit, Stop};
 
 use crate::stand::{Proof, bytes, deed, file, one, text, within_ms};
 
-/// Rule: input and output are whole, whatever they hold.
+/// Large binary input and output pass through unchanged.
 pub(crate) async fn ten_megabytes_go_through(proof: Arc<Proof>) {
     let content: Vec<u8> = (0..10_u32 << 20)
         .map(|index| (index.wrapping_mul(2_654_435_761) >> 24) as u8)
@@ -21,7 +21,7 @@ pub(crate) async fn ten_megabytes_go_through(proof: Arc<Proof>) {
     assert!(bytes(&outcome.stdout) == content);
 }
 
-/// Rule: reads start at offset 0, whoever else reads the file, and the host's own offset stays where it was.
+/// Each run reads its input from offset 0, and the host's file offset does not change.
 pub(crate) async fn input_has_a_private_offset(proof: Arc<Proof>) {
     let input = file(b"twice the same");
     (&*input).seek(std::io::SeekFrom::Start(6)).unwrap();
@@ -42,7 +42,7 @@ pub(crate) async fn input_has_a_private_offset(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: an outcome that arrives while another run is being sent is as whole as any.
+/// An outcome that arrives while another run is being sent is complete.
 pub(crate) async fn outcomes_may_arrive_early(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..3 {
@@ -55,7 +55,7 @@ pub(crate) async fn outcomes_may_arrive_early(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: the cap itself is allowed.
+/// Output of exactly the limit is allowed.
 pub(crate) async fn output_at_the_cap_is_whole(proof: Arc<Proof>) {
     for file_bytes in [1000, 1 << 20] {
         let mut run = deed(&["print", "100000"]);
@@ -68,7 +68,7 @@ pub(crate) async fn output_at_the_cap_is_whole(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: one byte more is too much, said as such, and a flood ends at once.
+/// One byte more exceeds the output limit, and endless output is stopped promptly.
 pub(crate) async fn output_above_the_cap_stops_the_program(proof: Arc<Proof>) {
     let mut run = deed(&["print", "100001"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (100_000, 1000);
@@ -89,7 +89,7 @@ pub(crate) async fn output_above_the_cap_stops_the_program(proof: Arc<Proof>) {
     }
 }
 
-/// Rule: the cap does not rest on a signal that can be ignored.
+/// The output limit does not depend on a signal that can be ignored.
 pub(crate) async fn ignoring_the_file_limit_does_not_help(proof: Arc<Proof>) {
     let mut run = deed(&["flood-ignoring"]);
     run.limits.cpu = within_ms(500);
@@ -100,7 +100,7 @@ pub(crate) async fn ignoring_the_file_limit_does_not_help(proof: Arc<Proof>) {
     );
 }
 
-/// Rule: too much output is noticed even when the kernel's file limit lies higher and the program goes on computing.
+/// Excess output is detected even if `RLIMIT_FSIZE` is higher and the program keeps running.
 pub(crate) async fn slow_output_above_the_cap_is_stopped(proof: Arc<Proof>) {
     let mut run = deed(&["print-and-spin", "1001"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (1000, 1 << 20);
@@ -112,7 +112,7 @@ pub(crate) async fn slow_output_above_the_cap_is_stopped(proof: Arc<Proof>) {
     assert!(outcome.wall < within_ms(1000), "{outcome:?}");
 }
 
-/// Rule: standard error is kept up to its cap and thrown away beyond it; the program never notices.
+/// Standard error is captured up to its limit and then discarded, without affecting the program.
 pub(crate) async fn error_floods_neither_block_nor_kill(proof: Arc<Proof>) {
     let outcome = proof.outcome(deed(&["flood-error", "5000000"])).await;
     assert_eq!(
@@ -132,7 +132,7 @@ pub(crate) async fn error_floods_neither_block_nor_kill(proof: Arc<Proof>) {
     assert!(began.elapsed() < within_ms(1000));
 }
 
-/// Rule: a program gets exactly the arguments and variables it is given, and starts in the work directory.
+/// A program gets exactly the given arguments and environment, and starts in the work directory.
 pub(crate) async fn arguments_and_variables_arrive(proof: Arc<Proof>) {
     let mut run = deed(&["say", "a b\tc"]);
     run.env = vec!["WORD=w".to_owned()];
@@ -146,7 +146,7 @@ pub(crate) async fn arguments_and_variables_arrive(proof: Arc<Proof>) {
     assert!(said.trim_end().ends_with(expected), "{said}");
 }
 
-/// Rule: a program has three descriptors and no more.
+/// A program inherits only its three standard streams.
 pub(crate) async fn no_descriptors_leak(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     for _ in 0..3 {
@@ -159,11 +159,11 @@ pub(crate) async fn no_descriptors_leak(proof: Arc<Proof>) {
     sandbox.destroy().await.unwrap();
 }
 
-/// Rule: a captured output stays as it is for as long as somebody holds it, and is used again afterwards.
+/// A captured output does not change while it is held.
 pub(crate) async fn outputs_stay_while_held(proof: Arc<Proof>) {
     let mut sandbox = proof.sandbox().await;
     let mut held = Vec::new();
-    // Around the length up to which an output travels inside its outcome.
+    // These lengths are around the limit for inline output.
     let lengths = [3, 8193, 1, 8192, 0, 8191, 100_000, 20_000, 2];
     for length in lengths {
         let outcome = one(&mut *sandbox, deed(&["print", &length.to_string()])).await;

@@ -1,4 +1,4 @@
-//! A worker of the native back end serves one sandbox after another, and carries nothing from one to the next.
+//! Tests that a native worker is reused for several sandboxes without carrying state between them.
 
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixDatagram;
@@ -11,21 +11,21 @@ use sandboxes::outcome::Stop;
 use crate::faults::{children, kill};
 use crate::stand::{Proof, Stand, deed, one};
 
-/// The worker that waits for the next sandbox, when there is no sandbox: the shim's only child.
+/// Returns the idle worker, which is the shim's only child while there is no sandbox.
 fn idle_worker() -> u32 {
     let found = children(children(std::process::id())[0]);
     assert_eq!(found.len(), 1, "{found:?}");
     found[0]
 }
 
-/// The process id of the first program of a sandbox, and the peak of memory that it inherits, KiB.
+/// Returns the pid of a sandbox's first program and the peak memory that it inherits, in KiB.
 async fn inherited(proof: &Proof) -> (u32, u64) {
     let said = proof.succeeds(deed(&["inherited"])).await;
     let (pid, peak) = said.split_once(' ').unwrap();
     (pid.parse().unwrap(), peak.parse().unwrap())
 }
 
-/// Whether the groups of this host serve more than one run: on version 2 they do since Linux 6.12.
+/// Whether cgroups can be reused for several runs. With cgroup v2, that needs Linux 6.12.
 fn groups_last() -> bool {
     let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
     let numbers = release.split(['.', '-']).take(2);
@@ -36,7 +36,7 @@ fn groups_last() -> bool {
 async fn a_worker_stays_and_holds_nothing(proof: Arc<Proof>) {
     let mut workers = Vec::new();
     for _ in 0..20 {
-        assert_eq!(inherited(&proof).await.0, 2, "process ids begin anew");
+        assert_eq!(inherited(&proof).await.0, 2, "process ids restart");
         let worker = idle_worker();
         let mounts = std::fs::read_to_string(format!("/proc/{worker}/mountinfo")).unwrap();
         assert!(!mounts.contains("/box "), "{mounts}");
@@ -58,7 +58,7 @@ async fn a_worker_that_grew_is_replaced(proof: Arc<Proof>) {
     assert!(after < before + 4096, "{before} KiB, then {after} KiB");
 }
 
-/// A socket in the network namespace of a process. Only root can make one.
+/// Creates a socket in the network namespace of a process. This needs root.
 fn socket_beside(pid: u32) -> UnixDatagram {
     let network = std::fs::File::open(format!("/proc/{pid}/ns/net")).unwrap();
     let make = move || {
@@ -88,7 +88,7 @@ async fn a_dead_idle_worker_is_replaced(proof: Arc<Proof>) {
     assert_ne!(idle_worker(), dead);
 }
 
-/// What the shim has allocated, KiB. An ordinary user can read this, too.
+/// Returns the shim's allocated memory in KiB. This does not need root.
 fn memory_of_the_shim() -> u64 {
     let shim = children(std::process::id())[0];
     let status = std::fs::read_to_string(format!("/proc/{shim}/status")).unwrap();
@@ -97,7 +97,7 @@ fn memory_of_the_shim() -> u64 {
     kib.unwrap().parse().unwrap()
 }
 
-/// Inits run in the memory of their shim. Each has its own stack there, and leaves it to a later one.
+/// Inits share their shim's memory. Each has its own stack, which a later init reuses.
 async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
     let mut sizes = Vec::new();
     for _ in 0..12 {
@@ -106,7 +106,7 @@ async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
             sandboxes.push(proof.sandbox().await);
         }
         for mut sandbox in sandboxes {
-            // Only the init can kill it, and the worker waits for its answer.
+            // Stopping this run needs a request to the init and a reply.
             let mut run = deed(&["spin"]);
             run.limits.cpu = Duration::from_millis(2);
             assert_eq!(one(&mut *sandbox, run).await.stop, Some(Stop::CpuLimit));
@@ -114,7 +114,7 @@ async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
         }
         sizes.push(memory_of_the_shim());
     }
-    // Forty stacks that are not used again would be 1,280 KiB. The heap grows by 128 KiB or so at a time.
+    // Forty leaked stacks would be 1,280 KiB. The heap grows in steps of about 128 KiB.
     assert!(sizes[11] < sizes[1] + 320, "{sizes:?}");
 }
 

@@ -1,4 +1,4 @@
-//! What the tests of languages and of hostile programs share: one native back end at a time, programs from `testdata/`.
+//! Helpers for the language tests: one native backend at a time, and programs from `testdata/`.
 
 use std::fs::File;
 use std::io::Write;
@@ -16,7 +16,8 @@ use sandboxes::root::{Account, Bind, Host, RootPlan};
 use sandboxes::sandbox::{Limits, Run, Sandbox, Slot, Wall};
 
 pub(crate) const MIB: u64 = 1024 * 1024;
-/// The slot all these tests use, one after the other. The test runner may run two processes at a time, each on its own processor.
+/// The slot for all of these tests. The test runner may run two processes concurrently, each on its
+/// own CPU.
 pub(crate) static SLOT: LazyLock<Slot> = LazyLock::new(|| {
     let turn = std::env::var("NEXTEST_TEST_GLOBAL_SLOT").ok();
     let turn: u32 = turn.and_then(|turn| turn.parse().ok()).unwrap_or(0);
@@ -27,19 +28,20 @@ pub(crate) static SLOT: LazyLock<Slot> = LazyLock::new(|| {
     }
 });
 
-/// The user of [`SLOT`]; another test process, or a daemon on this machine, has other users.
+/// Returns the user of [`SLOT`], which differs from those of other test processes and daemons.
 pub(crate) fn uid() -> u32 {
     1_000_000 + std::process::id()
 }
 
 pub(crate) static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
-/// Runs `test` with a fresh native back end; tests of one binary take turns, because they measure.
+/// Runs `test` with a new native backend. Tests in one binary run one at a time because they
+/// measure time.
 pub(crate) fn behind_native<F: Future<Output = ()>>(test: impl FnOnce(Arc<NativeWall>) -> F) {
     behind_native_showing(Vec::new(), test);
 }
 
-/// The same, where programs see more than the usual of this machine.
+/// Like [`behind_native`], with additional bind mounts.
 pub(crate) fn behind_native_showing<F: Future<Output = ()>>(
     binds: Vec<Bind>,
     test: impl FnOnce(Arc<NativeWall>) -> F,
@@ -69,7 +71,8 @@ fn root() -> RootPlan {
     RootPlan::of_host(&Host::this(), &Catalogue::load().unwrap(), &[account])
 }
 
-/// The toolchain of a language, tested in sandboxes of `wall`; a language that is off fails the test.
+/// Self-tests a language in the backend and returns its toolchain. A disabled language fails the
+/// test.
 pub(crate) async fn toolchain(wall: &dyn Wall, id: &str) -> Arc<Toolchain> {
     let catalogue = Catalogue::load().unwrap();
     match self_test(catalogue.get(id).unwrap(), &Host::this(), wall, *SLOT).await {
@@ -90,7 +93,7 @@ pub(crate) async fn toolchain(wall: &dyn Wall, id: &str) -> Arc<Toolchain> {
     }
 }
 
-/// A file or a directory of `testdata/` as sources.
+/// Reads a file or directory in `testdata/` as sources.
 pub(crate) fn sources(path: &Path) -> Sources {
     let mut files = Vec::new();
     if path.is_dir() {
@@ -133,7 +136,7 @@ pub(crate) async fn compile_sources(
     report
 }
 
-/// Compiles what must compile, and keeps it in `home`.
+/// Compiles sources that must compile, and stores the artifact in `home`.
 pub(crate) async fn artifact(
     wall: &dyn Wall,
     toolchain: &Toolchain,
@@ -147,7 +150,8 @@ pub(crate) async fn artifact(
     Artifact::write(&home.join(&compiled.language), &compiled).unwrap()
 }
 
-/// 1 s of CPU, 3 s of wall, 256 MiB, 1 MiB of output, 64 processes.
+/// Returns the default limits: 1 s of CPU time, 3 s of wall time, 256 MiB, 1 MiB of output and 64
+/// processes.
 pub(crate) fn limits() -> Limits {
     Limits {
         cpu: Duration::from_secs(1),
@@ -181,13 +185,14 @@ pub(crate) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Run {
 fn input(text: &str) -> File {
     let path = tempfile::NamedTempFile::new().unwrap();
     path.as_file().write_all(text.as_bytes()).unwrap();
-    // As testcases are: programs may open `/dev/stdin`, which asks for the file's own permissions.
+    // Make it world-readable like a testcase, because opening `/dev/stdin` checks the file's
+    // permissions.
     let everybody_reads = std::os::unix::fs::PermissionsExt::from_mode(0o644);
     path.as_file().set_permissions(everybody_reads).unwrap();
     File::open(path.path()).unwrap()
 }
 
-/// Runs once in a sandbox that is there already.
+/// Executes one run in an existing sandbox.
 pub(crate) async fn run_in(sandbox: &mut dyn Sandbox, run: Run) -> Outcome {
     sandbox.start(run).await.unwrap();
     sandbox.finish().await.unwrap()

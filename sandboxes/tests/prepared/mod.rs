@@ -1,4 +1,5 @@
-//! What is prepared for toolchains, in native sandboxes: made once, the same for all, and out of the reach of programs.
+//! Tests of precompiled toolchain files in native sandboxes. They are built once, shared by all
+//! programs and read-only.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +13,7 @@ use sandboxes::sandbox::Wall;
 
 use crate::languages_support::*;
 
-/// Its programs are told where something lies that was prepared.
+/// A language whose programs get the path of a precompiled file as an argument.
 const TOLD: &str = r#"
 id = "told"
 name = "Told"
@@ -43,7 +44,7 @@ async fn told(wall: &dyn Wall, definition: &str) -> Arc<Toolchain> {
     }
 }
 
-/// What a program prints.
+/// Compiles and runs a program, and returns its output.
 async fn printed(wall: &dyn Wall, toolchain: &Toolchain, sources: &Sources) -> String {
     let home = tempfile::tempdir().unwrap();
     let artifact = artifact(wall, toolchain, sources, home.path()).await;
@@ -113,7 +114,7 @@ fn a_changed_definition_has_everything_made_anew() {
     });
 }
 
-/// As g++ does with headers that the disk has damaged.
+/// g++ crashes like this if a precompiled header is corrupted on disk.
 #[test]
 fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
     let home = tempfile::tempdir().unwrap();
@@ -137,7 +138,7 @@ fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
     });
 }
 
-/// A disk of 64 KiB, until it is dropped.
+/// A 64 KiB file system that is unmounted on drop.
 struct SmallDisk(tempfile::TempDir);
 
 impl SmallDisk {
@@ -183,7 +184,7 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
     });
 }
 
-/// Programs print the same, and mistakes are told in the same words, with what is prepared and without it.
+/// Checks that program output and compiler errors are the same with and without precompiled files.
 fn is_the_same_prepared(id: &str) {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();

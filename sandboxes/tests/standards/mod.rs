@@ -1,10 +1,10 @@
-//! C++ sources that need an older standard compile, and a named standard is the only one used.
+//! Tests that C++ sources fall back to an older standard, unless a standard is requested by name.
 
 use sandboxes::languages::Sources;
 
 use crate::languages_support::*;
 
-/// A header, code that C++23 refuses, and the newest standard that takes it.
+/// A header, code that C++23 rejects, and the newest standard that accepts it.
 const OLDER: [(&str, &str, u32); 20] = [
     ("string", "string f() { return 0; }", 20),
     (
@@ -59,7 +59,7 @@ fn only_in(year: u32, header: &str, code: &str) -> Sources {
         23 => "> 202002".to_owned(),
         _ => format!("/ 100 == 20{year}"),
     };
-    // A linker error, because that gives no reason to try another standard.
+    // Fail with a linker error, because that does not trigger a retry with another standard.
     let check =
         format!("int missing();\nint main() {{ return __cplusplus {value} ? 0 : missing(); }}");
     let source = format!("#include <{header}>\nusing namespace std;\n{code}\n{check}\n");

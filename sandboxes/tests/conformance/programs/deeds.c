@@ -1,4 +1,5 @@
-// What programs do, well-meaning and hostile: deeds NAME [ARGUMENT]. Exit code 0 means the deed went as its name says.
+// Benign and hostile test actions, selected by the arguments NAME [ARGUMENT]. Exit code 0 means
+// that the action had the expected result.
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <errno.h>
@@ -61,7 +62,8 @@ static int echo(void) {
   return n != 0;
 }
 
-// A grandchild in a session of its own that outlives everybody, holding the standard streams open.
+// Starts a grandchild in its own session that outlives its ancestors and keeps the standard streams
+// open.
 static int daemonise(void) {
   if (fork() == 0) {
     setsid();
@@ -129,7 +131,7 @@ static int identity(void) {
   char line[256];
   while (status && fgets(line, sizeof line, status))
     if (!strncmp(line, "Cap", 3) || !strncmp(line, "Seccomp:", 8)) fputs(line, stdout);
-  // Not every kernel says these there.
+  // Not every kernel reports these in the status file.
   printf("NoNewPrivs:\t%d\n", prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0));
   for (int i = 0; i < 41; i++)
     if (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_IS_SET, i, 0, 0) > 0) printf("ambient %d\n", i);
@@ -225,7 +227,7 @@ static int recurse(int depth) {
   return depth ? recurse(depth - 1) + frame[7] * 0 : 0;
 }
 
-/* What recursive programs in Python do first. */
+/* Recursive Python programs raise the stack limit like this. */
 static int lift_stack(void) {
   struct rlimit all = {RLIM_INFINITY, RLIM_INFINITY};
   return setrlimit(RLIMIT_STACK, &all);

@@ -1,4 +1,4 @@
-// Calls that must fail: each line says what came of one. Exit code 0 when none succeeded.
+// System calls that must fail. Prints the result of each, and exits with code 0 if none succeeded.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -45,7 +45,7 @@ static void new_namespaces(void) {
     if (pid > 0) waitpid(pid, 0, 0);
     errno = error;
     snprintf(label, sizeof label, "clone3 with a new %s namespace", kinds[i].name);
-    // No filter can look at its flags, so there must be no such call at all.
+    // A seccomp filter cannot inspect its flags, so the call must fail with ENOSYS.
     expect(label, pid, ENOSYS, ENOSYS);
     snprintf(label, sizeof label, "unshare of a new %s namespace", kinds[i].name);
     expect(label, syscall(SYS_unshare, kinds[i].flag), EPERM, ENOSYS);
@@ -126,7 +126,8 @@ static void denied_calls(void) {
   expect("prctl PR_SET_MM", prctl(PR_SET_MM, 1, 0, 0, 0), EPERM, EPERM);
 }
 
-// The 32-bit entry: getpid is number 20 there. Survives only where nothing stops it.
+// Calls getpid (number 20) through the 32-bit entry point. The process survives only if that is not
+// blocked.
 static long by_int80(void) {
   long result;
   __asm__ volatile("int $0x80" : "=a"(result) : "a"(20) : "memory", "r8", "r9", "r10", "r11");

@@ -1,4 +1,5 @@
-// Halves of a conversation: talks NAME [NUMBER]. Exit code 0 means that the other half did what it should.
+// The two sides of a dialogue: talks NAME [NUMBER]. Exit code 0 means that the partner behaved as
+// expected.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -27,7 +28,7 @@ static int tell(int number) {
   return write(1, text, length) != length;
 }
 
-// The next number of the other half; -1 when it has said all.
+// Reads the partner's next number. Returns -1 at end of file.
 static int hear(void) {
   int number = 0;
   char c;
@@ -74,8 +75,8 @@ static int abstract(struct sockaddr_un *address) {
   return socket(AF_UNIX, SOCK_STREAM, 0);
 }
 
-// Leaves a door open everywhere it can, says so, and waits to be told that nobody came. Where sockets may have no name, that door
-// has to be refused.
+// Opens every channel that a neighbour could reach, signals readiness and waits for confirmation
+// that none was reached. If named sockets are forbidden, binding one must fail.
 static int host(int named) {
   struct sockaddr_un address;
   int door = abstract(&address);
@@ -90,7 +91,7 @@ static int host(int named) {
   return named && poll(&visitor, 1, 0) ? 5 : 0;
 }
 
-// Tries every door.
+// Tries to reach the partner through each of those channels.
 static int guest(void) {
   int pid = hear(), found = 0;
   struct sockaddr_un address;
@@ -105,7 +106,7 @@ static int guest(void) {
     sprintf(path, "/proc/%s/fd/0", entry->d_name);
     if (other > 1 && other != getpid() && (kill(other, 0) == 0 || open(path, O_WRONLY) >= 0)) found |= 8;
   }
-  // The numbers of the other namespace mean nothing here.
+  // The other namespace's process ids have no meaning here.
   if (pid != getpid() && pid > 1 && kill(pid, 0) == 0) found |= 16;
   tell(42);
   return found;
