@@ -71,11 +71,8 @@ pub fn unpack(
 }
 
 /// Returns the top-level directory that contains all files, if there is one.
-fn common_directory(files: &[(Vec<String>, Vec<u8>)]) -> Option<String> {
-    let mut directories = files.iter().map(|(parts, _)| match &parts[..] {
-        [directory, _, ..] => Some(directory),
-        _ => None,
-    });
+fn common_directory(files: &[(String, Vec<u8>)]) -> Option<String> {
+    let mut directories = files.iter().map(|(path, _)| Some(path.split_once('/')?.0));
     let first = directories.next()??;
     directories
         .all(|other| other == Some(first))

@@ -1,4 +1,4 @@
-/** The figures of docs/reference/benchmarks.md#the-page. */
+/** The figures of docs/reference/benchmarks.md#web-ui. */
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "./fixtures";
 

@@ -12,6 +12,9 @@ use super::{Code, FileDraft, Refusal, Source};
 use crate::ids::{ContestId, ProblemId, TeamId};
 use crate::submissions::Priority;
 
+/// How many unknown fields are named, and with how many characters each.
+const MOST_UNREAD: (usize, usize) = (16, 80);
+
 /// The parsed body of a submission. Whether the problem, language, contest and team exist is
 /// checked later.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,6 +4,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+/// How much longer constants may make a text. Further references are left unchanged, because a long
+/// value that is used very often would take gigabytes.
+const MOST_GROWTH: usize = 8 << 20;
+
 /// Replaces every `{{name}}` in `text` that names a known constant. Unknown names and bytes that
 /// are not UTF-8 are left unchanged. Substitution is not recursive.
 #[must_use]
