@@ -8,7 +8,7 @@ mod wire;
 
 pub(crate) use gateway::{Gateway, GatewayParts};
 pub(crate) use shelf::LocalShelf;
-pub(crate) use wire::Wire;
+pub(crate) use wire::ClusterLink;
 pub(crate) use wire::{broker_config, secret};
 
-pub(crate) use announcing::{gateway_says, host_says, lacks, served_kinds};
+pub(crate) use announcing::{gateway_announcer, host_announcer, lacks, served_kinds};

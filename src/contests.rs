@@ -70,7 +70,7 @@ pub(crate) fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Cont
                 remark = Contest::remark(&text);
                 let parse = |now| {
                     let parsed = Contest::parse(&text, Timestamp(now));
-                    parsed.map_err(|mistakes| mistakes.to_string())
+                    parsed.map_err(|errors| errors.to_string())
                 };
                 // Parsing at time 0 yields the offset of a relative start. Only a different id or
                 // start restarts the contest.

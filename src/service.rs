@@ -40,13 +40,13 @@ use self::access::Access;
 pub(crate) use self::caller::{Caller, Rights, Role, Scope};
 pub(crate) use self::cancelling::Stop;
 pub(crate) use self::draft::Draft;
-pub(crate) use self::languages::{Offered, Speakers, off_here};
+pub(crate) use self::languages::{Offered, LanguageAvailability, off_here};
 pub(crate) use self::reading::submission_id;
 pub(crate) use self::refusal::Refusal;
-pub(crate) use self::running::{Ran, SnippetDraft};
+pub(crate) use self::running::{RunState, SnippetDraft};
 pub(crate) use self::statements::RenderedStatement;
 pub(crate) use self::status::StoreView;
-pub(crate) use self::submitting::Taken;
+pub(crate) use self::submitting::AcceptedSubmission;
 pub(crate) use self::watching::Watch;
 use crate::contests::Contests;
 
@@ -63,12 +63,12 @@ pub(crate) struct Parts {
     pub(crate) problems: ProblemLibrary,
     pub(crate) catalogue: Catalogue,
     pub(crate) contests: Arc<Contests>,
-    pub(crate) speakers: Speakers,
+    pub(crate) availability: LanguageAvailability,
     pub(crate) stop: Stop,
     /// The submission limits that apply unless a package raises them.
     pub(crate) usual: Bounds,
     /// The maximum limits of runs.
-    pub(crate) ceilings: judging::snippets::Ceilings,
+    pub(crate) ceilings: judging::snippets::MaxLimits,
     pub(crate) records: actors::records::Records,
     pub(crate) webhooks: webhooks::Webhooks,
     pub(crate) workspaces: workspaces::Workspaces,
@@ -95,6 +95,6 @@ impl Service {
 
     /// Whether this process is a gateway in a cluster.
     fn is_replica(&self) -> bool {
-        self.parts.speakers.members.is_some()
+        self.parts.availability.members.is_some()
     }
 }

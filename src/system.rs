@@ -18,7 +18,7 @@ use ipnet::IpNet;
 use sandboxes::languages::Catalogue;
 use tokio::sync::{Notify, watch};
 
-use crate::amqp::{Gateway, Wire};
+use crate::amqp::{Gateway, ClusterLink};
 use crate::config::access::network;
 use crate::config::model::{Config, Http, WebSocket};
 use crate::http::cluster::ClusterState;
@@ -32,13 +32,13 @@ pub(crate) mod pools;
 mod settings;
 mod workspaces;
 
-use judging::Half;
+use judging::SubsystemBuilder;
 pub(crate) use judging::Judging;
-use keeping::Keeping;
+use keeping::Storage;
 pub(crate) use settings::{catalogue, linking_to, name, problems, supervision};
 
 /// Time for actors to stop after a failed startup.
-const LAST_MOMENT: Duration = Duration::from_millis(100);
+const FAILED_START_DELAY: Duration = Duration::from_millis(100);
 
 /// The role of a process, which determines whether it stores submissions, judges them, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,10 +115,10 @@ pub(crate) struct System {
     /// The judging subsystem. A gateway has none.
     judging: Option<Judging>,
     /// The storage subsystem. A judgehost has neither this nor `service`.
-    keeping: Option<Keeping>,
+    keeping: Option<Storage>,
     service: Option<Arc<Service>>,
     /// The connection to the cluster.
-    wire: Option<Arc<Wire>>,
+    wire: Option<Arc<ClusterLink>>,
     workspaces: workspaces::Workspaces,
     stopping: watch::Sender<bool>,
     given_up: Arc<Notify>,
@@ -137,7 +137,7 @@ impl System {
         if started.is_err() {
             // Actors stop when their addresses are dropped, but only while the arbiter is still
             // running.
-            tokio::time::sleep(LAST_MOMENT).await;
+            tokio::time::sleep(FAILED_START_DELAY).await;
         }
         started
     }
@@ -157,14 +157,14 @@ impl System {
         let catalogue = catalogue(config)?;
         // Backends fail most often, so create them before starting anything that would need to be
         // stopped.
-        let walls = role
+        let backends = role
             .judges()
-            .then(|| pools::walls(config, &catalogue, &launch));
-        let walls = walls.transpose()?;
+            .then(|| pools::backends(config, &catalogue, &launch));
+        let backends = backends.transpose()?;
         let problems = problems(config, &launch)?;
         let wire = wire(config, &launch, &clock, &supervision).await?;
 
-        let half = Half {
+        let half = SubsystemBuilder {
             config,
             launch: &launch,
             supervision: &supervision,
@@ -175,8 +175,8 @@ impl System {
             .keeps()
             .then(|| half.keeping(wire.clone()))
             .transpose()?;
-        let judging = |walls| half.judging(keeping.as_ref(), wire.as_deref(), walls, &catalogue);
-        let judging = walls.map(judging).transpose()?;
+        let judging = |backends| half.judging(keeping.as_ref(), wire.as_deref(), backends, &catalogue);
+        let judging = backends.map(judging).transpose()?;
         let http = settings::http(config, wire.is_some());
         let service = |keeping| half.service(keeping, judging.as_ref(), &catalogue, &http);
         let proxies = config.http.trusted_proxies.iter();
@@ -204,7 +204,7 @@ impl System {
             system.start_workspaces(config).await?;
         }
         if let Some(wire) = &system.wire {
-            system.be_heard(wire)?;
+            system.start_announcing(wire)?;
         }
         system
             .supervision
@@ -346,13 +346,13 @@ async fn wire(
     launch: &Launch,
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
-) -> anyhow::Result<Option<Arc<Wire>>> {
+) -> anyhow::Result<Option<Arc<ClusterLink>>> {
     if !config.amqp.is_on() {
         return Ok(None);
     }
     let role = launch.role.name();
     let clock = Arc::clone(clock);
-    let wire = Wire::open(config, role, name(config), clock, supervision).await?;
+    let wire = ClusterLink::open(config, role, name(config), clock, supervision).await?;
     Ok(Some(Arc::new(wire)))
 }
 

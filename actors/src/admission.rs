@@ -22,13 +22,13 @@ mod quota;
 mod reception;
 mod refusal;
 mod shedding;
-mod standing;
+mod limit_status;
 #[cfg(test)]
 mod tests;
 mod token_bucket;
 
 pub use actor::Admission;
-pub use addresses::{Addresses, network};
+pub use addresses::{AddressLimiter, network};
 pub use checks::Admitted;
 pub use client::{Client, Rule};
 pub use config::AdmissionConfig;
@@ -40,5 +40,5 @@ pub use quota::{QuotaLimits, QuotaLog, QuotaWindow};
 pub use reception::{Receipt, Reception};
 pub use refusal::{Refusal, RefusalKind};
 pub use shedding::{Shedding, SheddingConfig, Waiting};
-pub use standing::Standing;
+pub use limit_status::LimitStatus;
 pub use token_bucket::{BucketLimits, TokenBucket};

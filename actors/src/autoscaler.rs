@@ -102,7 +102,7 @@ fn bounds(pool: &PoolHandle) -> Bounds {
     let target = pool.target();
     Bounds {
         min: target.min,
-        max: pool.at_once(),
+        max: pool.max_leases(),
         spare: target.spare,
     }
 }
@@ -158,4 +158,4 @@ impl Actor for Autoscaler {
 
 impl Supervised for Autoscaler {}
 
-crate::answers_supervision!(Autoscaler);
+crate::impl_supervision_handlers!(Autoscaler);

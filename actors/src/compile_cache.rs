@@ -17,7 +17,7 @@ use sandboxes::languages::{
     Artifact, ArtifactError, CompileBounds, CompileFailure, CompilePlan, Compiled, Sources,
     Toolchain, compile,
 };
-use sandboxes::sandbox::WallError;
+use sandboxes::sandbox::BackendError;
 
 use self::disk::DiskCache;
 use crate::pool::SlotLease;
@@ -37,7 +37,7 @@ pub enum Build {
 pub enum BuildError {
     /// The sandbox failed.
     #[error(transparent)]
-    Wall(#[from] WallError),
+    Backend(#[from] BackendError),
     /// The compiled program could not be stored.
     #[error("failed to store a compiled program")]
     Keep(#[source] ArtifactError),

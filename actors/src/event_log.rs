@@ -12,7 +12,7 @@ use judging::submissions::Submission;
 use tokio::sync::watch;
 
 pub use embedded::EmbeddedEventLog;
-pub use follower::{Piece, follow};
+pub use follower::{EventBatch, follow};
 
 /// Appends events and reads them back in one order.
 pub trait EventLog: Send + Sync + 'static {

@@ -11,16 +11,16 @@ use actix::prelude::*;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::answers_supervision;
+use crate::impl_supervision_handlers;
 use crate::clock::Clock;
 use crate::event_log::LogError;
 use crate::store::{Found, Retire, Store};
 
 /// Submissions per deletion. That is a few hundred records, which take milliseconds on the store
 /// thread.
-const DELETED_AT_ONCE: usize = 10;
+const DELETE_BATCH_SIZE: usize = 10;
 /// Artifacts checked per batch.
-const SWEPT_AT_ONCE: usize = 256;
+const SWEEP_BATCH_SIZE: usize = 256;
 
 /// Retention periods.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -132,7 +132,7 @@ async fn pass(config: JanitorConfig, store: Store, now: Timestamp) -> Result<Swe
                 before: before(now, config.keep_days),
                 contests_before: before(now, config.keep_contest_days),
                 after,
-                limit: DELETED_AT_ONCE,
+                limit: DELETE_BATCH_SIZE,
             })
             .await?;
         swept.submissions += retired.submissions;
@@ -147,7 +147,7 @@ async fn pass(config: JanitorConfig, store: Store, now: Timestamp) -> Result<Swe
         .artifact_names()
         .map_err(|error| LogError::Failed(error.to_string()))?;
     loop {
-        let piece: Vec<Found> = names.by_ref().take(SWEPT_AT_ONCE).collect();
+        let piece: Vec<Found> = names.by_ref().take(SWEEP_BATCH_SIZE).collect();
         if piece.is_empty() {
             break;
         }
@@ -175,7 +175,7 @@ impl Handler<Clean> for Janitor {
     }
 }
 
-answers_supervision!(Janitor);
+impl_supervision_handlers!(Janitor);
 
 #[cfg(test)]
 mod tests {

@@ -85,7 +85,7 @@ pub trait JobSource: Send + Sync + 'static {
     }
 
     /// How many slots may fetch concurrently.
-    fn fetches_at_once(&self) -> usize {
+    fn max_concurrent_fetches(&self) -> usize {
         1
     }
 
@@ -103,7 +103,7 @@ pub trait JobSource: Send + Sync + 'static {
     fn settle(&self, judgement: JudgementId);
 
     /// Requeues an unfinished job. Its next attempt has the number `job.attempt`.
-    fn give_back(&self, job: Job);
+    fn requeue_job(&self, job: Job);
 
     /// How many jobs wait.
     fn depth(&self) -> QueueDepth;

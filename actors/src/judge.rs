@@ -63,11 +63,11 @@ use crate::job_source::Job;
 use crate::pool::SlotLease;
 
 pub use self::answers::ANSWERS;
-pub use self::environment::{Environment, MadeAhead, Measuring};
+pub use self::environment::{Environment, PrecompiledPackages, Measuring};
 pub use self::jury::{misses_language, misses_testlib, testlib_here};
 pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
 pub(crate) use self::placing::Seat;
-pub(crate) use self::report::gave_up_trying;
+pub(crate) use self::report::attempts_exhausted_report;
 
 /// The initial delay before retrying an append to a busy or failed event log. It doubles each time.
 const LOG_RETRY: Duration = Duration::from_millis(20);
@@ -219,4 +219,4 @@ impl Handler<AbandonJudgement> for Judge {
     }
 }
 
-crate::answers_supervision!(Judge);
+crate::impl_supervision_handlers!(Judge);

@@ -14,7 +14,7 @@ use std::time::Duration;
 use actix::prelude::*;
 use futures_util::future::BoxFuture;
 use sandboxes::languages::{Language, LanguageState, Toolchain, self_test};
-use sandboxes::sandbox::{Sandbox, Slot, Wall, WallError, in_full};
+use sandboxes::sandbox::{Sandbox, Slot, Backend, BackendError, in_full};
 
 use crate::pool::{PoolClosed, PoolHandle, Pools, SlotLease, Urgency};
 use crate::supervision::Supervision;
@@ -35,7 +35,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 /// How often to check for newly used languages.
 const USED: Duration = Duration::from_millis(500);
 /// How often preparing a toolchain checks whether a submission needs its slot.
-const GIVING_WAY: Duration = Duration::from_millis(50);
+const YIELD_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl SlotLease {
     /// The toolchain of a language in this lease's pool. If its self-test has not ended, waits for
@@ -92,10 +92,10 @@ async fn try_out(language: &Arc<Language>, lease: &SlotLease) -> Result<Language
     let _memory = lease.memory(pool.memory_of(&[most], false)).await;
     let mut tries = 1;
     loop {
-        let before = pool.wall_failures();
+        let before = pool.backend_failures();
         let host = pool.toolchains().host();
         let state = self_test(language, host, &LeasedSlot(lease), lease.slot()).await;
-        let sandboxes_failed = pool.wall_failures() != before;
+        let sandboxes_failed = pool.backend_failures() != before;
         match state {
             LanguageState::Off { reason } if sandboxes_failed && tries == TRIES => {
                 return Err(reason);
@@ -109,12 +109,12 @@ async fn try_out(language: &Arc<Language>, lease: &SlotLease) -> Result<Language
 /// Adapts a leased slot to the sandbox backend interface that a self-test expects.
 struct LeasedSlot<'a>(&'a SlotLease);
 
-impl Wall for LeasedSlot<'_> {
+impl Backend for LeasedSlot<'_> {
     fn name(&self) -> &'static str {
-        self.0.pool().wall()
+        self.0.pool().backend()
     }
 
-    fn prepare(&self, _: Slot) -> BoxFuture<'_, Result<Box<dyn Sandbox>, WallError>> {
+    fn prepare(&self, _: Slot) -> BoxFuture<'_, Result<Box<dyn Sandbox>, BackendError>> {
         Box::pin(async {
             let sandbox = self.0.sandbox().await?;
             Ok(Box::new(sandbox) as Box<dyn Sandbox>)
@@ -139,7 +139,7 @@ pub struct RetestLanguages;
 /// Stops an actor's background work and releases its slot, because the process is shutting down.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
-pub struct LeaveOff;
+pub struct StopBackgroundWork;
 
 /// The actor that tests languages before a submission needs them.
 pub struct LanguageTester {
@@ -154,14 +154,14 @@ impl LanguageTester {
         supervision.supervise("toolchains", MAILBOX, |_| tester)
     }
 
-    fn leave_off(&mut self, ctx: &mut Context<Self>) {
+    fn stop_background_work(&mut self, ctx: &mut Context<Self>) {
         if let Some(running) = self.sweep.take() {
             ctx.cancel_future(running);
         }
     }
 
     fn sweep(&mut self, ctx: &mut Context<Self>) {
-        self.leave_off(ctx);
+        self.stop_background_work(ctx);
         let work = sweep(self.pools.clone());
         self.sweep = Some(ctx.spawn(work.into_actor(self)));
     }
@@ -249,8 +249,8 @@ async fn prepare(
     let pool = lease.pool();
     let most = pool.bounds().max_compile_memory_bytes;
     let _memory = lease.memory(pool.memory_of(&[most], false)).await;
-    let wall = LeasedSlot(lease);
-    let making = pool.toolchains().prepare(tested, &wall, lease.slot());
+    let backend = LeasedSlot(lease);
+    let making = pool.toolchains().prepare(tested, &backend, lease.slot());
     let language = &tested.language.id;
     tokio::select! {
         made = making => {
@@ -266,8 +266,8 @@ async fn prepare(
 
 /// Resolves when a submission is waiting for a slot of the pool.
 async fn is_wanted(pool: &PoolHandle) {
-    while !pool.somebody_waits() {
-        tokio::time::sleep(GIVING_WAY).await;
+    while !pool.has_waiters() {
+        tokio::time::sleep(YIELD_POLL_INTERVAL).await;
     }
 }
 
@@ -308,11 +308,11 @@ impl Handler<TestLanguages> for LanguageTester {
     }
 }
 
-impl Handler<LeaveOff> for LanguageTester {
+impl Handler<StopBackgroundWork> for LanguageTester {
     type Result = ();
 
-    fn handle(&mut self, _: LeaveOff, ctx: &mut Self::Context) {
-        self.leave_off(ctx);
+    fn handle(&mut self, _: StopBackgroundWork, ctx: &mut Self::Context) {
+        self.stop_background_work(ctx);
     }
 }
 
@@ -328,4 +328,4 @@ impl Handler<RetestLanguages> for LanguageTester {
     }
 }
 
-crate::answers_supervision!(LanguageTester);
+crate::impl_supervision_handlers!(LanguageTester);

@@ -28,7 +28,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actix::prelude::*;
-use sandboxes::sandbox::{SANDBOXES_PER_SLOT, Sandbox as Walled, Slot, Wall, WallError};
+use sandboxes::sandbox::{SANDBOXES_PER_SLOT, Sandbox as Isolated, Slot, Backend, BackendError};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -41,7 +41,7 @@ pub use self::selection::{Fallbacks, Needs, PoolKind, Step, select};
 pub use self::slots::Urgency;
 use crate::breaker::{BreakerConfig, BreakerState};
 use crate::clock::Clock;
-use crate::sandbox::{Sandbox, SandboxHandle, WallHealth};
+use crate::sandbox::{Sandbox, SandboxHandle, BackendHealth};
 use crate::supervision::{ChildDown, Supervision};
 use crate::toolchains::Toolchains;
 
@@ -85,7 +85,7 @@ pub struct PoolConfig {
     pub slots: Vec<Slot>,
     /// The maximum number of concurrent programs. If this is below the number of slots, the pool
     /// uses CPUs that other pools leave free.
-    pub at_once: usize,
+    pub max_leases: usize,
     /// The resource limits for runs.
     pub bounds: PoolBounds,
     /// The circuit breaker of the sandbox backend.
@@ -114,7 +114,7 @@ pub struct PoolReport {
     /// The kind of pool.
     pub kind: PoolKind,
     /// The name of its sandbox backend.
-    pub wall: &'static str,
+    pub backend: &'static str,
     /// The maximum number of slots leased concurrently.
     pub slots: usize,
     /// How many of them are kept ready now.
@@ -165,7 +165,7 @@ pub(crate) struct SetLive;
 #[rtype(result = "()")]
 pub(crate) struct ShutPool;
 
-type Taker = oneshot::Sender<Result<SandboxHandle, WallError>>;
+type Taker = oneshot::Sender<Result<SandboxHandle, BackendError>>;
 
 /// The sandboxes of one slot.
 #[derive(Default)]
@@ -182,7 +182,7 @@ struct SlotSandboxes {
 /// The pool actor.
 pub struct Pool {
     handle: PoolHandle,
-    wall: Arc<dyn Wall>,
+    backend: Arc<dyn Backend>,
     supervision: Supervision,
     sandboxes: Vec<SlotSandboxes>,
     /// Slot of each live sandbox actor.
@@ -200,7 +200,7 @@ impl Pool {
     #[must_use]
     pub fn start(
         config: PoolConfig,
-        wall: Arc<dyn Wall>,
+        backend: Arc<dyn Backend>,
         clock: Arc<dyn Clock>,
         supervision: &Supervision,
     ) -> PoolHandle {
@@ -210,10 +210,10 @@ impl Pool {
             .map(|_| SlotSandboxes::default())
             .collect();
         let kind = config.kind;
-        let handle = PoolHandle::new(config, Arc::clone(&wall), clock);
+        let handle = PoolHandle::new(config, Arc::clone(&backend), clock);
         let pool = Self {
             handle: handle.clone(),
-            wall,
+            backend,
             supervision: supervision.clone(),
             sandboxes,
             children: HashMap::new(),
@@ -246,16 +246,16 @@ impl Pool {
     fn prepare(
         &self,
         slot: usize,
-    ) -> impl Future<Output = Result<Box<dyn Walled>, WallError>> + 'static {
-        let (wall, handle) = (Arc::clone(&self.wall), self.handle.clone());
+    ) -> impl Future<Output = Result<Box<dyn Isolated>, BackendError>> + 'static {
+        let (backend, handle) = (Arc::clone(&self.backend), self.handle.clone());
         let place = handle.slots()[slot];
         async move {
             if handle.is_to_fail() {
-                return Err(WallError::Lost("failure injected by a test".to_owned()));
+                return Err(BackendError::Lost("failure injected by a test".to_owned()));
             }
             let began = Instant::now();
-            let late = |_| Err(WallError::Lost("timed out while creating a sandbox".to_owned()));
-            let prepared = timeout(PREPARE_WITHIN, wall.prepare(place)).await;
+            let late = |_| Err(BackendError::Lost("timed out while creating a sandbox".to_owned()));
+            let prepared = timeout(PREPARE_WITHIN, backend.prepare(place)).await;
             let prepared = prepared.unwrap_or_else(late);
             if prepared.is_ok() {
                 handle.started_cold(began.elapsed());
@@ -267,7 +267,7 @@ impl Pool {
     fn prepared(
         &mut self,
         slot: usize,
-        result: Result<Box<dyn Walled>, WallError>,
+        result: Result<Box<dyn Isolated>, BackendError>,
         ctx: &mut Context<Self>,
     ) {
         self.sandboxes[slot].preparing = false;
@@ -310,8 +310,8 @@ impl Pool {
 
     /// Passes the error to the first waiter and retries for the next. Creating a spare is not
     /// retried until a sandbox is requested.
-    fn not_prepared(&mut self, slot: usize, error: WallError, ctx: &mut Context<Self>) {
-        self.handle.wall_failed(&error);
+    fn not_prepared(&mut self, slot: usize, error: BackendError, ctx: &mut Context<Self>) {
+        self.handle.backend_failed(&error);
         let sandboxes = &mut self.sandboxes[slot];
         if let Some(taker) = sandboxes.takers.pop_front() {
             // The taker may be gone.
@@ -347,10 +347,10 @@ impl Pool {
     fn adopt(
         &mut self,
         slot: usize,
-        sandbox: Box<dyn Walled>,
+        sandbox: Box<dyn Isolated>,
         ctx: &mut Context<Self>,
     ) -> SandboxHandle {
-        let health: Arc<dyn WallHealth> = Arc::new(self.handle.clone());
+        let health: Arc<dyn BackendHealth> = Arc::new(self.handle.clone());
         let (actor, handle) = Sandbox::new(sandbox, self.handle.slots()[slot], health);
         self.next_child += 1;
         self.children.insert(self.next_child, slot);
@@ -390,7 +390,7 @@ impl Supervised for Pool {
 }
 
 impl Handler<TakeSandbox> for Pool {
-    type Result = ResponseFuture<Result<SandboxHandle, WallError>>;
+    type Result = ResponseFuture<Result<SandboxHandle, BackendError>>;
 
     fn handle(&mut self, message: TakeSandbox, ctx: &mut Self::Context) -> Self::Result {
         let sandboxes = &mut self.sandboxes[message.slot];
@@ -411,7 +411,7 @@ impl Handler<TakeSandbox> for Pool {
         sandboxes.takers.push_back(taker);
         self.refill(message.slot, ctx);
         Box::pin(async move {
-            let lost = WallError::Lost("the pool restarted".to_owned());
+            let lost = BackendError::Lost("the pool restarted".to_owned());
             taken.await.unwrap_or(Err(lost))
         })
     }
@@ -469,5 +469,5 @@ impl Handler<ShutPool> for Pool {
     }
 }
 
-crate::answers_supervision!(Pool);
-crate::answers_supervision!(Sandbox);
+crate::impl_supervision_handlers!(Pool);
+crate::impl_supervision_handlers!(Sandbox);

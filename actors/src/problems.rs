@@ -23,7 +23,7 @@ use judging::packages::{self, Leniency, MeasuredLimits, PackageError, ProblemPac
 use parking_lot::RwLock;
 use sandboxes::sandbox::in_full;
 
-pub use self::inventory::{Entry, Fate, Inventory, Mark};
+pub use self::inventory::{Entry, VersionState, Inventory, Mark};
 pub use self::limits::RememberedLimits;
 pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
 use self::uploads::Uploads;
@@ -203,11 +203,11 @@ impl ProblemLibrary {
 
     /// The largest submission size that any package allows, in bytes.
     #[must_use]
-    pub fn most_handed_in(&self) -> u64 {
+    pub fn max_submission_bytes(&self) -> u64 {
         let packages = self.shared.packages.read();
         let asked = packages.by_id.values();
         asked
-            .filter_map(|package| package.handed_in_bytes())
+            .filter_map(|package| package.max_submission_bytes())
             .max()
             .unwrap_or(0)
     }
@@ -305,7 +305,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.sort();
     for path in &paths {
-        if let Some((code, message)) = passed_over(path) {
+        if let Some((code, message)) = skip_reason(path) {
             let root = path.clone();
             broken.push(BrokenPackage {
                 root,
@@ -319,7 +319,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
 }
 
 /// Returns an error code and message if `path` is skipped but was probably meant to be a package.
-fn passed_over(path: &Path) -> Option<(&'static str, String)> {
+fn skip_reason(path: &Path) -> Option<(&'static str, String)> {
     let shown = path.display();
     if path.is_file() {
         let packed = packages::archives::is_archive(path);

@@ -1,6 +1,6 @@
 //! One actor per sandbox. It owns the backend's sandbox, executes the commands of its
 //! [`SandboxHandle`], and destroys the sandbox when the handle is dropped. Its parent is the pool,
-//! which is notified of a panic immediately. The user of a dead sandbox gets [`WallError::Lost`]
+//! which is notified of a panic immediately. The user of a dead sandbox gets [`BackendError::Lost`]
 //! and retries in a fresh one.
 //!
 //! Commands and outcomes use two bounded channels instead of the mailbox, so a run costs one
@@ -21,8 +21,8 @@ use actix::prelude::*;
 use futures_util::future::BoxFuture;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{
-    CollectLimits, CollectedFile, Content, Executable, PlacedFile, Run, Sandbox as Walled, Slot,
-    WallError, WantedFile,
+    CollectLimits, CollectedFile, Content, Executable, PlacedFile, Run, Sandbox as Isolated, Slot,
+    BackendError, WantedFile,
 };
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -34,7 +34,7 @@ const COMMANDS: usize = 16;
 /// How long after the wall-time limit an outcome may arrive before the runner counts as lost.
 const OUTCOME_GRACE: Duration = Duration::from_secs(15);
 /// The timeout for all other commands, excluding the time to transfer files.
-const ANSWER_WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// The minimum expected rate of file transfers. This is a deliberately low estimate, not a
 /// measurement. Detecting a frozen worker late costs a minute, but treating a slow worker as frozen
 /// costs a submission its sandbox.
@@ -43,33 +43,33 @@ const BYTES_PER_SECOND: u64 = 1 << 20;
 const DESTROY_WITHIN: Duration = Duration::from_secs(15);
 
 /// Receives the successes and failures of sandboxes, for the pool's circuit breaker.
-pub(crate) trait WallHealth: Send + Sync {
+pub(crate) trait BackendHealth: Send + Sync {
     /// The sandbox completed a run.
-    fn wall_worked(&self);
+    fn backend_worked(&self);
     /// The sandbox failed.
-    fn wall_failed(&self, error: &WallError);
+    fn backend_failed(&self, error: &BackendError);
 }
 
 /// A command from the handle. Run outcomes are returned in order through a separate channel.
 enum Command {
-    Place(Vec<PlacedFile>, oneshot::Sender<Result<(), WallError>>),
+    Place(Vec<PlacedFile>, oneshot::Sender<Result<(), BackendError>>),
     Start(Box<Run>),
     Cancel,
-    ResetWork(Vec<String>, oneshot::Sender<Result<(), WallError>>),
+    ResetWork(Vec<String>, oneshot::Sender<Result<(), BackendError>>),
     Collect(
         String,
         CollectLimits,
-        oneshot::Sender<Result<Vec<CollectedFile>, WallError>>,
+        oneshot::Sender<Result<Vec<CollectedFile>, BackendError>>,
     ),
     Take(
         String,
         Vec<WantedFile>,
-        oneshot::Sender<Result<Vec<CollectedFile>, WallError>>,
+        oneshot::Sender<Result<Vec<CollectedFile>, BackendError>>,
     ),
     Furnish(
         Vec<PlacedFile>,
         bool,
-        oneshot::Sender<Result<(), WallError>>,
+        oneshot::Sender<Result<(), BackendError>>,
     ),
 }
 
@@ -107,10 +107,10 @@ pub struct Sandbox {
 
 /// The part of the actor that executes commands. It is moved into a future when the actor starts.
 struct Driver {
-    sandbox: Box<dyn Walled>,
+    sandbox: Box<dyn Isolated>,
     commands: mpsc::Receiver<Command>,
-    outcomes: mpsc::Sender<Result<Outcome, WallError>>,
-    health: Arc<dyn WallHealth>,
+    outcomes: mpsc::Sender<Result<Outcome, BackendError>>,
+    health: Arc<dyn BackendHealth>,
     /// The wall-time limits of the unfinished runs, oldest first.
     unfinished: VecDeque<Duration>,
 }
@@ -120,16 +120,16 @@ pub struct SandboxHandle {
     slot: Slot,
     window: usize,
     commands: mpsc::Sender<Command>,
-    outcomes: mpsc::Receiver<Result<Outcome, WallError>>,
+    outcomes: mpsc::Receiver<Result<Outcome, BackendError>>,
     unfinished: usize,
 }
 
 impl Sandbox {
     /// Puts an actor around `sandbox`; start it with the pool as its parent.
     pub(crate) fn new(
-        sandbox: Box<dyn Walled>,
+        sandbox: Box<dyn Isolated>,
         slot: Slot,
-        health: Arc<dyn WallHealth>,
+        health: Arc<dyn BackendHealth>,
     ) -> (Self, SandboxHandle) {
         let window = sandbox.window().max(1);
         let (command_sender, commands) = mpsc::channel(COMMANDS);
@@ -173,23 +173,23 @@ impl Driver {
     /// Serves commands until the handle is dropped or the sandbox fails, then destroys it.
     async fn drive(mut self) {
         if let Err(error) = self.serve().await {
-            self.health.wall_failed(&error);
+            self.health.backend_failed(&error);
             // If the owner is gone, the error is not needed.
             let _ = self.outcomes.send(Err(error)).await;
         }
         drop(self.outcomes);
         let destroyed = timeout(DESTROY_WITHIN, self.sandbox.destroy()).await;
         let late = |_| {
-            Err(WallError::Lost(
+            Err(BackendError::Lost(
                 "a sandbox could not be destroyed in time".to_owned(),
             ))
         };
         if let Err(error) = destroyed.unwrap_or_else(late) {
-            self.health.wall_failed(&error);
+            self.health.backend_failed(&error);
         }
     }
 
-    async fn serve(&mut self) -> Result<(), WallError> {
+    async fn serve(&mut self) -> Result<(), BackendError> {
         loop {
             let command = match self.unfinished.front() {
                 None => self.commands.recv().await,
@@ -197,7 +197,7 @@ impl Driver {
                     biased;
                     command = self.commands.recv() => command,
                     outcome = timeout(*wall_limit + OUTCOME_GRACE, self.sandbox.finish()) => {
-                        let late = |_| Err(WallError::Lost("no outcome arrived in time".to_owned()));
+                        let late = |_| Err(BackendError::Lost("no outcome arrived in time".to_owned()));
                         self.finished(outcome.unwrap_or_else(late)).await?;
                         continue;
                     }
@@ -213,7 +213,7 @@ impl Driver {
 
     /// A run that the sandbox holds back still starts promptly, because [`Self::serve`] waits for
     /// an outcome as soon as no command is queued.
-    async fn start(&mut self, run: Box<Run>) -> Result<(), WallError> {
+    async fn start(&mut self, run: Box<Run>) -> Result<(), BackendError> {
         let wall_limit = run.limits.wall;
         if let Some(run) = self.sandbox.hold(run)? {
             return self.obey(Command::Start(run)).await;
@@ -224,14 +224,14 @@ impl Driver {
 
     /// Forwards an outcome. A program that could not be executed counts as an outcome and does not
     /// end the sandbox.
-    async fn finished(&mut self, outcome: Result<Outcome, WallError>) -> Result<(), WallError> {
+    async fn finished(&mut self, outcome: Result<Outcome, BackendError>) -> Result<(), BackendError> {
         self.unfinished.pop_front();
         let outcome = match outcome {
-            Err(error) if !matches!(error, WallError::NotExecutable { .. }) => return Err(error),
+            Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => return Err(error),
             outcome => outcome,
         };
         if outcome.is_ok() {
-            self.health.wall_worked();
+            self.health.backend_worked();
         }
         // Room for it is guaranteed: the channel holds a whole window.
         let _ = self.outcomes.send(outcome).await;
@@ -240,15 +240,15 @@ impl Driver {
 
     /// Executes one command with a timeout. A refusal is only returned to the caller, but a sandbox
     /// failure ends the sandbox.
-    async fn obey(&mut self, command: Command) -> Result<(), WallError> {
+    async fn obey(&mut self, command: Command) -> Result<(), BackendError> {
         let travelling = Duration::from_secs(command.travelling_bytes() / BYTES_PER_SECOND);
         // The worker responds in order, so unfinished runs come first.
         let runs: Duration = self.unfinished.iter().sum();
-        let within = ANSWER_WITHIN
+        let within = COMMAND_TIMEOUT
             .saturating_add(travelling)
             .saturating_add(runs);
         let late = |_| {
-            Err(WallError::Lost(
+            Err(BackendError::Lost(
                 "the sandbox worker did not respond in time".to_owned(),
             ))
         };
@@ -257,7 +257,7 @@ impl Driver {
             .unwrap_or_else(late)
     }
 
-    async fn carry_out(&mut self, command: Command) -> Result<(), WallError> {
+    async fn carry_out(&mut self, command: Command) -> Result<(), BackendError> {
         match command {
             Command::Start(run) => {
                 self.unfinished.push_back(run.limits.wall);
@@ -285,20 +285,20 @@ impl Driver {
 
 /// Sends `result` to the caller. Any error other than a refusal also ends the sandbox.
 fn answer<T>(
-    reply: oneshot::Sender<Result<T, WallError>>,
-    result: Result<T, WallError>,
-) -> Result<(), WallError> {
+    reply: oneshot::Sender<Result<T, BackendError>>,
+    result: Result<T, BackendError>,
+) -> Result<(), BackendError> {
     let fatal = match &result {
-        Err(WallError::Refused(_)) | Ok(_) => Ok(()),
-        Err(error) => Err(WallError::Lost(error.to_string())),
+        Err(BackendError::Refused(_)) | Ok(_) => Ok(()),
+        Err(error) => Err(BackendError::Lost(error.to_string())),
     };
     // The caller may be gone.
     let _ = reply.send(result);
     fatal
 }
 
-fn gone() -> WallError {
-    WallError::Lost("the sandbox ended".to_owned())
+fn gone() -> BackendError {
+    BackendError::Lost("the sandbox ended".to_owned())
 }
 
 impl SandboxHandle {
@@ -323,8 +323,8 @@ impl SandboxHandle {
     /// Starts a run and waits for it; nothing else may be unfinished.
     ///
     /// # Errors
-    /// [`WallError`] when the sandbox failed or died.
-    pub async fn run(&mut self, run: Run) -> Result<Outcome, WallError> {
+    /// [`BackendError`] when the sandbox failed or died.
+    pub async fn run(&mut self, run: Run) -> Result<Outcome, BackendError> {
         self.start(run).await?;
         self.finish().await
     }
@@ -332,30 +332,30 @@ impl SandboxHandle {
     /// Stops everything unfinished and waits until it has ended.
     ///
     /// # Errors
-    /// [`WallError`] when the sandbox failed or died.
-    pub async fn clear(&mut self) -> Result<(), WallError> {
+    /// [`BackendError`] when the sandbox failed or died.
+    pub async fn clear(&mut self) -> Result<(), BackendError> {
         if self.unfinished > 0 {
             self.cancel().await?;
         }
         while self.unfinished > 0 {
             match self.finish().await {
-                Ok(_) | Err(WallError::NotExecutable { .. }) => {}
+                Ok(_) | Err(BackendError::NotExecutable { .. }) => {}
                 Err(error) => return Err(error),
             }
         }
         Ok(())
     }
 
-    async fn command(&mut self, command: Command) -> Result<(), WallError> {
+    async fn command(&mut self, command: Command) -> Result<(), BackendError> {
         if self.commands.send(command).await.is_ok() {
             return Ok(());
         }
-        Err(self.last_words().await)
+        Err(self.fatal_error().await)
     }
 
     /// Returns the error that ended the sandbox, if it reported one. Earlier outcomes are
     /// discarded.
-    async fn last_words(&mut self) -> WallError {
+    async fn fatal_error(&mut self) -> BackendError {
         while let Some(last) = self.outcomes.recv().await {
             if let Err(error) = last {
                 return error;
@@ -366,24 +366,24 @@ impl SandboxHandle {
 
     async fn ask<T>(
         &mut self,
-        command: impl FnOnce(oneshot::Sender<Result<T, WallError>>) -> Command + Send,
-    ) -> Result<T, WallError> {
+        command: impl FnOnce(oneshot::Sender<Result<T, BackendError>>) -> Command + Send,
+    ) -> Result<T, BackendError> {
         let (reply, answer) = oneshot::channel();
         self.command(command(reply)).await?;
         match answer.await {
             Ok(answer) => answer,
-            Err(_) => Err(self.last_words().await),
+            Err(_) => Err(self.fatal_error().await),
         }
     }
 }
 
 /// The handle implements the sandbox trait, so generic sandbox code works through the actor.
-impl Walled for SandboxHandle {
-    fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), WallError>> {
+impl Isolated for SandboxHandle {
+    fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), BackendError>> {
         Box::pin(self.ask(|reply| Command::Place(files, reply)))
     }
 
-    fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), WallError>> {
+    fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), BackendError>> {
         Box::pin(async move {
             self.command(Command::Start(Box::new(run))).await?;
             self.unfinished += 1;
@@ -391,7 +391,7 @@ impl Walled for SandboxHandle {
         })
     }
 
-    fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>> {
+    fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, BackendError>> {
         Box::pin(async move {
             let outcome = self.outcomes.recv().await.unwrap_or_else(|| Err(gone()));
             self.unfinished = self.unfinished.saturating_sub(1);
@@ -399,7 +399,7 @@ impl Walled for SandboxHandle {
         })
     }
 
-    fn cancel(&mut self) -> BoxFuture<'_, Result<(), WallError>> {
+    fn cancel(&mut self) -> BoxFuture<'_, Result<(), BackendError>> {
         Box::pin(self.command(Command::Cancel))
     }
 
@@ -411,7 +411,7 @@ impl Walled for SandboxHandle {
         &'a mut self,
         dir: &'a str,
         limits: CollectLimits,
-    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>> {
+    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         let dir = dir.to_owned();
         Box::pin(self.ask(move |reply| Command::Collect(dir, limits, reply)))
     }
@@ -420,7 +420,7 @@ impl Walled for SandboxHandle {
         &'a mut self,
         dir: &'a str,
         wanted: &'a [WantedFile],
-    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>> {
+    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         let (dir, wanted) = (dir.to_owned(), wanted.to_vec());
         Box::pin(self.ask(move |reply| Command::Take(dir, wanted, reply)))
     }
@@ -429,16 +429,16 @@ impl Walled for SandboxHandle {
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
-    ) -> BoxFuture<'_, Result<(), WallError>> {
+    ) -> BoxFuture<'_, Result<(), BackendError>> {
         Box::pin(self.ask(move |reply| Command::Furnish(files, writable, reply)))
     }
 
-    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), WallError>> {
+    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), BackendError>> {
         let dirs = dirs.iter().map(|dir| (*dir).to_owned()).collect();
         Box::pin(self.ask(|reply| Command::ResetWork(dirs, reply)))
     }
 
-    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>> {
+    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>> {
         // The actor destroys the sandbox when the handle is dropped, and reports a failure to the
         // pool.
         Box::pin(async move {

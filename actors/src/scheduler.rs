@@ -22,7 +22,7 @@ pub use self::report::{GetSchedulerReport, RunningJudgement, SchedulerReport};
 use crate::job_source::Job;
 use crate::judge::{
     AbandonJudgement, CancelJudgement, Ended, Environment, Judge, Seat, append_verdict,
-    gave_up_trying,
+    attempts_exhausted_report,
 };
 use crate::pool::{PoolHandle, PoolKind, SlotLease, Urgency};
 use crate::supervision::{ChildDown, ExitReason, Supervision};
@@ -168,14 +168,14 @@ impl Scheduler {
         if let Some(draining) = &mut self.draining {
             // The pools are closed, so this does not count as an attempt.
             draining.report.given_back += 1;
-            return self.env.jobs.give_back(job);
+            return self.env.jobs.requeue_job(job);
         }
         if job.attempt >= MAX_ATTEMPTS {
             return self.give_up(job, reason, ctx);
         }
         self.counts.retried += 1;
         let attempt = job.attempt + 1;
-        self.env.jobs.give_back(Job { attempt, ..job });
+        self.env.jobs.requeue_job(Job { attempt, ..job });
     }
 
     /// Ends a job as JE. If that verdict cannot be made durable, the job returns after a restart.
@@ -184,7 +184,7 @@ impl Scheduler {
         self.giving_up += 1;
         let work = async move {
             let reason = format!("no verdict in {MAX_ATTEMPTS} attempts; the last one: {reason}");
-            let report = gave_up_trying(&env, &job, reason);
+            let report = attempts_exhausted_report(&env, &job, reason);
             append_verdict(&env, Vec::new(), report).await.map(|()| {
                 env.jobs.settle(job.judgement);
                 job.judgement
@@ -221,7 +221,7 @@ impl Scheduler {
         let (seated, waiting): (Vec<_>, Vec<_>) =
             self.running.values().partition(|one| one.seat.is_taken());
         let here = seated.iter().filter(|one| one.pool == pool.kind());
-        here.count() >= 2 * pool.at_once() || waiting.len() >= MAX_WAITING
+        here.count() >= 2 * pool.max_leases() || waiting.len() >= MAX_WAITING
     }
 
     fn is_running(&self, judgement: JudgementId) -> bool {
@@ -233,7 +233,7 @@ impl Scheduler {
 
 /// Wakes the pumps of all pools whenever jobs may have arrived, ended or been rerouted.
 async fn spread(env: Arc<Environment>, pumps: Vec<Arc<Notify>>) {
-    let (jobs, walls) = (env.jobs.wake(), env.pools.host().changed());
+    let (jobs, backends) = (env.jobs.wake(), env.pools.host().changed());
     loop {
         let mut changed = std::pin::pin!(jobs.notified());
         // Register before the pumps check the queue, or a job that arrives just afterwards would
@@ -245,7 +245,7 @@ async fn spread(env: Arc<Environment>, pumps: Vec<Arc<Notify>>) {
         pumps.iter().for_each(|pump| pump.notify_one());
         tokio::select! {
             () = changed => {}
-            () = walls.notified() => {}
+            () = backends.notified() => {}
         }
     }
 }
@@ -282,7 +282,7 @@ impl Actor for Scheduler {
         if self.draining.is_none() {
             let pools = self.env.pools.all().to_vec();
             // Each pump's `Notify` stores a permit, so no wake-up is lost between two checks.
-            let each = self.env.jobs.fetches_at_once();
+            let each = self.env.jobs.max_concurrent_fetches();
             let pumps = pools
                 .iter()
                 .flat_map(|pool| std::iter::repeat_n(pool, each));
@@ -353,7 +353,7 @@ impl Handler<ChildDown> for Scheduler {
                 if let Some(draining) = &mut self.draining {
                     draining.report.given_back += 1;
                 }
-                self.env.jobs.give_back(running.job);
+                self.env.jobs.requeue_job(running.job);
             }
             (Err(_), reason) => {
                 self.failed(running.job, format!("the judge ended: {reason:?}"), ctx)
@@ -402,4 +402,4 @@ impl Handler<CancelSubmission> for Scheduler {
     }
 }
 
-crate::answers_supervision!(Scheduler);
+crate::impl_supervision_handlers!(Scheduler);

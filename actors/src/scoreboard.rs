@@ -17,8 +17,8 @@ pub use judging::scoreboards::View;
 
 pub use boards::{BoardDelta, BoardSnapshot, Boards};
 
-use crate::answers_supervision;
-use crate::event_log::{EventLog, Piece, follow};
+use crate::impl_supervision_handlers;
+use crate::event_log::{EventLog, EventBatch, follow};
 use crate::store::Store;
 
 /// Events applied per batch, so that the actor can respond to pings in between.
@@ -87,8 +87,8 @@ impl Supervised for ScoreboardActor {
     }
 }
 
-impl StreamHandler<Piece> for ScoreboardActor {
-    fn handle(&mut self, piece: Piece, _: &mut Self::Context) {
+impl StreamHandler<EventBatch> for ScoreboardActor {
+    fn handle(&mut self, piece: EventBatch, _: &mut Self::Context) {
         self.boards.apply(&piece.events, piece.through);
     }
 
@@ -97,4 +97,4 @@ impl StreamHandler<Piece> for ScoreboardActor {
     }
 }
 
-answers_supervision!(ScoreboardActor);
+impl_supervision_handlers!(ScoreboardActor);

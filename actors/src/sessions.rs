@@ -22,8 +22,8 @@ pub use hub::{Hub, Inbox, MAX_TOPICS, Session, SubscribeError, Topic};
 pub(crate) use outbox::Outbox;
 pub use resuming::resume;
 
-use crate::answers_supervision;
-use crate::event_log::{EventLog, Piece, follow};
+use crate::impl_supervision_handlers;
+use crate::event_log::{EventLog, EventBatch, follow};
 
 /// Events published per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;
@@ -53,8 +53,8 @@ impl Actor for SessionHub {
 
 impl Supervised for SessionHub {}
 
-impl StreamHandler<Piece> for SessionHub {
-    fn handle(&mut self, piece: Piece, _: &mut Self::Context) {
+impl StreamHandler<EventBatch> for SessionHub {
+    fn handle(&mut self, piece: EventBatch, _: &mut Self::Context) {
         self.hub.publish(&piece.events, piece.through);
     }
 
@@ -63,4 +63,4 @@ impl StreamHandler<Piece> for SessionHub {
     }
 }
 
-answers_supervision!(SessionHub);
+impl_supervision_handlers!(SessionHub);

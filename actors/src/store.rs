@@ -94,7 +94,7 @@ use crate::room;
 use crate::supervision::Supervision;
 use artifacts::Artifacts;
 use database::Database;
-use excuses::Excuses;
+use excuses::InterruptedAttempts;
 use intake::Intake;
 use recent::Recent;
 
@@ -160,7 +160,7 @@ pub(crate) struct Shared {
     ran_full: AtomicBool,
     /// Whether damage was found since it was opened.
     is_damaged: AtomicBool,
-    excuses: Excuses,
+    excuses: InterruptedAttempts,
     /// Judgements running on other machines.
     begun_elsewhere: unlogged::BegunElsewhere,
     /// Recently stored artifacts that no row refers to yet.
@@ -171,7 +171,7 @@ pub(crate) struct Shared {
 
 /// How long startup waits for free disk space. Waiting keeps a service manager from treating the
 /// restarts as a crash loop.
-const ROOM_PATIENCE: Duration = Duration::from_secs(10);
+const DISK_SPACE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Opens the database and brings its submission indexes up to date.
 fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
@@ -179,7 +179,7 @@ fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
     let began = Instant::now();
     let database = loop {
         match Database::open(&dir, config.cache_bytes) {
-            Err(error) if error.is_disk_full() && began.elapsed() < ROOM_PATIENCE => {
+            Err(error) if error.is_disk_full() && began.elapsed() < DISK_SPACE_TIMEOUT => {
                 tracing::error!("the disk is full: waiting for room to open the store");
                 std::thread::sleep(Duration::from_secs(1));
             }
@@ -227,7 +227,7 @@ impl Store {
         let database = open_or_replace(&config, clock.now().0)?;
         let artifacts = Artifacts::create(&config.dir)?;
         artifacts.protect_for_damaged_database();
-        let excuses = Excuses::open(&config.dir);
+        let excuses = InterruptedAttempts::open(&config.dir);
         let kept = unlogged::Kept::new(&database)?;
         let shared = Arc::new(Shared {
             durable: watch::Sender::new(writer::applied(&database)?),
@@ -251,7 +251,7 @@ impl Store {
             config,
         });
         let own = Arc::clone(&shared);
-        let body = move |beat: &crate::supervision::Beat| writer::run(&own, beat);
+        let body = move |beat: &crate::supervision::Heartbeat| writer::run(&own, beat);
         let thread = supervision
             .supervise_thread("store", body)
             .map_err(StoreError::Thread)?;
@@ -273,8 +273,8 @@ impl Store {
 
     /// Groups the appends that the closure makes into as few commits as the size limits allow. The
     /// closure must not wait for any of them.
-    pub fn together<T>(&self, hand_in: impl FnOnce() -> T) -> T {
-        self.shared.intake.gather(hand_in)
+    pub fn together<T>(&self, enqueue_all: impl FnOnce() -> T) -> T {
+        self.shared.intake.gather(enqueue_all)
     }
 
     /// Records that a shutdown was requested, so that interrupted attempts do not count against

@@ -36,12 +36,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use actix::prelude::*;
 
-pub use faults::{Deadly, Faults, InjectPanic, PanicPlace};
+pub use faults::{KillSwitch, Faults, InjectPanic, PanicPlace};
 pub use intensity::{Intensity, RestartWindow, Verdict as RestartVerdict};
 pub use linked::{ChildDown, ExitReason};
 pub use panics::{install_panic_hook, panic_text};
 pub use registry::{ActorKind, ActorStatus, Adopted, Registry};
-pub use root::{Beat, RootConfig};
+pub use root::{Heartbeat, RootConfig};
 
 /// Checks that a long-lived actor still responds.
 #[derive(Clone, Copy, Debug, Message)]
@@ -159,7 +159,7 @@ impl Supervision {
     pub fn supervise_thread(
         &self,
         name: &'static str,
-        body: impl FnMut(&Beat) + Send + 'static,
+        body: impl FnMut(&Heartbeat) + Send + 'static,
     ) -> std::io::Result<std::thread::JoinHandle<()>> {
         threads::start(self, name, body)
     }
@@ -199,7 +199,7 @@ impl Supervision {
 /// Implements the two messages that [`Supervision::supervise`] and [`Supervision::spawn_linked`]
 /// ask of an actor: [`Ping`] and [`InjectPanic`].
 #[macro_export]
-macro_rules! answers_supervision {
+macro_rules! impl_supervision_handlers {
     ($actor:ty) => {
         impl ::actix::Handler<$crate::supervision::Ping> for $actor {
             type Result = ();

@@ -2,9 +2,9 @@
 //! job source.
 
 mod doubles;
-mod wall;
+mod backend;
 mod world;
 
 pub(crate) use doubles::{MemoryJobs, MemoryLog};
-pub(crate) use wall::{Script, ScriptedWall};
+pub(crate) use backend::{Script, ScriptedBackend};
 pub(crate) use world::{Package, World};

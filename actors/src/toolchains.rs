@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sandboxes::languages::{
-    Catalogue, Language, LanguageState, NotPrepared, Prepared, Remembered, Toolchain,
+    Catalogue, Language, LanguageState, PrecompileError, Prepared, SelfTestCache, Toolchain,
 };
 use sandboxes::root::Host;
-use sandboxes::sandbox::{Slot, Wall};
+use sandboxes::sandbox::{Slot, Backend};
 
 /// After this many consecutive sandbox failures during self-tests, the language is assumed to be
 /// the cause. It is off until a self-test completes.
-pub(crate) const BROKEN_MOST: u32 = 5;
+pub(crate) const MAX_SANDBOX_FAILURES: u32 = 5;
 
 /// What is known about a language.
 #[derive(Clone, Debug)]
@@ -78,7 +78,7 @@ struct Shared {
 #[derive(Clone, Debug, Default)]
 pub struct Kept {
     /// Results of self-tests.
-    pub remembered: Option<Remembered>,
+    pub remembered: Option<SelfTestCache>,
     /// The files prepared for toolchains.
     pub prepared: Option<Prepared>,
 }
@@ -123,7 +123,7 @@ impl Tested {
             "the sandbox failed during a language self-test; retrying"
         );
         let mut state = self.state.lock();
-        if times >= BROKEN_MOST && matches!(*state, ToolchainState::Testing) {
+        if times >= MAX_SANDBOX_FAILURES && matches!(*state, ToolchainState::Testing) {
             let reason = format!("the sandbox failed during its self-test {times} times: {reason}");
             *state = ToolchainState::Off { reason };
         }
@@ -333,15 +333,15 @@ impl Toolchains {
     pub(crate) async fn prepare(
         &self,
         tested: &Tested,
-        wall: &dyn Wall,
+        backend: &dyn Backend,
         slot: Slot,
-    ) -> Result<(), NotPrepared> {
+    ) -> Result<(), PrecompileError> {
         let (Some(prepared), ToolchainState::On { toolchain, .. }) =
             (&self.shared.kept.prepared, tested.state())
         else {
             return Ok(());
         };
-        let made = prepared.make(&toolchain, wall, slot).await;
+        let made = prepared.make(&toolchain, backend, slot).await;
         tested.unprepared.store(made.is_err(), Ordering::Relaxed);
         if let ToolchainState::On { toolchain, .. } = &mut *tested.state.lock() {
             *toolchain = self.shared.kept.equip(Arc::clone(toolchain));

@@ -222,7 +222,7 @@ fn kill_nine_loses_nothing_acknowledged() {
     say(&format!("seed {seed}"));
     let dir = tempfile::tempdir().expect("a directory");
     let mut random = Random(seed | 1);
-    let mut said = Acknowledged::default();
+    let mut acknowledged = Acknowledged::default();
     for kill in 0..KILLS {
         let first = (kill + 1) * 1_000_000;
         // Some children are killed while opening the store, and most while appending.
@@ -231,24 +231,24 @@ fn kill_nine_loses_nothing_acknowledged() {
         } else {
             1 + random.below(600)
         };
-        live_and_die(dir.path(), first, lines, random.below(400_000), &mut said);
+        live_and_die(dir.path(), first, lines, random.below(400_000), &mut acknowledged);
         let from = if kill + 1 == KILLS { 0 } else { first };
         check(
             dir.path(),
-            &said,
+            &acknowledged,
             from,
             &format!("seed {seed}, kill {kill} after {lines} lines"),
         );
     }
     say(&format!(
         "{KILLS} kills: {} submissions and {} verdicts acknowledged, none lost",
-        said.accepted.len(),
-        said.judged.len()
+        acknowledged.accepted.len(),
+        acknowledged.judged.len()
     ));
-    assert!(said.judged.len() > 1000, "the child got something done");
+    assert!(acknowledged.judged.len() > 1000, "the child got something done");
 }
 
-fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, said: &mut Acknowledged) {
+fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, acknowledged: &mut Acknowledged) {
     let own = std::env::current_exe().expect("a path");
     let mut command = Command::new(own);
     command
@@ -262,7 +262,7 @@ fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, said: &mut Ackno
     for _ in 0..lines {
         line.clear();
         out.read_line(&mut line).expect("it reads");
-        said.hear(&line);
+        acknowledged.hear(&line);
     }
     for spin in 0..spins {
         std::hint::black_box(spin);
@@ -271,12 +271,12 @@ fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, said: &mut Ackno
     child.wait().expect("it is reaped");
     let mut rest = String::new();
     out.read_to_string(&mut rest).expect("it reads");
-    rest.split_inclusive('\n').for_each(|line| said.hear(line));
+    rest.split_inclusive('\n').for_each(|line| acknowledged.hear(line));
 }
 
 /// Compares the store with the acknowledgements from `from` on: those of the last child, or all of
 /// them after the final kill.
-fn check(dir: &Path, said: &Acknowledged, from: u64, context: &str) {
+fn check(dir: &Path, acknowledged: &Acknowledged, from: u64, context: &str) {
     let corrupt = std::fs::read_dir(dir)
         .expect("it lists")
         .filter_map(Result::ok);
@@ -285,11 +285,11 @@ fn check(dir: &Path, said: &Acknowledged, from: u64, context: &str) {
         .count();
     assert_eq!(corrupt, 0, "{context}: the database was moved aside");
     let store = open(dir);
-    for n in said.accepted.range(from..) {
+    for n in acknowledged.accepted.range(from..) {
         let found = store.submission(id(*n)).expect("it reads");
         assert_eq!(found, Some(submission(*n)), "{context}: submission {n}");
     }
-    for n in said.judged.range(from..) {
+    for n in acknowledged.judged.range(from..) {
         let found = store.latest_judgement(id(*n)).expect("it reads");
         assert_eq!(found, Some(report(*n)), "{context}: verdict {n}");
     }
@@ -310,7 +310,7 @@ fn check(dir: &Path, said: &Acknowledged, from: u64, context: &str) {
         seqs.values().all(|verdicts| *verdicts <= 1),
         "{context}: two verdicts"
     );
-    let owed: BTreeSet<_> = seqs
+    let queued: BTreeSet<_> = seqs
         .iter()
         .filter(|(_, verdicts)| **verdicts == 0)
         .map(|(id, _)| *id)
@@ -322,7 +322,7 @@ fn check(dir: &Path, said: &Acknowledged, from: u64, context: &str) {
         .map(|one| one.judgement.submission)
         .collect();
     assert_eq!(
-        owed, pending,
+        queued, pending,
         "{context}: what has no verdict is pending, and nothing else"
     );
     let source = EmbeddedJobSource::open(&store, Weights::default(), classify()).expect("it opens");

@@ -57,20 +57,20 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             super::idle::await_rest(server, output)?;
         }
     }
-    let [floor, open, closed] = all.each_mut().map(|(_, _, rates, _)| median(rates));
+    let [baseline, open, closed] = all.each_mut().map(|(_, _, rates, _)| median(rates));
     for (case, rate) in [
         ("64 connections, 1000 queued", open),
         ("64 connections, with a key", closed),
     ] {
-        output.show(&Figure::new("accept", case, "1/s", floor, rate))?;
+        output.show(&Figure::new("accept", case, "1/s", baseline, rate))?;
     }
     // The same requests as latencies. The baseline and the figure are medians.
-    let [(.., floor), (.., open), _] = &mut all;
+    let [(.., baseline), (.., open), _] = &mut all;
     let figure = Figure::new(
         "accept",
         "64 connections, latency",
         "ms",
-        median(floor),
+        median(baseline),
         median(open),
     );
     output.show(&figure.with_p99(percentile(open, 0.99)))

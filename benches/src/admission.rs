@@ -22,7 +22,7 @@ const USERS: usize = 100_000;
 const SHARDS: usize = 64;
 /// The number of submissions that are admitted and then released with the timer stopped. A larger
 /// batch would trigger load shedding.
-const AT_ONCE: usize = 500;
+const BATCH_SIZE: usize = 500;
 
 /// Measures admission and the baseline alternately, on one thread.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
@@ -51,9 +51,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let decide = |one: &Submission| gate.check(one, &client).is_ok();
     let take_back = |one: &Submission| gate.cancel(&Ticket::of(one), &client);
     rate(&all, decide, take_back)?;
-    let (mut floors, mut figures) = (Vec::new(), Vec::new());
+    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
     for _ in 0..30 / output.divisor {
-        floors.push(rate(&all, look_up, |_| {})?);
+        baselines.push(rate(&all, look_up, |_| {})?);
         figures.push(rate(&all, decide, take_back)?);
     }
     store.close();
@@ -61,7 +61,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         "admission",
         "100,000 known users",
         "1/s",
-        median(&mut floors),
+        median(&mut baselines),
         median(&mut figures),
     ))
 }
@@ -80,7 +80,7 @@ fn rate(
 ) -> anyhow::Result<f64> {
     let mut took = Duration::ZERO;
     // Use copies, because a request that was just read is in the CPU cache.
-    for some in all.chunks(AT_ONCE).map(<[_]>::to_vec) {
+    for some in all.chunks(BATCH_SIZE).map(<[_]>::to_vec) {
         let began = Instant::now();
         ensure!(some.iter().all(&work), "a known user was refused");
         took += began.elapsed();

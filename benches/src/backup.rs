@@ -39,7 +39,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let settings = [problems::OPEN_ADMISSION, &["pools.judging=false"]].concat();
     let server = Server::gavel(dir.path(), &settings)?;
     let idle = resident_mib(server.pid())?;
-    let (mut floors, mut figures, mut peak) = (Vec::new(), Vec::new(), idle);
+    let (mut baselines, mut figures, mut peak) = (Vec::new(), Vec::new(), idle);
     for _ in 0..ROUNDS {
         let began = Instant::now();
         let mut tar = Command::new("tar");
@@ -47,7 +47,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         let tar = tar.args(["--exclude=admin", "-cf"]).arg(&file).arg("-C");
         let status = tar.arg(&data).arg(".").stderr(Stdio::null()).status()?;
         ensure!(matches!(status.code(), Some(0 | 1)), "tar failed: {status}");
-        floors.push(began.elapsed().as_secs_f64() * 1e3);
+        baselines.push(began.elapsed().as_secs_f64() * 1e3);
         std::fs::remove_file(&file)?;
 
         let began = Instant::now();
@@ -55,9 +55,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         figures.push(began.elapsed().as_secs_f64() * 1e3);
         std::fs::remove_file(&file)?;
     }
-    let (floor, figure) = (median(&mut floors), median(&mut figures));
+    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
     let case = format!("{count} submissions");
-    output.show(&Figure::new("backup", case, "ms", floor, figure))?;
+    output.show(&Figure::new("backup", case, "ms", baseline, figure))?;
     output.show(&Figure::new("backup", "memory", "MiB", idle, peak))
 }
 

@@ -11,14 +11,14 @@ mod latency;
 mod noop_host;
 mod producer;
 mod replay;
-mod stand;
+mod fixture;
 mod throughput;
 mod urgency;
 
 use anyhow::bail;
 
 use super::figures::Output;
-use stand::Stand;
+use fixture::Fixture;
 
 const PARTS: [&str; 5] = ["latency", "throughput", "urgency", "judgehosts", "replay"];
 
@@ -29,31 +29,31 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     {
         bail!("cluster has no part {part:?}; it has: {}", PARTS.join(", "));
     }
-    let url = stand::url(output)?;
+    let url = fixture::url(output)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
         .build()?;
     runtime.block_on(async {
-        let stand = Stand::new(url).await?;
-        let measured = measure(&stand, output).await;
-        let removed = stand.remove().await;
+        let fixture = Fixture::new(url).await?;
+        let measured = measure(&fixture, output).await;
+        let removed = fixture.remove().await;
         measured.and(removed)
     })
 }
 
-async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
+async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
     let only = output.part.clone();
     for part in PARTS {
         if only.as_deref().is_some_and(|only| only != part) {
             continue;
         }
         match part {
-            "latency" => latency::measure(stand, output).await?,
-            "throughput" => throughput::measure(stand, output).await?,
-            "urgency" => urgency::measure(stand, output).await?,
-            "judgehosts" => judgehosts::measure(stand, output).await?,
-            _ => replay::measure(stand, output).await?,
+            "latency" => latency::measure(fixture, output).await?,
+            "throughput" => throughput::measure(fixture, output).await?,
+            "urgency" => urgency::measure(fixture, output).await?,
+            "judgehosts" => judgehosts::measure(fixture, output).await?,
+            _ => replay::measure(fixture, output).await?,
         }
     }
     Ok(())

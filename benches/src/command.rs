@@ -6,7 +6,7 @@ use sandboxes::microvm::MicroVmConfig;
 use super::figures::Output;
 use super::{
     accept, admission, bare, cluster, compare, first, idle, interactive, judge, overload, sandbox,
-    sessions, siege, users, walls,
+    sessions, siege, users, backends,
 };
 
 /// A benchmark, which prints its figures one by one.
@@ -15,7 +15,7 @@ type Bench = fn(&mut Output) -> anyhow::Result<()>;
 /// Every bench by name.
 pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("sandbox", sandbox::run),
-    ("walls", walls::run),
+    ("walls", backends::run),
     ("judge", judge::run),
     ("first", first::run),
     ("runs", crate::runs::run),

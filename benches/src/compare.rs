@@ -32,10 +32,10 @@ fn equal(output: &mut Output) -> anyhow::Result<()> {
         ("8 MiB of one equal word", vec![b'x'; 8 << 20]),
     ] {
         let (got, flags) = (text.clone(), Flags::default());
-        let (mut floor, mut ours) = (Vec::new(), Vec::new());
+        let (mut baseline, mut ours) = (Vec::new(), Vec::new());
         let mut both = [got.clone(), text.clone()];
         for _ in 0..ROUNDS / output.divisor {
-            floor.push(timed(|| {
+            baseline.push(timed(|| {
                 both[0].copy_from_slice(black_box(&got));
                 both[1].copy_from_slice(black_box(&text));
                 black_box(both[0] == both[1]);
@@ -44,7 +44,7 @@ fn equal(output: &mut Output) -> anyhow::Result<()> {
                 let _ = black_box(compare_readers(&got[..], &text[..], &flags));
             }));
         }
-        let figure = Figure::new("compare", case, "ms", median(&mut floor), median(&mut ours));
+        let figure = Figure::new("compare", case, "ms", median(&mut baseline), median(&mut ours));
         output.show(&figure.with_p99(percentile(&mut ours, 0.99)))?;
     }
     Ok(())
@@ -58,9 +58,9 @@ fn differing(output: &mut Output) -> anyhow::Result<()> {
     let exact = Flags::default();
     let tolerant = Flags::parse(&["float_tolerance", "1e-6"])?;
     for (case, flags) in [("text 2 MB", &exact), ("numbers 2 MB", &tolerant)] {
-        let (mut floor, mut ours) = (Vec::new(), Vec::new());
+        let (mut baseline, mut ours) = (Vec::new(), Vec::new());
         for _ in 0..ROUNDS / output.divisor {
-            floor.push(timed(|| {
+            baseline.push(timed(|| {
                 let both = got.bytes().chain(answer.bytes());
                 black_box(both.fold(0u64, |sum, byte| sum.wrapping_add(u64::from(byte))));
             }));
@@ -68,7 +68,7 @@ fn differing(output: &mut Output) -> anyhow::Result<()> {
                 black_box(compare(got.as_bytes(), answer.as_bytes(), flags));
             }));
         }
-        let figure = Figure::new("compare", case, "ms", median(&mut floor), median(&mut ours));
+        let figure = Figure::new("compare", case, "ms", median(&mut baseline), median(&mut ours));
         output.show(&figure.with_p99(percentile(&mut ours, 0.99)))?;
     }
     Ok(())

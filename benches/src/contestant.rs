@@ -12,7 +12,7 @@ use super::http_load::{Connection, get, post_with};
 use super::ws_load::Socket;
 
 /// The timeout for a verdict.
-const PATIENCE: Duration = Duration::from_secs(120);
+const VERDICT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A submission's queue time, judging time and total time from request to verdict.
 pub(super) struct Times {
@@ -68,14 +68,14 @@ impl Contestant {
 
     async fn until_accepted(&mut self, lines: &str, submission: &Value) -> anyhow::Result<String> {
         let request = post_with("/api/v1/submissions", lines, &submission.to_string());
-        let (status, answer) = self.connection.json(&request).await?;
-        ensure!(status == 202, "status {status}: {answer}");
-        let topic = json!({"submissionId": answer["id"], "since": 0});
+        let (status, response) = self.connection.json(&request).await?;
+        ensure!(status == 202, "status {status}: {response}");
+        let topic = json!({"submissionId": response["id"], "since": 0});
         let subscribe = json!({"type": "subscribe", "payload": topic});
         self.socket.send(&subscribe.to_string()).await?;
-        let verdict = tokio::time::timeout(PATIENCE, self.verdict()).await;
+        let verdict = tokio::time::timeout(VERDICT_TIMEOUT, self.verdict()).await;
         match verdict.context("no verdict within two minutes")??.as_str() {
-            "AC" => Ok(answer["id"].as_str().context("no id")?.to_owned()),
+            "AC" => Ok(response["id"].as_str().context("no id")?.to_owned()),
             other => bail!("the bench's program got {other}"),
         }
     }

@@ -30,16 +30,16 @@ impl Figure {
         bench: &'static str,
         case: impl Into<String>,
         unit: &'static str,
-        floor: f64,
+        baseline: f64,
         figure: f64,
     ) -> Self {
         Self {
             bench,
             case: case.into(),
             unit,
-            floor,
+            baseline,
             figure,
-            ratio: figure / floor,
+            ratio: figure / baseline,
             p99: None,
         }
     }
@@ -75,14 +75,14 @@ impl Output {
             bench,
             case,
             unit,
-            floor,
+            baseline,
             figure: ours,
             ratio,
             p99,
         } = figure;
         let p99 = p99.map_or_else(String::new, |p99| format!("  p99 {p99:.1} {unit}"));
         println!(
-            "{bench:<10} {case:<32} baseline {floor:>12.1} {unit}  figure {ours:>12.1} {unit}  ratio {ratio:.3}{p99}"
+            "{bench:<10} {case:<32} baseline {baseline:>12.1} {unit}  figure {ours:>12.1} {unit}  ratio {ratio:.3}{p99}"
         );
         Ok(())
     }

@@ -84,15 +84,15 @@ fn measure(
     // Warm up, so that the toolchain has been read from disk once.
     judge(std::slice::from_ref(&trial.source))?;
     for (at_once, case) in [(1, "one at a time"), (cpus, "every CPU busy")] {
-        let (mut floors, mut figures, begin) = (Vec::new(), Vec::new(), Instant::now());
-        while !is_enough(floors.len(), begin.elapsed(), output.divisor) {
+        let (mut baselines, mut figures, begin) = (Vec::new(), Vec::new(), Instant::now());
+        while !is_enough(baselines.len(), begin.elapsed(), output.divisor) {
             let fresh: Vec<_> = sources.by_ref().take(at_once).collect();
-            floors.push(millis(|| trial.by_scripts(dir, &fresh))?);
+            baselines.push(millis(|| trial.by_scripts(dir, &fresh))?);
             figures.push(millis(|| judge(&fresh).map(drop))?);
         }
         let case = format!("{}, {case}", trial.name);
-        let (floor, figure) = (median(&mut floors), median(&mut figures));
-        output.show(&Figure::new("first", case, "ms", floor, figure))?;
+        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        output.show(&Figure::new("first", case, "ms", baseline, figure))?;
     }
     Ok(())
 }
@@ -110,9 +110,9 @@ fn millis(work: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<f64> {
 
 fn is_on(gavel: &Server, language: &str) -> anyhow::Result<bool> {
     let url = format!("http://{}/api/v1/languages", gavel.address);
-    let answer: Value =
+    let response: Value =
         serde_json::from_str(&ureq::get(&url).call()?.body_mut().read_to_string()?)?;
-    let languages = answer["languages"].as_array().context("no languages")?;
+    let languages = response["languages"].as_array().context("no languages")?;
     Ok(languages
         .iter()
         .any(|known| known["id"] == language && known["state"] == "on"))

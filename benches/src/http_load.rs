@@ -149,8 +149,8 @@ impl Connection {
             if self.stream.read_buf(&mut self.buffer).await? == 0 {
                 bail!("the server closed the connection");
             }
-            if let Some(answer) = parse(&self.buffer)? {
-                return Ok(answer);
+            if let Some(response) = parse(&self.buffer)? {
+                return Ok(response);
             }
         }
     }

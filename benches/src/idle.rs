@@ -25,7 +25,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let percent = |from: f64, to: f64| 100.0 * (to - from) / (span.as_secs_f64() * 1e3);
     // The kernel counts CPU time in hundredths of a second, so the baseline is at least one tick.
     let resolution = 100.0 * 0.01 / span.as_secs_f64();
-    let floor_percent = percent(before.1, after.1).max(resolution);
+    let baseline_percent = percent(before.1, after.1).max(resolution);
     let memory = (resident_mib(bare.pid())?, resident_mib(gavel.pid())?);
     let start = (millis(bare.started_in), millis(gavel.started_in));
     output.show(&Figure::new(
@@ -39,7 +39,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         "idle",
         "CPU",
         "%",
-        floor_percent,
+        baseline_percent,
         percent(before.0, after.0),
     ))?;
     output.show(&Figure::new(

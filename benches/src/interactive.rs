@@ -4,7 +4,7 @@
 
 use anyhow::Context;
 use sandboxes::bench::{compile_talk, dialogues};
-use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::native::{NativeConfig, NativeBackend};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
 
@@ -20,9 +20,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    let wall = NativeWall::new(NativeConfig::new(RootPlan::default()))?;
+    let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
     let rounds = (ROUNDS / output.divisor) as usize;
-    let times = runtime.block_on(dialogues(&wall, Slot::in_turn(0), &talk, EXCHANGES, rounds))?;
+    let times = runtime.block_on(dialogues(&backend, Slot::in_turn(0), &talk, EXCHANGES, rounds))?;
     show(output, "10,000 exchanges", &times.bare_ns, &times.direct_ns)?;
     show(
         output,
@@ -32,13 +32,13 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     )
 }
 
-fn show(output: &mut Output, case: &str, floor: &[u64], ours: &[u64]) -> anyhow::Result<()> {
-    let (mut floor, mut ours) = (millis(floor), millis(ours));
+fn show(output: &mut Output, case: &str, baseline: &[u64], ours: &[u64]) -> anyhow::Result<()> {
+    let (mut baseline, mut ours) = (millis(baseline), millis(ours));
     let figure = Figure::new(
         "interactive",
         case,
         "ms",
-        median(&mut floor),
+        median(&mut baseline),
         median(&mut ours),
     );
     output.show(&figure.with_p99(percentile(&mut ours, 0.99)))

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use sandboxes::bench::{Floor, Programs};
+use sandboxes::bench::{Baseline, Programs};
 use sandboxes::sandbox::Slot;
 use serde_json::{Value, json};
 
@@ -44,45 +44,45 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> anyhow::Result<()> {
     let mut spawners = Vec::new();
     for cpu in 0..u32::try_from(std::thread::available_parallelism()?.get())? {
-        spawners.push(Floor::start(Slot { index: cpu, cpu }, &programs.nothing)?);
+        spawners.push(Baseline::start(Slot { index: cpu, cpu }, &programs.nothing)?);
     }
     let submissions = (SUBMISSIONS / output.divisor) as usize;
     // The first submission compiles the program.
     judge_all(gavel.address, 1).await?;
     judge_all(gavel.address, submissions / 2).await?;
-    let (mut floors, mut figures) = (Vec::new(), Vec::new());
-    let (mut floor_ms, mut figure_ms) = (Vec::new(), Vec::new());
+    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let (mut baseline_ms, mut figure_ms) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
         super::idle::await_rest(gavel, output)?;
-        floors.push(
+        baselines.push(
             spawn_all(&mut spawners, submissions * problems::SUM_TESTCASES).await? / TESTCASES,
         );
         figures.push(judge_all(gavel.address, submissions).await?);
         for _ in 0..ONE_AT_A_TIME {
             let nanos = spawners[0].measure(problems::SUM_TESTCASES).await?;
-            floor_ms.push(nanos.iter().sum::<u64>() as f64 / 1e6);
+            baseline_ms.push(nanos.iter().sum::<u64>() as f64 / 1e6);
             figure_ms.extend(one_at_a_time(gavel.address, 1).await?);
         }
     }
-    let (floor, figure) = (median(&mut floors), median(&mut figures));
+    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
     output.show(&Figure::new(
         "judge",
         "every CPU busy",
         "1/s",
-        floor,
+        baseline,
         figure,
     ))?;
     let p99 = percentile(&mut figure_ms, 0.99);
-    let (floor, figure) = (median(&mut floor_ms), median(&mut figure_ms));
-    output.show(&Figure::new("judge", "one at a time", "ms", floor, figure).with_p99(p99))
+    let (baseline, figure) = (median(&mut baseline_ms), median(&mut figure_ms));
+    output.show(&Figure::new("judge", "one at a time", "ms", baseline, figure).with_p99(p99))
 }
 
 /// Starts a program `number` times, shared by all CPUs; returns how many per second.
-async fn spawn_all(spawners: &mut [Floor], number: usize) -> anyhow::Result<f64> {
+async fn spawn_all(spawners: &mut [Baseline], number: usize) -> anyhow::Result<f64> {
     let share = number / spawners.len();
     let total = share * spawners.len();
     let begin = Instant::now();
-    futures_util::future::try_join_all(spawners.iter_mut().map(|floor| floor.measure(share)))
+    futures_util::future::try_join_all(spawners.iter_mut().map(|baseline| baseline.measure(share)))
         .await?;
     Ok(total as f64 / begin.elapsed().as_secs_f64())
 }
@@ -125,9 +125,9 @@ async fn submit(address: SocketAddr, number: usize) -> anyhow::Result<Vec<String
         if status != 202 {
             bail!("status {status}: {}", String::from_utf8_lossy(&body));
         }
-        let answer: Value = serde_json::from_slice(&body)?;
+        let response: Value = serde_json::from_slice(&body)?;
         ids.push(
-            answer["id"]
+            response["id"]
                 .as_str()
                 .context("an answer without id")?
                 .to_owned(),
@@ -141,10 +141,10 @@ async fn wait_accepted(connection: &mut Connection, id: &str) -> anyhow::Result<
     let deadline = Instant::now() + Duration::from_secs(120);
     while Instant::now() < deadline {
         let (_, body) = connection.ask(&request).await?;
-        let answer: Value = serde_json::from_slice(&body)?;
-        match answer["verdict"].as_str() {
+        let response: Value = serde_json::from_slice(&body)?;
+        match response["verdict"].as_str() {
             Some("AC") => return Ok(()),
-            Some(other) => bail!("the bench's program got {other}: {answer}"),
+            Some(other) => bail!("the bench's program got {other}: {response}"),
             None => tokio::time::sleep(PAUSE).await,
         }
     }

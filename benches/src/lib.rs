@@ -30,7 +30,7 @@ mod sessions;
 mod siege;
 mod trainers;
 mod users;
-mod walls;
+mod backends;
 mod workspaces;
 mod ws_load;
 

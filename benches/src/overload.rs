@@ -25,7 +25,7 @@ const SOURCE: &str = r#"#include <stdio.h>
 int main(void) { long a, b; scanf("%ld %ld", &a, &b); while (clock() < 5000) {} printf("%ld\n", a + b); }"#;
 
 /// The time of a response to the flooding tenant, and its submission id or `Retry-After`.
-type Answer = (Instant, Result<String, f64>);
+type FloodResponse = (Instant, Result<String, f64>);
 
 /// Measures the small tenants alone, then during the flood.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
@@ -58,7 +58,7 @@ async fn measure(server: &Server, length: Duration) -> anyhow::Result<Vec<Figure
     let mut answers = answers.concat();
     answers.sort_by_key(|(at, _)| *at);
     let accepted = all_judged(address, &answers).await?;
-    let (refused, right) = honesty(&answers);
+    let (refused, right) = retry_after_accuracy(&answers);
 
     let wait =
         |all: &[Times]| percentile(&mut Vec::from_iter(all.iter().map(|it| it.wait_ms)), 0.95);
@@ -82,7 +82,7 @@ async fn measure(server: &Server, length: Duration) -> anyhow::Result<Vec<Figure
         ),
     ];
     Ok(rows
-        .map(|(case, unit, floor, ours)| Figure::new("overload", case, unit, floor, ours))
+        .map(|(case, unit, baseline, ours)| Figure::new("overload", case, unit, baseline, ours))
         .into())
 }
 
@@ -129,7 +129,7 @@ async fn flood(
     first: u32,
     capacity: f64,
     length: Duration,
-) -> anyhow::Result<Vec<Answer>> {
+) -> anyhow::Result<Vec<FloodResponse>> {
     let request = post_with(
         "/api/v1/submissions",
         "X-Gavel-User: flood\r\n",
@@ -140,24 +140,24 @@ async fn flood(
     let moments = (0..).map(|round| step * (first + round * CONNECTIONS));
     for at in moments.take_while(|at| *at < length) {
         sleep_until(began + at).await;
-        let answer = match connection.json(&request).await? {
+        let response = match connection.json(&request).await? {
             (429 | 503, _) => Err(connection.retry_after().context("no Retry-After")?),
             (_, body) => Ok(body["id"]
                 .as_str()
                 .with_context(|| body.to_string())?
                 .to_owned()),
         };
-        answers.push((Instant::now(), answer));
+        answers.push((Instant::now(), response));
     }
     Ok(answers)
 }
 
 /// Returns the number of refusals that were followed by a `202`, and how many of them predicted its
 /// time to within 20% or one second.
-fn honesty(answers: &[Answer]) -> (f64, f64) {
+fn retry_after_accuracy(answers: &[FloodResponse]) -> (f64, f64) {
     let (mut next, mut refused, mut right) = (None, 0.0, 0.0);
-    for (at, answer) in answers.iter().rev() {
-        match (answer, next) {
+    for (at, response) in answers.iter().rev() {
+        match (response, next) {
             (Ok(_), _) => next = Some(*at),
             (Err(said), Some(next)) => {
                 let real = (next - *at).as_secs_f64();
@@ -171,14 +171,14 @@ fn honesty(answers: &[Answer]) -> (f64, f64) {
 }
 
 /// Waits for the flood's verdicts. Returns the numbers of accepted and of judged submissions.
-async fn all_judged(address: SocketAddr, answers: &[Answer]) -> anyhow::Result<(f64, f64)> {
+async fn all_judged(address: SocketAddr, answers: &[FloodResponse]) -> anyhow::Result<(f64, f64)> {
     let accepted = Vec::from_iter(answers.iter().filter_map(|(_, it)| it.as_ref().ok()));
     let (mut connection, mut judged) = (Connection::open(address).await?, HashSet::new());
-    let patience = Instant::now() + Duration::from_secs(300);
+    let max_wait = Instant::now() + Duration::from_secs(300);
     for id in &accepted {
         let request = get(&format!("/api/v1/submissions/{id}"));
         while connection.json(&request).await?.1["verdict"] != "AC" {
-            ensure!(Instant::now() < patience, "{id} was accepted and is not AC");
+            ensure!(Instant::now() < max_wait, "{id} was accepted and is not AC");
             sleep(Duration::from_millis(200)).await;
         }
         judged.insert(id);

@@ -63,20 +63,20 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
                 new.as_ref().unwrap_or(&dir).path().join("program"),
             ))
         };
-        let [mut floors, mut figures, mut floor_ms, mut figure_ms] = [const { Vec::new() }; 4];
+        let [mut baselines, mut figures, mut baseline_ms, mut figure_ms] = [const { Vec::new() }; 4];
         for _ in 0..(ROUNDS / output.divisor as usize).max(1) {
             super::idle::await_rest(&gavel, output)?;
-            floors.push(bare(cpus, round, one)?.per_second);
+            baselines.push(bare(cpus, round, one)?.per_second);
             figures.push(ours(gavel.address, kind, cpus * AHEAD, round)?.per_second);
             super::idle::await_rest(&gavel, output)?;
-            floor_ms.extend(bare(1, round, one)?.latencies_ms);
+            baseline_ms.extend(bare(1, round, one)?.latencies_ms);
             figure_ms.extend(ours(gavel.address, kind, 1, round)?.latencies_ms);
         }
         output.show(&Figure::new(
             "runs",
             format!("{name}, every CPU busy"),
             "1/s",
-            median(&mut floors),
+            median(&mut baselines),
             median(&mut figures),
         ))?;
         for (case, share) in [("p50", 0.5), ("p99", 0.99)] {
@@ -84,7 +84,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
                 "runs",
                 format!("{name}, one at a time, {case}"),
                 "ms",
-                percentile(&mut floor_ms, share),
+                percentile(&mut baseline_ms, share),
                 percentile(&mut figure_ms, share),
             ))?;
         }
@@ -184,7 +184,7 @@ fn ours(address: SocketAddr, kind: Kind, clients: usize, time: Duration) -> anyh
             } else {
                 String::new()
             };
-            let (_, answer) = connection
+            let (_, response) = connection
                 .json(&post_with(
                     "/api/v1/runs?wait=120",
                     &user,
@@ -192,8 +192,8 @@ fn ours(address: SocketAddr, kind: Kind, clients: usize, time: Duration) -> anyh
                 ))
                 .await?;
             ensure!(
-                answer["outcome"] == "OK" && answer["stdout"] == "3\n",
-                "the bench's program got {answer}"
+                response["outcome"] == "OK" && response["stdout"] == "3\n",
+                "the bench's program got {response}"
             );
             latencies_ms.push(at.elapsed().as_secs_f64() * 1e3);
         }

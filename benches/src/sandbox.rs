@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use sandboxes::bench::{Comparison, Programs, compare, overshoot, renewals};
-use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::native::{NativeConfig, NativeBackend};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
 
@@ -29,23 +29,23 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 }
 
 async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()> {
-    let wall = NativeWall::new(NativeConfig::new(RootPlan::default()))?;
+    let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
     let runs = (RUNS / output.divisor) as usize;
     let slots = [0, 1].map(Slot::in_turn);
-    let one = compare(&wall, slots[0], &programs.nothing, runs, Duration::ZERO).await?;
+    let one = compare(&backend, slots[0], &programs.nothing, runs, Duration::ZERO).await?;
     show(output, "one run, 1 slot", one)?;
-    let [a, b] = slots.map(|slot| compare(&wall, slot, &programs.nothing, runs, Duration::ZERO));
+    let [a, b] = slots.map(|slot| compare(&backend, slot, &programs.nothing, runs, Duration::ZERO));
     let (a, b) = futures_util::future::try_join(a, b).await?;
     let both = Comparison {
-        floor_ns: [a.floor_ns, b.floor_ns].concat(),
+        baseline_ns: [a.baseline_ns, b.baseline_ns].concat(),
         figure_ns: [a.figure_ns, b.figure_ns].concat(),
     };
     show(output, "one run, 2 slots", both)?;
     let spaced_runs = (SPACED_RUNS / output.divisor) as usize;
-    let spaced = compare(&wall, slots[0], &programs.nothing, spaced_runs, GAP).await?;
+    let spaced = compare(&backend, slots[0], &programs.nothing, spaced_runs, GAP).await?;
     show(output, "one run, 50 ms between runs", spaced)?;
     let count = if output.divisor > 1 { 2 } else { 11 };
-    let mut over = millis(&overshoot(&wall, slots[0], &programs.spin, LIMIT, count).await?);
+    let mut over = millis(&overshoot(&backend, slots[0], &programs.spin, LIMIT, count).await?);
     let limit = LIMIT.as_secs_f64() * 1e3;
     let figure = Figure::new(
         "sandbox",
@@ -55,35 +55,35 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
         limit + median(&mut over),
     );
     output.show(&figure.with_p99(limit + percentile(&mut over, 0.99)))?;
-    let mut fresh = millis(&renewals(&wall, slots[0], runs / 10).await?);
-    let mut floor = millis(
+    let mut fresh = millis(&renewals(&backend, slots[0], runs / 10).await?);
+    let mut baseline = millis(
         &compare(
-            &wall,
+            &backend,
             slots[0],
             &programs.nothing,
             runs / 10,
             Duration::ZERO,
         )
         .await?
-        .floor_ns,
+        .baseline_ns,
     );
     let figure = Figure::new(
         "sandbox",
         "fresh sandbox, made and removed",
         "ms",
-        median(&mut floor),
+        median(&mut baseline),
         median(&mut fresh),
     );
     output.show(&figure.with_p99(percentile(&mut fresh, 0.99)))
 }
 
 fn show(output: &mut Output, case: &str, comparison: Comparison) -> anyhow::Result<()> {
-    let (mut floor, mut figure) = (micros(&comparison.floor_ns), micros(&comparison.figure_ns));
+    let (mut baseline, mut figure) = (micros(&comparison.baseline_ns), micros(&comparison.figure_ns));
     let shown = Figure::new(
         "sandbox",
         case,
         "us",
-        median(&mut floor),
+        median(&mut baseline),
         median(&mut figure),
     );
     output.show(&shown.with_p99(percentile(&mut figure, 0.99)))

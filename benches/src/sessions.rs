@@ -47,7 +47,7 @@ async fn compare(
         "contest": CONTEST, "team": "t1",
     });
     let submit = post("/api/v1/submissions", &submission.to_string());
-    let (mut floors, mut figures) = (Vec::new(), Vec::new());
+    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
     // the bare server sends as many bytes as Gavel's first event has
     let (sockets, _, sample) = round(followers, &mut to_gavel, &submit, wanted).await?;
     followers = sockets;
@@ -55,20 +55,20 @@ async fn compare(
     for _ in 0..rounds {
         let (sockets, latencies, _) = round(listeners, &mut to_bare, &broadcast, |_| true).await?;
         listeners = sockets;
-        floors.extend(latencies);
+        baselines.extend(latencies);
         let (sockets, latencies, _) = round(followers, &mut to_gavel, &submit, wanted).await?;
         followers = sockets;
         figures.extend(latencies);
     }
-    let floor = percentile(&mut floors, 0.99);
+    let baseline = percentile(&mut baselines, 0.99);
     let p99 = percentile(&mut figures, 0.99);
-    output.show(&Figure::new("sessions", "5000 sessions, p99", "ms", floor, p99).with_p99(p99))?;
-    let (floor, figure) = (median(&mut floors), median(&mut figures));
+    output.show(&Figure::new("sessions", "5000 sessions, p99", "ms", baseline, p99).with_p99(p99))?;
+    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
     output.show(&Figure::new(
         "sessions",
         "5000 sessions, median",
         "ms",
-        floor,
+        baseline,
         figure,
     ))
 }

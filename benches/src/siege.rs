@@ -53,9 +53,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             dir.path(),
             &[problems::OPEN_ADMISSION, &["pools.judging=false"]].concat(),
         )?;
-        let (mut floors, mut figures) = (Vec::new(), Vec::new());
+        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
         for _ in 0..ROUNDS {
-            floors.push(on_this_thread(client(server.address, length))?);
+            baselines.push(on_this_thread(client(server.address, length))?);
             figures.push(besieged(server.address, misuse, length)?);
             // Wait until the server has closed the remaining connections.
             std::thread::sleep(length / 2);
@@ -64,7 +64,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             "siege",
             case,
             "ms",
-            median(&mut floors),
+            median(&mut baselines),
             median(&mut figures),
         ))?;
     }
@@ -86,12 +86,12 @@ fn besieged(address: SocketAddr, misuse: Misuse, length: Duration) -> anyhow::Re
 
 async fn submit(connection: &mut Connection) -> anyhow::Result<String> {
     let body = json!({"problem": problems::SUM, "language": "c", "source": problems::SUM_SOURCE});
-    let (_, answer) = connection
+    let (_, response) = connection
         .json(&post("/api/v1/submissions", &body.to_string()))
         .await?;
-    Ok(answer["id"]
+    Ok(response["id"]
         .as_str()
-        .with_context(|| answer.to_string())?
+        .with_context(|| response.to_string())?
         .to_owned())
 }
 

@@ -28,7 +28,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     );
     std::fs::write(&script, SUM)?;
     let cpus = std::thread::available_parallelism()?.get();
-    let floor = || {
+    let baseline = || {
         bare(cpus, time / 60, || {
             spawn(
                 Command::new("/usr/bin/python3")
@@ -37,7 +37,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             )
         })
     };
-    let (before, began) = (floor()?, Instant::now());
+    let (before, began) = (baseline()?, Instant::now());
     let clients = (0..CLIENTS).map(|number| client(gavel.address, number, began + time));
     let watching = async {
         let mut memory = Vec::new();
@@ -51,19 +51,19 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         tokio::try_join!(futures_util::future::try_join_all(clients), watching)
     })?;
     let mut ours = Load::since(began, all.concat());
-    let floor = before.per_second.midpoint(floor()?.per_second);
+    let baseline = before.per_second.midpoint(baseline()?.per_second);
     output.show(&Figure::new(
         "trainers",
         format!("{} right answers", ours.latencies_ms.len()),
         "1/s",
-        floor,
+        baseline,
         ours.per_second,
     ))?;
     let waited = Figure::new(
         "trainers",
         "until the answer",
         "ms",
-        CLIENTS as f64 * 1e3 / floor,
+        CLIENTS as f64 * 1e3 / baseline,
         median(&mut ours.latencies_ms),
     );
     output.show(&waited.with_p99(percentile(&mut ours.latencies_ms, 0.99)))?;
@@ -96,18 +96,18 @@ async fn client(address: SocketAddr, client: u64, until: Instant) -> anyhow::Res
             Instant::now(),
             post("/sandboxfusion/run_code", &body.to_string()),
         );
-        let (status, answer) = Connection::open(address).await?.json(&request).await?;
+        let (status, response) = Connection::open(address).await?.json(&request).await?;
         let (run, expected) = (
-            &answer["run_result"],
+            &response["run_result"],
             if code == 0 { "Success" } else { "Failed" },
         );
         ensure!(
             status == 200
-                && answer["status"] == expected
+                && response["status"] == expected
                 && run["return_code"] == code
                 && run["stdout"] == stdout,
             "{status}: {:.500}",
-            answer.to_string()
+            response.to_string()
         );
         latencies_ms.push(at.elapsed().as_secs_f64() * 1e3);
     }

@@ -3,10 +3,10 @@
 
 mod apps;
 mod judging;
-mod stand;
+mod fixture;
 pub(super) mod terminals;
 
-use self::stand::Stand;
+use self::fixture::Fixture;
 use crate::figures::Output;
 
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
@@ -18,11 +18,11 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         .as_deref()
         .map_or(vec!["terminals", "apps", "judging"], |it| vec![it])
     {
-        let stand = Stand::new()?;
+        let fixture = Fixture::new()?;
         match part {
-            "terminals" => runtime.block_on(terminals::run(&stand, output))?,
-            "apps" => runtime.block_on(apps::run(&stand, output))?,
-            "judging" => runtime.block_on(judging::run(&stand, output))?,
+            "terminals" => runtime.block_on(terminals::run(&fixture, output))?,
+            "apps" => runtime.block_on(apps::run(&fixture, output))?,
+            "judging" => runtime.block_on(judging::run(&fixture, output))?,
             _ => anyhow::bail!("the parts are terminals, apps and judging"),
         }
     }

@@ -60,7 +60,7 @@ impl Housekeeping {
             &self.leading,
             &self.members,
             self.sweep_after,
-            self.reseed_after.unwrap_or(sweeping::USELESS),
+            self.reseed_after.unwrap_or(sweeping::RESEED_AFTER),
         )
         .await;
     }
@@ -88,7 +88,7 @@ impl Housekeeping {
         tokio::join!(
             journal::run(shared),
             keeping_up::run(shared, &self.members),
-            records::even_out(shared, &self.members)
+            records::reconcile(shared, &self.members)
         );
     }
 }

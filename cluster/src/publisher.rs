@@ -14,7 +14,7 @@
 //!   During a resource alarm the broker silently stops reading.
 
 mod link;
-mod telling;
+mod background;
 mod transient;
 
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use tokio::time::Instant;
 use crate::broker::Broker;
 use crate::topology::Topology;
 use link::{Link, Outcome};
-use telling::Telling;
+use background::BackgroundSender;
 
 /// Maximum messages in flight, and so the number of channels. With more, the broker confirms
 /// smaller batches: 256 gives lower throughput than 64.
@@ -85,7 +85,7 @@ struct Shared {
     link: watch::Receiver<Option<Arc<Link>>>,
     slots: Semaphore,
     transient: mpsc::Sender<Message>,
-    telling: Telling,
+    background: BackgroundSender,
 }
 
 impl Publisher {
@@ -101,7 +101,7 @@ impl Publisher {
             link: link.clone(),
             slots: Semaphore::new(IN_FLIGHT),
             transient,
-            telling: Telling::start(link),
+            background: BackgroundSender::start(link),
         };
         Self {
             shared: Arc::new(shared),
@@ -117,8 +117,8 @@ impl Publisher {
     ///
     /// # Errors
     /// See [`PublishError`]. [`PublishError::Blocked`] is returned immediately.
-    pub async fn publish(&self, message: Message, patience: Duration) -> Result<(), PublishError> {
-        let deadline = Instant::now() + patience;
+    pub async fn publish(&self, message: Message, max_wait: Duration) -> Result<(), PublishError> {
+        let deadline = Instant::now() + max_wait;
         let Some(_slot) = self.slot(deadline).await else {
             return Err(PublishError::Unknown(
                 "too many messages are in flight".to_owned(),
@@ -176,17 +176,17 @@ impl Publisher {
     /// broker confirms it. It may be delivered twice. Returns `false` and sends nothing if too much
     /// is already pending.
     pub fn tell(&self, message: Message) -> bool {
-        self.shared.telling.tell(message)
+        self.shared.background.tell(message)
     }
 
     /// Waits until no message from [`Publisher::tell`] is pending.
     pub async fn told(&self) {
-        self.shared.telling.told().await;
+        self.shared.background.told().await;
     }
 
     /// Returns whether no message from [`Publisher::tell`] is pending.
-    pub(crate) fn has_told(&self) -> bool {
-        self.shared.telling.has_told()
+    pub(crate) fn is_flushed(&self) -> bool {
+        self.shared.background.is_flushed()
     }
 
     /// Acquires a permit for one more message in flight.
@@ -201,11 +201,11 @@ impl Publisher {
     /// Returns an open connection, waiting for one if necessary.
     async fn link(&self, deadline: Instant) -> Option<Arc<Link>> {
         let now = self.shared.link.borrow().clone();
-        if now.as_ref().is_some_and(|link| link.stands()) {
+        if now.as_ref().is_some_and(|link| link.is_open()) {
             return now;
         }
         let mut links = self.shared.link.clone();
-        let waiting = links.wait_for(|link| link.as_ref().is_some_and(|link| link.stands()));
+        let waiting = links.wait_for(|link| link.as_ref().is_some_and(|link| link.is_open()));
         self.before(deadline, waiting).await?.ok()?.clone()
     }
 

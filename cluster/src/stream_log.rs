@@ -55,7 +55,7 @@ use turns::Turns;
 
 /// Timeout for a publish, including retries. It limits how long a client waits for its 202
 /// response.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(8);
+pub(crate) const PUBLISH_TIMEOUT: Duration = Duration::from_secs(8);
 /// Delay after the first refusal. It doubles after each further one.
 const REFUSED: Duration = Duration::from_millis(50);
 /// How long a confirmed event may take to be read back. A longer delay means that the stream is
@@ -249,7 +249,7 @@ impl Shared {
                     of,
                 };
                 let message = StreamMessage::Judged(Box::new(judged));
-                self.publish_fact(&message, "ev.judged").await.map(Some)
+                self.publish_event(&message, "ev.judged").await.map(Some)
             }
             progress => {
                 self.publisher.transient(self.progress(progress));
@@ -272,13 +272,13 @@ impl Shared {
         envelope.expires_at = note.expires_at;
         envelope.deferred = deferred;
         for content in large {
-            self.publish_fact(&StreamMessage::Artifact(content), "ev.artifact")
+            self.publish_event(&StreamMessage::Artifact(content), "ev.artifact")
                 .await?;
         }
         if deferred {
             let message = StreamMessage::Accepted(Box::new(envelope));
             let key = Topology::deferred_key(queue.pool.name(), queue.priority.name());
-            return self.publish_fact(&message, &key).await;
+            return self.publish_event(&message, &key).await;
         }
         let key = queue.key();
         let wake = Wake::of(&envelope);
@@ -298,7 +298,7 @@ impl Shared {
     }
 
     /// Publishes an event and waits until it has been read back and is on disk.
-    pub(crate) async fn publish_fact(
+    pub(crate) async fn publish_event(
         &self,
         message: &StreamMessage,
         key: &str,
@@ -319,7 +319,7 @@ impl Shared {
             body: message.body(),
             properties: message.properties(self.clock.now()),
         };
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + PUBLISH_TIMEOUT;
         let mut pause = REFUSED;
         loop {
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
@@ -342,7 +342,7 @@ impl Shared {
     async fn came(&self, echo: echoes::Echo<'_>) -> Result<u64, LogError> {
         let came = tokio::time::timeout(ECHO, echo.came()).await;
         came.map_err(|_| {
-            self.misses();
+            self.mark_message_missed();
             LogError::Failed("the event did not appear in the stream in time".to_owned())
         })
     }
@@ -350,7 +350,7 @@ impl Shared {
     /// Records that a message did not arrive from the stream in time. If no other message arrives
     /// either, the consumer is stalled although its connection is open. This can happen when the
     /// stream moves to another node.
-    pub(crate) fn misses(&self) {
+    pub(crate) fn mark_message_missed(&self) {
         self.missed.store(true, Ordering::Relaxed);
     }
 
@@ -399,7 +399,7 @@ impl Shared {
             StreamMessage::Judged(judged) => self
                 .store
                 .has_verdict(judged.report.judgement)
-                .and_then(|has| Ok(has || self.is_about_nothing(&judged.of)?)),
+                .and_then(|has| Ok(has || self.is_superseded(&judged.of)?)),
             StreamMessage::Artifact(content) => {
                 let found = self.store.artifact(ContentHash::of(content));
                 found.map(|content| content.is_some())
@@ -418,7 +418,7 @@ impl Shared {
 
     /// Returns whether a verdict is ignored, because another submission was accepted first with the
     /// same id or idempotency key.
-    fn is_about_nothing(&self, envelope: &Envelope) -> Result<bool, actors::store::StoreError> {
+    fn is_superseded(&self, envelope: &Envelope) -> Result<bool, actors::store::StoreError> {
         if let Some(first) = self.store.submission(envelope.id())? {
             return Ok(!Envelope::pack(first).0.repeats(envelope));
         }
@@ -438,7 +438,7 @@ impl Shared {
     }
 
     /// Records that the replica is at the end of the stream.
-    pub(crate) fn is_current(&self) {
+    pub(crate) fn mark_caught_up(&self) {
         let now = self.clock.monotonic_ms();
         self.current_at.store(now.max(1), Ordering::Relaxed);
     }

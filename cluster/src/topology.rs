@@ -18,7 +18,7 @@ mod declaring;
 mod job_queue;
 
 pub(crate) use arguments::INTAKE_LIMIT;
-pub use checking::BrokerFacts;
+pub use checking::BrokerInfo;
 pub(crate) use declaring::{depth, is_refused};
 pub(crate) use job_queue::JobQueue;
 
@@ -178,7 +178,7 @@ impl Topology {
     /// # Errors
     /// As [`Broker::connect_once`]; [`BrokerError::Topology`] names the queue that differs and what
     /// to do.
-    pub async fn check(&self, broker: &Broker) -> Result<BrokerFacts, BrokerError> {
+    pub async fn check(&self, broker: &Broker) -> Result<BrokerInfo, BrokerError> {
         checking::check(self, broker).await
     }
 

@@ -10,7 +10,7 @@ mod model;
 
 use std::time::Duration;
 
-use crate::model::{Fact, Folded, State};
+use crate::model::{StreamEvent, Folded, State};
 use actors::clock::SystemClock;
 use actors::event_log::EventLog;
 use actors::store::{Position, Replicated, State as StoreState, Store, StoreConfig};
@@ -156,13 +156,13 @@ impl Pair {
 
     /// Folds one entry into both replicas and compares the effects.
     async fn entry(&mut self, offset: u64, step: Step) {
-        let (facts, events) = match step {
-            Step::Accepted(number) => (vec![accepted_fact(number)], vec![accepted(number)]),
+        let (model_events, events) = match step {
+            Step::Accepted(number) => (vec![accepted_event(number)], vec![accepted(number)]),
             // A verdict includes its submission.
             Step::Judged(number, verdict) => (
                 vec![
-                    accepted_fact(number),
-                    Fact::Judged {
+                    accepted_event(number),
+                    StreamEvent::Judged {
                         judgement: first(number),
                         payload: PAYLOAD,
                         verdict,
@@ -172,7 +172,7 @@ impl Pair {
             ),
             Step::Reopen | Step::ReadAgain => return,
         };
-        let folded: Vec<Folded> = facts.iter().map(|fact| self.model.fold(fact)).collect();
+        let folded: Vec<Folded> = model_events.iter().map(|stream_event| self.model.fold(stream_event)).collect();
         let changes = folded.iter().filter(|folded| **folded == Folded::Applied);
         self.applied += changes.count() as u64;
         let entry = Replicated {
@@ -211,21 +211,21 @@ impl Pair {
                 self.model.verdict(first(number)).is_some()
             );
         }
-        let mut owed: Vec<JudgementId> = self
+        let mut due: Vec<JudgementId> = self
             .store
             .pending()
             .expect("it reads")
             .into_iter()
             .map(|pending| pending.judgement)
             .collect();
-        owed.sort_unstable();
-        assert_eq!(owed, self.model.pending().collect::<Vec<_>>());
+        due.sort_unstable();
+        assert_eq!(due, self.model.pending().collect::<Vec<_>>());
         assert_eq!(self.store.log().last_seq(), self.applied);
     }
 }
 
-fn accepted_fact(number: u8) -> Fact<Verdict> {
-    Fact::Accepted {
+fn accepted_event(number: u8) -> StreamEvent<Verdict> {
+    StreamEvent::Accepted {
         submission: id(number),
         payload: PAYLOAD,
     }

@@ -190,15 +190,15 @@ impl Contest {
 
 /// All errors in a `contest.yaml`. Each is one sentence that starts with the key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ContestMistakes(pub Vec<String>);
+pub struct ContestErrors(pub Vec<String>);
 
-impl fmt::Display for ContestMistakes {
+impl fmt::Display for ContestErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0.join("; "))
     }
 }
 
-impl std::error::Error for ContestMistakes {}
+impl std::error::Error for ContestErrors {}
 
 fn millis(length: Duration) -> i64 {
     i64::try_from(length.as_millis()).unwrap_or(i64::MAX)

@@ -14,7 +14,7 @@
 //!   annotations specify only final verdicts.
 //!
 //! A judgement that stopped early covers only some testcases. These can be enough to violate an
-//! expectation. If the missing testcases matter, the result is [`Kept::Open`]: judge the rest
+//! expectation. If the missing testcases matter, the result is [`Fulfilment::Open`]: judge the rest
 //! (`Grading::judging_all`) and check again.
 //!
 //! MLE counts as RTE, and OLE as WA or RTE, because the formats define only AC, WA, TLE and RTE.
@@ -36,12 +36,12 @@ pub struct Expectation {
     /// The rules for testcases, all of which must hold. Empty if only the final verdict counts.
     pub requirements: Vec<Requirement>,
     /// An additional condition on the score.
-    pub score: ScorePromise,
+    pub score: ExpectedScore,
 }
 
 /// The expected total score.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub enum ScorePromise {
+pub enum ExpectedScore {
     /// Any score is acceptable.
     #[default]
     Any,
@@ -137,7 +137,7 @@ pub struct Bounds {
 
 /// Whether a judgement matches an expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Kept {
+pub enum Fulfilment {
     /// It matches.
     Yes,
     /// It does not match, for this reason.
@@ -216,12 +216,12 @@ impl Expectation {
 
 /// Returns whether a verdict satisfies the expected one. The formats define only AC, WA, TLE and
 /// RTE; CE can be expected only through a directory name.
-pub(crate) fn stands_for(promised: Verdict, found: Verdict) -> bool {
-    match promised {
+pub(crate) fn satisfies(wanted: Verdict, found: Verdict) -> bool {
+    match wanted {
         Verdict::Wa => matches!(found, Verdict::Wa | Verdict::Ole),
         Verdict::Rte => matches!(found, Verdict::Rte | Verdict::Mle | Verdict::Ole),
         // On DOMjudge, excess output is discarded, so a program that writes forever gets TLE there.
         Verdict::Tle => matches!(found, Verdict::Tle | Verdict::Ole),
-        promised => promised == found,
+        wanted => wanted == found,
     }
 }

@@ -88,7 +88,7 @@ enum State {
 /// The result of a testcase or group, from a walk in judging order. The score is 0 if the walk does
 /// not compute scores.
 #[derive(Clone, Debug, PartialEq)]
-struct Sub {
+struct ItemResult {
     verdict: Verdict,
     score: Exact,
     /// First testcase with that verdict.
@@ -200,7 +200,7 @@ impl Grading {
     }
 
     /// Requeues a testcase that was taken but not judged.
-    pub fn give_back(&mut self, testcase: usize) {
+    pub fn requeue(&mut self, testcase: usize) {
         if let Some(state) = self.states.get_mut(testcase)
             && *state == State::Running
         {
@@ -288,7 +288,7 @@ impl Grading {
 
     /// Grades a group in judging order. Returns `None` for a group without testcases, which is
     /// ignored.
-    fn walk(&self, group: usize, guess: Guess, scores: bool) -> Result<Option<Sub>, Needs> {
+    fn walk(&self, group: usize, guess: Guess, scores: bool) -> Result<Option<ItemResult>, Needs> {
         self.walk_on(group, guess, scores, &mut self.nothing_passed())
     }
 
@@ -302,9 +302,9 @@ impl Grading {
         guess: Guess,
         scores: bool,
         passed: &mut Passed,
-    ) -> Result<Option<Sub>, Needs> {
+    ) -> Result<Option<ItemResult>, Needs> {
         let sub = self.grade_group(group, guess, scores, passed)?;
-        let accepted = |sub: &Sub| sub.verdict == Verdict::Ac;
+        let accepted = |sub: &ItemResult| sub.verdict == Verdict::Ac;
         passed[group] = Some(sub.as_ref().is_none_or(accepted));
         Ok(sub)
     }
@@ -315,7 +315,7 @@ impl Grading {
         guess: Guess,
         scores: bool,
         passed: &mut Passed,
-    ) -> Result<Option<Sub>, Needs> {
+    ) -> Result<Option<ItemResult>, Needs> {
         let TestGroup {
             name,
             config,
@@ -323,7 +323,7 @@ impl Grading {
             ..
         } = &self.groups[group];
         if !self.may_run(group, guess, passed)? {
-            return Ok(Some(Sub {
+            return Ok(Some(ItemResult {
                 verdict: Verdict::Wa,
                 score: Exact::zero(),
                 deciding: None,
@@ -352,7 +352,7 @@ impl Grading {
         Ok(Some(self.sub(group, tally, subs)))
     }
 
-    fn sub(&self, group: usize, tally: Tally, subs: Vec<Sub>) -> Sub {
+    fn sub(&self, group: usize, tally: Tally, subs: Vec<ItemResult>) -> ItemResult {
         let TestGroup { name, config, .. } = &self.groups[group];
         let of_verdict = subs.iter().find(|sub| sub.verdict == tally.verdict);
         let deciding = of_verdict.and_then(|sub| sub.deciding);
@@ -366,7 +366,7 @@ impl Grading {
                 "{whose} scored {score}, which is outside of its range"
             ));
         }
-        Sub {
+        ItemResult {
             verdict: tally.verdict,
             score: tally.score,
             deciding,
@@ -382,7 +382,7 @@ impl Grading {
         guess: Guess,
         scores: bool,
         passed: &mut Passed,
-    ) -> Result<Vec<Sub>, Needs> {
+    ) -> Result<Vec<ItemResult>, Needs> {
         let TestGroup { items, config, .. } = &self.groups[group];
         let mut subs = Vec::with_capacity(items.len());
         for item in items {
@@ -410,7 +410,7 @@ impl Grading {
         group: usize,
         guess: Guess,
         scores: bool,
-    ) -> Result<Sub, Needs> {
+    ) -> Result<ItemResult, Needs> {
         let accepted = TestcaseResult::of(Verdict::Ac);
         let result = match (self.states[testcase], guess) {
             (State::Done(result), _) => result,
@@ -419,7 +419,7 @@ impl Grading {
             (State::Running, _) => return Err(Needs::Running),
             (State::Waiting, _) => return Err(Needs::Waiting(testcase)),
         };
-        Ok(Sub {
+        Ok(ItemResult {
             verdict: result.verdict,
             score: if scores {
                 self.score(testcase, result, group)

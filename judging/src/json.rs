@@ -12,7 +12,7 @@ use std::fmt;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
-use crate::text::without_mark;
+use crate::text::strip_bom;
 
 /// The overhead that a document of any size may have. The largest valid run, with 1000 files and
 /// 7000 arguments, needs two thirds of it.
@@ -160,7 +160,7 @@ impl Meter {
     }
 
     fn parse(&mut self, text: &[u8], place: Place<'_>) -> Result<Value, JsonError> {
-        let mut parser = serde_json::Deserializer::from_slice(without_mark(text));
+        let mut parser = serde_json::Deserializer::from_slice(strip_bom(text));
         let value = Builder { meter: self, place }.deserialize(&mut parser);
         let whole = value.and_then(|value| parser.end().map(|()| value));
         whole.map_err(|error| match self.is_exceeded {

@@ -7,7 +7,7 @@ use ipnet::IpNet;
 
 /// The blocked networks: those that IANA's registries list as not globally reachable, tunnels that
 /// can carry such addresses, and Azure's host address. In IPv6, only 2000::/3 is public.
-const CLOSED: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
+const BLOCKED_NETWORKS: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
     192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
     ::/3 2001::/23 2001:db8::/32 2002::/16 3fff::/20 4000::/2 8000::/1";
 
@@ -21,7 +21,7 @@ pub fn network(text: &str) -> Option<IpNet> {
 /// and networks in `allowed`.
 pub fn admits(allowed: &[String], host: &str, address: IpAddr) -> bool {
     static NETWORKS: LazyLock<Vec<IpNet>> =
-        LazyLock::new(|| CLOSED.split(' ').filter_map(network).collect());
+        LazyLock::new(|| BLOCKED_NETWORKS.split(' ').filter_map(network).collect());
     let address = address.to_canonical();
     let names = |entry: &String| {
         network(entry).map_or(entry.eq_ignore_ascii_case(host), |it| it.contains(&address))
@@ -35,6 +35,6 @@ mod tests {
 
     #[test]
     fn every_closed_network_is_read() {
-        assert!(CLOSED.split(' ').all(|it| network(it).is_some()));
+        assert!(BLOCKED_NETWORKS.split(' ').all(|it| network(it).is_some()));
     }
 }

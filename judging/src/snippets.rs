@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::checks::Ceilings;
+pub use self::checks::MaxLimits;
 pub use self::files::{File, MOST_FILE_BYTES, check_path, plain_path};
 use crate::submissions::SourceFile;
 use crate::verdicts::Verdict;

@@ -15,23 +15,23 @@ pub enum Encoding {
 
 /// The error for bytes that are neither UTF-8 nor UTF-16 with a byte-order mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NoText {
+pub struct InvalidEncoding {
     /// The line of the first invalid byte, starting at 1.
     pub line: usize,
 }
 
-impl fmt::Display for NoText {
+impl fmt::Display for InvalidEncoding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "is not UTF-8 in line {}: save it as UTF-8", self.line)
     }
 }
 
-impl std::error::Error for NoText {}
+impl std::error::Error for InvalidEncoding {}
 
 /// Reads a text file. A byte-order mark, if present, selects the encoding.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or with [`NoText`] as the cause if it cannot be decoded.
+/// Fails if the file cannot be read, or with [`InvalidEncoding`] as the cause if it cannot be decoded.
 pub fn read(path: &Path) -> io::Result<String> {
     match decode(&fs::read(path)?) {
         Ok((text, _)) => Ok(text),
@@ -41,7 +41,7 @@ pub fn read(path: &Path) -> io::Result<String> {
 
 /// Removes the UTF-8 byte-order mark that Windows editors add. JSON does not allow one.
 #[must_use]
-pub fn without_mark(bytes: &[u8]) -> &[u8] {
+pub fn strip_bom(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }
 
@@ -61,15 +61,15 @@ pub fn for_compilers(source: Vec<u8>) -> Vec<u8> {
 /// Decodes a text, removes its byte-order mark, and also returns the detected encoding.
 ///
 /// # Errors
-/// [`NoText`] if the text is in another encoding.
-pub fn decode(bytes: &[u8]) -> Result<(String, Encoding), NoText> {
+/// [`InvalidEncoding`] if the text is in another encoding.
+pub fn decode(bytes: &[u8]) -> Result<(String, Encoding), InvalidEncoding> {
     let units = |order: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes[2..].as_chunks();
         let units: Vec<u16> = pairs.iter().map(|pair| order(*pair)).collect();
         // An odd trailing byte is invalid, like a lone surrogate.
         let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
         text.map(|text| (text, Encoding::Utf16))
-            .ok_or(NoText { line: 1 })
+            .ok_or(InvalidEncoding { line: 1 })
     };
     if bytes.starts_with(b"\xff\xfe") {
         return units(u16::from_le_bytes);
@@ -77,13 +77,13 @@ pub fn decode(bytes: &[u8]) -> Result<(String, Encoding), NoText> {
     if bytes.starts_with(b"\xfe\xff") {
         return units(u16::from_be_bytes);
     }
-    let text = without_mark(bytes);
+    let text = strip_bom(bytes);
     match std::str::from_utf8(text) {
         Ok(text) => Ok((text.to_owned(), Encoding::Utf8)),
         Err(error) => {
             let before = &text[..error.valid_up_to()];
             let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-            Err(NoText { line })
+            Err(InvalidEncoding { line })
         }
     }
 }
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn what_is_no_text_is_named_by_its_line() {
-        assert_eq!(decode(b"a\nb\nM\xfcller\n"), Err(NoText { line: 3 }));
-        assert_eq!(decode(b"\xff\xfea"), Err(NoText { line: 1 }));
+        assert_eq!(decode(b"a\nb\nM\xfcller\n"), Err(InvalidEncoding { line: 3 }));
+        assert_eq!(decode(b"\xff\xfea"), Err(InvalidEncoding { line: 1 }));
     }
 }

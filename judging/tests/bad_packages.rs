@@ -170,14 +170,14 @@ fn bad_packages() -> PathBuf {
 #[cfg(test)]
 fn check(root: &Path, code: &str, message: &str) {
     let error = packages::load(root).unwrap_err();
-    let mut said = error.to_string();
+    let mut error_text = error.to_string();
     if let Some(source) = std::error::Error::source(&error)
-        && !said.contains(&source.to_string())
+        && !error_text.contains(&source.to_string())
     {
-        said = format!("{said}: {source}");
+        error_text = format!("{error_text}: {source}");
     }
-    assert_eq!(error.code(), code, "{said}");
-    assert!(said.starts_with(message), "{said}\nis not\n{message}");
+    assert_eq!(error.code(), code, "{error_text}");
+    assert!(error_text.starts_with(message), "{error_text}\nis not\n{message}");
     let found = lint(root, &Leniency::default()).unwrap();
     assert_eq!((found.len(), found[0].rule), (1, code), "{found:?}");
     assert!(

@@ -18,7 +18,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::link::embedded;
 use crate::link::faults::step;
 use crate::outcome::{Exit, Outcome, Stop};
-use crate::sandbox::{Executable, Limits, Run, Sandbox, Slot, Wall, WallError};
+use crate::sandbox::{Executable, Limits, Run, Sandbox, Slot, Backend, BackendError};
 
 pub use self::dialogues::{Dialogues, compile_talk, dialogues};
 
@@ -29,7 +29,7 @@ pub use self::dialogues::{Dialogues, compile_talk, dialogues};
 #[derive(Clone, Debug, Default)]
 pub struct Comparison {
     /// Baseline times, in nanoseconds per start.
-    pub floor_ns: Vec<u64>,
+    pub baseline_ns: Vec<u64>,
     /// Sandboxed times, in nanoseconds per run.
     pub figure_ns: Vec<u64>,
 }
@@ -38,7 +38,7 @@ impl Comparison {
     /// Returns the sandboxed median divided by the baseline median.
     #[must_use]
     pub fn ratio(&self) -> f64 {
-        as_f64(percentile(&self.figure_ns, 50)) / as_f64(percentile(&self.floor_ns, 50).max(1))
+        as_f64(percentile(&self.figure_ns, 50)) / as_f64(percentile(&self.baseline_ns, 50).max(1))
     }
 }
 
@@ -131,7 +131,7 @@ fn run(program: &Arc<File>, cpu: Duration) -> Run {
     }
 }
 
-fn open(program: &Path) -> Result<Arc<File>, WallError> {
+fn open(program: &Path) -> Result<Arc<File>, BackendError> {
     File::open(program)
         .map(Arc::new)
         .map_err(step("open the program"))
@@ -142,28 +142,28 @@ fn open(program: &Path) -> Result<Arc<File>, WallError> {
 /// alternates after each one.
 ///
 /// # Errors
-/// [`WallError`] if the sandbox fails or the program does not exit with code 0.
+/// [`BackendError`] if the sandbox fails or the program does not exit with code 0.
 pub async fn compare(
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     slot: Slot,
     program: &Path,
     count: usize,
     gap: Duration,
-) -> Result<Comparison, WallError> {
-    let mut floor = Floor::start(slot, program)?;
-    let mut sandbox = wall.prepare(slot).await?;
+) -> Result<Comparison, BackendError> {
+    let mut baseline = Baseline::start(slot, program)?;
+    let mut sandbox = backend.prepare(slot).await?;
     let file = open(program)?;
     let mut comparison = Comparison::default();
     // Warm up both sides, so that cold caches and first page faults are not measured.
-    floor.measure(5).await.map_err(step("measure the baseline"))?;
+    baseline.measure(5).await.map_err(step("measure the baseline"))?;
     figure(&mut *sandbox, &file, 5).await?;
     let block = if gap.is_zero() { BLOCK } else { 1 };
     while comparison.figure_ns.len() < count / block {
         pause(gap).await;
-        let bare = floor.measure(block).await;
+        let bare = baseline.measure(block).await;
         let bare = bare.map_err(step("measure the baseline"))?;
         comparison
-            .floor_ns
+            .baseline_ns
             .push(bare.iter().sum::<u64>() / block as u64);
         pause(gap).await;
         comparison
@@ -178,29 +178,29 @@ pub async fn compare(
 /// between the two. The runs in `other` are the baseline.
 ///
 /// # Errors
-/// [`WallError`] if a sandbox fails or the program does not exit with code 0.
-pub async fn compare_walls(
-    wall: &dyn Wall,
-    other: &dyn Wall,
+/// [`BackendError`] if a sandbox fails or the program does not exit with code 0.
+pub async fn compare_backends(
+    backend: &dyn Backend,
+    other: &dyn Backend,
     slot: Slot,
     program: &Path,
     count: usize,
-) -> Result<Comparison, WallError> {
-    let mut floor = other.prepare(slot).await?;
-    let mut sandbox = wall.prepare(slot).await?;
+) -> Result<Comparison, BackendError> {
+    let mut baseline = other.prepare(slot).await?;
+    let mut sandbox = backend.prepare(slot).await?;
     let file = open(program)?;
     let mut comparison = Comparison::default();
     // Warm up both sides.
-    figure(&mut *floor, &file, 5).await?;
+    figure(&mut *baseline, &file, 5).await?;
     figure(&mut *sandbox, &file, 5).await?;
     while comparison.figure_ns.len() < count / BLOCK {
-        let theirs = figure(&mut *floor, &file, BLOCK).await?;
-        comparison.floor_ns.push(theirs);
+        let theirs = figure(&mut *baseline, &file, BLOCK).await?;
+        comparison.baseline_ns.push(theirs);
         let ours = figure(&mut *sandbox, &file, BLOCK).await?;
         comparison.figure_ns.push(ours);
     }
     sandbox.destroy().await?;
-    floor.destroy().await?;
+    baseline.destroy().await?;
     Ok(comparison)
 }
 
@@ -215,7 +215,7 @@ async fn figure(
     sandbox: &mut dyn Sandbox,
     program: &Arc<File>,
     count: usize,
-) -> Result<u64, WallError> {
+) -> Result<u64, BackendError> {
     let (mut started, mut finished) = (0, 0);
     let began = Instant::now();
     while finished < count {
@@ -230,11 +230,11 @@ async fn figure(
     Ok(u64::try_from(took).unwrap_or(u64::MAX))
 }
 
-fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), WallError> {
+fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), BackendError> {
     if outcome.stop == stop && (stop.is_some() || outcome.exit == Exit::Code(0)) {
         return Ok(());
     }
-    Err(WallError::Lost(format!(
+    Err(BackendError::Lost(format!(
         "the benchmark program ended unexpectedly: {outcome:?}"
     )))
 }
@@ -243,15 +243,15 @@ fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), WallError> {
 /// minus the limit, in nanoseconds.
 ///
 /// # Errors
-/// [`WallError`] if the sandbox fails or the program is not stopped by the CPU limit.
+/// [`BackendError`] if the sandbox fails or the program is not stopped by the CPU limit.
 pub async fn overshoot(
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     slot: Slot,
     spin: &Path,
     limit: Duration,
     count: usize,
-) -> Result<Vec<u64>, WallError> {
-    let mut sandbox = wall.prepare(slot).await?;
+) -> Result<Vec<u64>, BackendError> {
+    let mut sandbox = backend.prepare(slot).await?;
     let file = open(spin)?;
     let mut times = Vec::with_capacity(count);
     for _ in 0..count {
@@ -267,12 +267,12 @@ pub async fn overshoot(
 /// Measures how long it takes to prepare and destroy a sandbox, in nanoseconds per sandbox.
 ///
 /// # Errors
-/// [`WallError`] if the sandbox fails.
-pub async fn renewals(wall: &dyn Wall, slot: Slot, count: usize) -> Result<Vec<u64>, WallError> {
+/// [`BackendError`] if the sandbox fails.
+pub async fn renewals(backend: &dyn Backend, slot: Slot, count: usize) -> Result<Vec<u64>, BackendError> {
     let mut times = Vec::with_capacity(count);
     for _ in 0..count {
         let began = Instant::now();
-        wall.prepare(slot).await?.destroy().await?;
+        backend.prepare(slot).await?.destroy().await?;
         times.push(u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX));
     }
     Ok(times)
@@ -280,17 +280,17 @@ pub async fn renewals(wall: &dyn Wall, slot: Slot, count: usize) -> Result<Vec<u
 
 /// The small helper process that starts programs without a sandbox, for the baseline.
 #[derive(Debug)]
-pub struct Floor {
+pub struct Baseline {
     socket: tokio::net::UnixStream,
     child: std::process::Child,
 }
 
-impl Floor {
+impl Baseline {
     /// Starts the helper process for `program` on the slot's CPU.
     ///
     /// # Errors
-    /// [`WallError`] if the process cannot be started.
-    pub fn start(slot: Slot, program: &Path) -> Result<Self, WallError> {
+    /// [`BackendError`] if the process cannot be started.
+    pub fn start(slot: Slot, program: &Path) -> Result<Self, BackendError> {
         let start = || {
             let (ours, theirs) = UnixStream::pair()?;
             ours.set_nonblocking(true)?;
@@ -320,7 +320,7 @@ impl Floor {
     }
 }
 
-impl Drop for Floor {
+impl Drop for Baseline {
     fn drop(&mut self) {
         // A measurement takes only milliseconds, so there is no need for a graceful shutdown.
         let _ = self.child.kill();

@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 
 /// How often other processes are polled, and how long the load must stay low to end the crowded
 /// state.
-const CALM: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Load to ignore, as a fraction of one CPU. Spare sandboxes use less than this.
 const NOISE: f64 = 0.1;
 
@@ -60,25 +60,25 @@ impl Crowding {
         &self,
         cpus: usize,
         others: impl Fn() -> Duration,
-        tell: impl Fn(bool),
+        notify: impl Fn(bool),
     ) {
         let enough = cpus.div_ceil(2);
         self.enough.store(enough, Relaxed);
         let (mut was_crowded, mut before) = (false, (Instant::now(), others()));
         loop {
-            let patience = if was_crowded {
-                tokio::time::sleep(CALM).await;
+            let max_wait = if was_crowded {
+                tokio::time::sleep(POLL_INTERVAL).await;
                 Duration::ZERO
             } else {
-                CALM
+                POLL_INTERVAL
             };
-            let has_filled = timeout(patience, self.filled.notified()).await.is_ok();
+            let has_filled = timeout(max_wait, self.filled.notified()).await.is_ok();
             let now = (Instant::now(), others());
             let used = now.1.saturating_sub(before.1);
-            let elsewhere = (used.div_duration_f64(CALM.max(now.0 - before.0)) - NOISE).ceil();
+            let elsewhere = (used.div_duration_f64(POLL_INTERVAL.max(now.0 - before.0)) - NOISE).ceil();
             let is_crowded = has_filled || self.busy.load(Relaxed) + elsewhere as usize >= enough;
             if is_crowded != was_crowded {
-                tell(is_crowded);
+                notify(is_crowded);
             }
             (was_crowded, before) = (is_crowded, now);
         }
@@ -101,11 +101,11 @@ mod tests {
         crowding: &'static Crowding,
         others: impl Fn() -> Duration + Send + 'static,
     ) -> impl AsyncFn(Duration) -> Vec<bool> {
-        let (tell, told) = std::sync::mpsc::channel();
-        tokio::spawn(crowding.watch(4, others, move |it| tell.send(it).unwrap()));
+        let (notify, changes) = std::sync::mpsc::channel();
+        tokio::spawn(crowding.watch(4, others, move |it| notify.send(it).unwrap()));
         async move |span| {
             tokio::time::sleep(span).await;
-            Vec::from_iter(told.try_iter())
+            Vec::from_iter(changes.try_iter())
         }
     }
 
@@ -114,16 +114,16 @@ mod tests {
         static OWN: Crowding = Crowding::new();
         let after = watched(&OWN, || Duration::ZERO);
         let _first = OWN.busy();
-        assert!(after(CALM * 3 + CALM / 5).await.is_empty());
+        assert!(after(POLL_INTERVAL * 3 + POLL_INTERVAL / 5).await.is_empty());
         let second = OWN.busy();
-        assert_eq!(after(CALM / 10).await, [true]);
-        assert!(after(CALM * 3).await.is_empty());
+        assert_eq!(after(POLL_INTERVAL / 10).await, [true]);
+        assert!(after(POLL_INTERVAL * 3).await.is_empty());
         drop(second);
         for _ in 0..9 {
             drop(OWN.busy());
-            assert!(after(CALM / 2).await.is_empty());
+            assert!(after(POLL_INTERVAL / 2).await.is_empty());
         }
-        assert_eq!(after(CALM * 3).await, [false]);
+        assert_eq!(after(POLL_INTERVAL * 3).await, [false]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -131,11 +131,11 @@ mod tests {
         static OWN: Crowding = Crowding::new();
         let began = Instant::now();
         // Half a CPU at first, then almost none.
-        let others = move || began.elapsed().min(CALM * 10) / 2 + began.elapsed() / 100;
+        let others = move || began.elapsed().min(POLL_INTERVAL * 10) / 2 + began.elapsed() / 100;
         let after = watched(&OWN, others);
-        assert!(after(CALM * 3).await.is_empty());
+        assert!(after(POLL_INTERVAL * 3).await.is_empty());
         let _own = OWN.busy();
-        assert_eq!(after(CALM * 6).await, [true]);
-        assert_eq!(after(CALM * 6).await, [false]);
+        assert_eq!(after(POLL_INTERVAL * 6).await, [true]);
+        assert_eq!(after(POLL_INTERVAL * 6).await, [false]);
     }
 }

@@ -117,7 +117,7 @@ pub fn sealed_file(content: &[u8]) -> io::Result<Arc<File>> {
 }
 
 /// The outcome of one run, including any misbehaviour of the program. A failure of the sandbox is a
-/// [`crate::sandbox::WallError`] instead.
+/// [`crate::sandbox::BackendError`] instead.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// How the program ended.
@@ -147,6 +147,6 @@ pub struct Outcome {
     /// The total length of standard error.
     pub stderr_len: u64,
     /// Bit `i` is set if standard error contained marker `i` of
-    /// [`crate::sandbox::Manner::markers`].
+    /// [`crate::sandbox::RunOptions::markers`].
     pub markers_found: u64,
 }

@@ -1,4 +1,4 @@
-//! The interface of all sandbox backends. A [`Wall`] creates fresh [`Sandbox`]es, each of which
+//! The interface of all sandbox backends. A [`Backend`] creates fresh [`Sandbox`]es, each of which
 //! serves one submission and is then destroyed.
 
 use std::fs::File;
@@ -100,12 +100,12 @@ pub struct Run {
     /// [`Sandbox::furnish`] takes precedence.
     pub starts_in_box: bool,
     /// Options.
-    pub manner: Manner,
+    pub manner: RunOptions,
 }
 
 /// Options of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Manner {
+pub struct RunOptions {
     /// Disables idle detection, so that a sleeping program runs until its wall time limit.
     pub may_sleep: bool,
     /// Redirects standard error to standard output.
@@ -175,7 +175,7 @@ pub struct CollectLimits {
 pub const SANDBOXES_PER_SLOT: usize = 4;
 
 /// A sandbox backend, which creates sandboxes of one kind.
-pub trait Wall: Send + Sync {
+pub trait Backend: Send + Sync {
     /// Returns the backend's name, such as `native` or `trusted`.
     fn name(&self) -> &'static str;
 
@@ -188,7 +188,7 @@ pub trait Wall: Send + Sync {
     ///
     /// # Errors
     /// Fails if the backend cannot create the sandbox. The message names the failed step.
-    fn prepare(&self, slot: Slot) -> BoxFuture<'_, Result<Box<dyn Sandbox>, WallError>>;
+    fn prepare(&self, slot: Slot) -> BoxFuture<'_, Result<Box<dyn Sandbox>, BackendError>>;
 
     /// Returns how many times longer programs take in these sandboxes than directly on the host.
     /// Time limits must be multiplied by it, and verdicts must report it. If the backend has to
@@ -207,22 +207,22 @@ pub trait Sandbox: Send {
     /// Puts files under [`BOX_DIR`].
     ///
     /// # Errors
-    /// [`WallError`] if the sandbox fails or a path escapes the directory.
-    fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), WallError>>;
+    /// [`BackendError`] if the sandbox fails or a path escapes the directory.
+    fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), BackendError>>;
 
     /// Queues a run. At most [`Sandbox::window`] may be unfinished.
     ///
     /// # Errors
-    /// [`WallError`] when the runner is gone.
-    fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), WallError>>;
+    /// [`BackendError`] when the runner is gone.
+    fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), BackendError>>;
 
     /// Queues a run like [`Sandbox::start`], but may delay it until the caller waits for an
     /// outcome, so that several runs are sent in one batch. A sandbox that does not support this
     /// returns the run.
     ///
     /// # Errors
-    /// [`WallError`] when the runner is gone.
-    fn hold(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
+    /// [`BackendError`] when the runner is gone.
+    fn hold(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, BackendError> {
         Ok(Some(run))
     }
 
@@ -230,15 +230,15 @@ pub trait Sandbox: Send {
     /// It is cancel safe: the next call waits for the same run.
     ///
     /// # Errors
-    /// [`WallError`] if the sandbox failed. It cannot be used afterwards.
-    fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>>;
+    /// [`BackendError`] if the sandbox failed. It cannot be used afterwards.
+    fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, BackendError>>;
 
     /// Stops the current run and skips the queued ones. Each unfinished run still yields an
     /// outcome, with [`crate::outcome::Stop::Cancelled`].
     ///
     /// # Errors
-    /// [`WallError`] when the runner is gone.
-    fn cancel(&mut self) -> BoxFuture<'_, Result<(), WallError>>;
+    /// [`BackendError`] when the runner is gone.
+    fn cancel(&mut self) -> BoxFuture<'_, Result<(), BackendError>>;
 
     /// Returns the maximum number of unfinished runs.
     fn window(&self) -> usize;
@@ -246,25 +246,25 @@ pub trait Sandbox: Send {
     /// Retrieves the regular files below `dir`, an absolute path inside [`WORK_DIR`].
     ///
     /// # Errors
-    /// [`WallError::Refused`] for a link, a device or an exceeded limit. Other [`WallError`]s mean
+    /// [`BackendError::Refused`] for a link, a device or an exceeded limit. Other [`BackendError`]s mean
     /// that the sandbox failed.
     fn collect<'a>(
         &'a mut self,
         dir: &'a str,
         limits: CollectLimits,
-    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>>;
+    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>>;
 
     /// Retrieves the named files from `dir`, an absolute path inside [`WORK_DIR`]. Missing files
     /// are skipped, and other files are ignored.
     ///
     /// # Errors
-    /// [`WallError::Refused`] if one of them is a link, a device or a directory. Other
-    /// [`WallError`]s mean that the sandbox failed.
+    /// [`BackendError::Refused`] if one of them is a link, a device or a directory. Other
+    /// [`BackendError`]s mean that the sandbox failed.
     fn take<'a>(
         &'a mut self,
         dir: &'a str,
         wanted: &'a [WantedFile],
-    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>>;
+    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>>;
 
     /// Creates a directory with these files inside [`WORK_DIR`]. Runs start in it until the work
     /// directory is emptied, which happens after the next run unless that run keeps it.
@@ -273,30 +273,30 @@ pub trait Sandbox: Send {
     /// [`WORK_DIR`] itself. Call this only when no run is unfinished.
     ///
     /// # Errors
-    /// [`WallError::Refused`] if a path escapes the directory or the files do not fit. Other
-    /// [`WallError`]s mean that the sandbox failed.
+    /// [`BackendError::Refused`] if a path escapes the directory or the files do not fit. Other
+    /// [`BackendError`]s mean that the sandbox failed.
     fn furnish(
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
-    ) -> BoxFuture<'_, Result<(), WallError>>;
+    ) -> BoxFuture<'_, Result<(), BackendError>>;
 
     /// Empties [`WORK_DIR`] and creates the writable directories `dirs` in it, such as a
     /// validator's feedback directory. Each name is one path component. Call this only when no run
     /// is unfinished.
     ///
     /// # Errors
-    /// [`WallError`] when the sandbox failed.
-    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), WallError>>;
+    /// [`BackendError`] when the sandbox failed.
+    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), BackendError>>;
 
     /// Kills all processes in the sandbox and releases its resources on the host.
-    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>>;
+    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>>;
 }
 
 /// A failure of the sandbox, as opposed to the program. The run is retried in a fresh sandbox, and
 /// then on another host.
 #[derive(Debug, thiserror::Error)]
-pub enum WallError {
+pub enum BackendError {
     /// A prerequisite is missing on this host, so the backend cannot start.
     #[error("{mechanism} is not available: {reason}")]
     Missing {
@@ -361,9 +361,9 @@ mod tests {
     #[test]
     fn a_cause_is_named_once() {
         let cause = || std::io::Error::other("no room");
-        let named = WallError::NotExecutable { cause: cause() };
+        let named = BackendError::NotExecutable { cause: cause() };
         assert_eq!(in_full(&named), "failed to execute the program: no room");
-        let unnamed = WallError::Step {
+        let unnamed = BackendError::Step {
             step: "mount",
             source: cause(),
         };

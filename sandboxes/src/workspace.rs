@@ -21,52 +21,52 @@ use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncReadExt, Interest};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixStream};
 
-use self::making::Remains;
+use self::making::Resources;
 pub use self::making::{Site, SiteConfig};
-use crate::link::faults::{step, wall_error};
+use crate::link::faults::{step, backend_error};
 use crate::link::socket::Socket;
 pub use crate::native::Usage;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
-/// A long-lived sandbox. [`LastingSandbox::destroy`] destroys it, and dropping it does so in the
+/// A long-lived sandbox. [`WorkspaceSandbox::destroy`] destroys it, and dropping it does so in the
 /// background.
-pub struct LastingSandbox {
+pub struct WorkspaceSandbox {
     /// The init process's socket, and the number of outstanding responses to cancelled calls.
     init: tokio::sync::Mutex<(Socket, usize)>,
-    remains: std::sync::Mutex<Option<Remains>>,
+    remains: std::sync::Mutex<Option<Resources>>,
 }
 
 /// A program running in a workspace sandbox.
 pub struct Process(UnixStream);
 
-impl LastingSandbox {
+impl WorkspaceSandbox {
     async fn ask(
         &self,
         request: &impl bincode::Encode,
         beside: Vec<Arc<File>>,
-    ) -> Result<OwnedFd, WallError> {
-        let (socket, owed) = &mut *self.init.lock().await;
-        *owed += 1;
+    ) -> Result<OwnedFd, BackendError> {
+        let (socket, remaining) = &mut *self.init.lock().await;
+        *remaining += 1;
         socket
             .send(request, beside)
             .await
             .map_err(step("reach the sandbox"))?;
         loop {
-            let (answer, mut beside) = socket
+            let (response, mut beside) = socket
                 .receive::<Result<(), Fault>>()
                 .await
                 .map_err(step("read the sandbox's response"))?;
-            *owed -= 1;
-            if *owed == 0 {
-                answer.map_err(wall_error)?;
+            *remaining -= 1;
+            if *remaining == 0 {
+                response.map_err(backend_error)?;
                 return beside
                     .pop_front()
-                    .ok_or_else(|| WallError::Lost("a response arrived without its file descriptor".to_owned()));
+                    .ok_or_else(|| BackendError::Lost("a response arrived without its file descriptor".to_owned()));
             }
         }
     }
 
-    fn remains(&self) -> std::sync::MutexGuard<'_, Option<Remains>> {
+    fn remains(&self) -> std::sync::MutexGuard<'_, Option<Resources>> {
         self.remains
             .lock()
             .unwrap_or_else(std::sync::PoisonError::into_inner)
@@ -74,7 +74,7 @@ impl LastingSandbox {
 
     /// Sets the limits for all programs and files together. Call this before starting the first
     /// program.
-    pub fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), WallError> {
+    pub fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), BackendError> {
         self.remains()
             .as_ref()
             .map_or(Ok(()), |it| it.groups.limit(memory_bytes, processes))
@@ -89,13 +89,13 @@ impl LastingSandbox {
     }
 
     /// Starts a program as the leader of a session on the terminal.
-    pub async fn start(&self, command: Command) -> Result<Process, WallError> {
+    pub async fn start(&self, command: Command) -> Result<Process, BackendError> {
         stream(self.ask(&Request::Start(command), Vec::new()).await?).map(Process)
     }
 
     /// Starts a program whose standard input and output are the returned stream. Its standard error
     /// goes to the terminal.
-    pub async fn start_piped(&self, command: Command) -> Result<(Process, UnixStream), WallError> {
+    pub async fn start_piped(&self, command: Command) -> Result<(Process, UnixStream), BackendError> {
         let (ours, theirs) =
             std::os::unix::net::UnixStream::pair().map_err(step("create a socket"))?;
         let status = self
@@ -140,7 +140,7 @@ impl LastingSandbox {
     }
 }
 
-impl Drop for LastingSandbox {
+impl Drop for WorkspaceSandbox {
     fn drop(&mut self) {
         if let (Some(remains), Ok(runtime)) =
             (self.remains().take(), tokio::runtime::Handle::try_current())
@@ -152,12 +152,12 @@ impl Drop for LastingSandbox {
 
 impl Process {
     /// Waits for the program and returns its exit code, or 128 plus the signal number.
-    pub async fn ended(mut self) -> Result<i32, WallError> {
+    pub async fn ended(mut self) -> Result<i32, BackendError> {
         let status = ExitStatus::from_raw(
             self.0
                 .read_i32()
                 .await
-                .map_err(|_| WallError::Lost("the sandbox's init process has exited".to_owned()))?,
+                .map_err(|_| BackendError::Lost("the sandbox's init process has exited".to_owned()))?,
         );
         Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))
     }
@@ -170,7 +170,7 @@ pub fn terminal(master: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     Ok(unsafe { AsyncFd::register_with_interest(master, Interest::READABLE) }?)
 }
 
-fn stream(socket: OwnedFd) -> Result<UnixStream, WallError> {
+fn stream(socket: OwnedFd) -> Result<UnixStream, BackendError> {
     let socket = std::os::unix::net::UnixStream::from(socket);
     socket
         .set_nonblocking(true)

@@ -15,12 +15,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use sandboxes::hostile::{Crime, HostView, ROWS, Site, Suite, Toolchains, crimes};
+use sandboxes::hostile::{Attack, HostView, ROWS, Site, Suite, Toolchains, attacks};
 use sandboxes::languages::Catalogue;
-use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::native::{NativeConfig, NativeBackend};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Slot, Wall};
-use sandboxes::trusted::{TrustedConfig, TrustedWall};
+use sandboxes::sandbox::{Slot, Backend};
+use sandboxes::trusted::{TrustedConfig, TrustedBackend};
 
 /// The slot for all of these tests. They run one at a time because they measure time.
 const SLOT: Slot = Slot { index: 0, cpu: 0 };
@@ -37,7 +37,7 @@ fn testdata(path: &str) -> PathBuf {
         .join(path)
 }
 
-fn native_wall() -> Arc<dyn Wall> {
+fn native_backend() -> Arc<dyn Backend> {
     let account = Account {
         name: "program0".to_owned(),
         id: uid(),
@@ -47,15 +47,15 @@ fn native_wall() -> Arc<dyn Wall> {
         first_uid: uid(),
         ..NativeConfig::new(root)
     };
-    Arc::new(NativeWall::new(config).unwrap())
+    Arc::new(NativeBackend::new(config).unwrap())
 }
 
-fn trusted_wall() -> Arc<dyn Wall> {
+fn trusted_backend() -> Arc<dyn Backend> {
     let config = TrustedConfig {
         first_uid: uid(),
         ..TrustedConfig::default()
     };
-    Arc::new(TrustedWall::new(config).unwrap())
+    Arc::new(TrustedBackend::new(config).unwrap())
 }
 
 fn behind<F: Future<Output = ()>>(test: impl FnOnce() -> F) {
@@ -67,27 +67,27 @@ fn behind<F: Future<Output = ()>>(test: impl FnOnce() -> F) {
     runtime.block_on(test());
 }
 
-fn all_crimes() -> Vec<Crime> {
-    crimes(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
+fn all_attacks() -> Vec<Attack> {
+    attacks(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
 }
 
 /// Runs every attack, or those whose names contain `GAVEL_HOSTILE`.
-async fn hold(wall: Arc<dyn Wall>, is_native: bool) {
-    let crimes = all_crimes();
-    let languages = crimes.iter().map(|crime| crime.language.as_str());
+async fn hold(backend: Arc<dyn Backend>, is_native: bool) {
+    let attacks = all_attacks();
+    let languages = attacks.iter().map(|attack| attack.language.as_str());
     let catalogue = Catalogue::load().unwrap();
-    let toolchains = Toolchains::of(&*wall, SLOT, &Host::this(), &catalogue, languages).await;
-    for crime in crimes.iter().filter(|_| is_native) {
-        if let Err(reason) = toolchains.get(&crime.language) {
+    let toolchains = Toolchains::of(&*backend, SLOT, &Host::this(), &catalogue, languages).await;
+    for attack in attacks.iter().filter(|_| is_native) {
+        if let Err(reason) = toolchains.get(&attack.language) {
             panic!(
                 "{} is off: {reason}; deploy/languages installs it",
-                crime.language
+                attack.language
             );
         }
     }
     let site = Site {
-        name: wall.name().to_owned(),
-        wall,
+        name: backend.name().to_owned(),
+        backend,
         slot: SLOT,
         toolchains,
         host: HostView {
@@ -105,12 +105,12 @@ async fn hold(wall: Arc<dyn Wall>, is_native: bool) {
     let suite = Suite::prepare(site, shelf.path()).await.unwrap();
     let wanted = std::env::var("GAVEL_HOSTILE").unwrap_or_default();
     let mut open = Vec::new();
-    for crime in crimes.iter().filter(|crime| crime.name.contains(&wanted)) {
+    for attack in attacks.iter().filter(|attack| attack.name.contains(&wanted)) {
         let began = std::time::Instant::now();
-        let ruling = suite.commit(crime).await.unwrap();
+        let ruling = suite.commit(attack).await.unwrap();
         eprintln!(
             "  {}: {} {:.3} s CPU, {:.3} s, {} KiB, {:.1?} in all {}",
-            crime.name,
+            attack.name,
             ruling.verdict,
             ruling.cpu_s,
             ruling.wall_s,
@@ -124,20 +124,20 @@ async fn hold(wall: Arc<dyn Wall>, is_native: bool) {
         );
         for hole in ruling.holes {
             eprintln!("    HOLE {hole}");
-            open.push(format!("{}: {hole}", crime.name));
+            open.push(format!("{}: {hole}", attack.name));
         }
     }
     assert!(open.is_empty(), "not held:\n{}", open.join("\n"));
 }
 
 #[test]
-fn native_wall_holds() {
-    behind(|| hold(native_wall(), true));
+fn native_backend_holds() {
+    behind(|| hold(native_backend(), true));
 }
 
 #[test]
-fn trusted_wall_holds() {
-    behind(|| hold(trusted_wall(), false));
+fn trusted_backend_holds() {
+    behind(|| hold(trusted_backend(), false));
 }
 
 /// The table in `testdata/hostile/README.md` lists every row in order, and every program exactly
@@ -145,11 +145,11 @@ fn trusted_wall_holds() {
 #[test]
 fn the_table_lists_every_program() {
     let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for crime in &all_crimes() {
+    for attack in &all_attacks() {
         programs
-            .entry(crime.row)
+            .entry(attack.row)
             .or_default()
-            .push(format!("`{}`", crime.name));
+            .push(format!("`{}`", attack.name));
     }
     let mut table = String::from("| row | attacks | programs |\n|---|---|---|\n");
     for row in ROWS {

@@ -17,7 +17,7 @@ use std::time::Duration;
 use languages_support::*;
 use sandboxes::languages::{Sources, Toolchain};
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Limits, Wall};
+use sandboxes::sandbox::{Limits, Backend};
 
 /// Lists a language's programs whose names begin with `kind`. There must be at least one.
 fn programs(id: &str, kind: &str) -> Vec<PathBuf> {
@@ -31,11 +31,11 @@ fn programs(id: &str, kind: &str) -> Vec<PathBuf> {
     found
 }
 
-async fn run(wall: &dyn Wall, toolchain: &Toolchain, path: &Path, limits: Limits) -> Outcome {
+async fn run(backend: &dyn Backend, toolchain: &Toolchain, path: &Path, limits: Limits) -> Outcome {
     let home = tempfile::tempdir().unwrap();
-    let artifact = artifact(wall, toolchain, &sources(path), home.path()).await;
+    let artifact = artifact(backend, toolchain, &sources(path), home.path()).await;
     let plan = toolchain.run_plan(&artifact, limits.memory_bytes);
-    let mut sandbox = wall.prepare(*SLOT).await.unwrap();
+    let mut sandbox = backend.prepare(*SLOT).await.unwrap();
     sandbox.place(plan.place.clone()).await.unwrap();
     let outcome = run_in(&mut *sandbox, planned(&plan, "40 2\n", limits)).await;
     sandbox.destroy().await.unwrap();
@@ -51,39 +51,39 @@ async fn run(wall: &dyn Wall, toolchain: &Toolchain, path: &Path, limits: Limits
     outcome
 }
 
-fn said(outcome: &Outcome) -> String {
+fn describe(outcome: &Outcome) -> String {
     format!("{outcome:?}: {}", String::from_utf8_lossy(&outcome.stderr))
 }
 
-async fn check_accepted(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
+async fn check_accepted(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "ok") {
         let limits = Limits {
             cpu: Duration::from_secs(10),
             wall: Duration::from_secs(30),
             ..limits()
         };
-        let outcome = run(wall, toolchain, &path, limits).await;
-        assert_eq!(outcome.exit, Exit::Code(0), "{path:?}: {}", said(&outcome));
+        let outcome = run(backend, toolchain, &path, limits).await;
+        assert_eq!(outcome.exit, Exit::Code(0), "{path:?}: {}", describe(&outcome));
         assert_eq!(outcome.stop, None, "{path:?}");
         assert_eq!(stdout(&outcome), "42\n", "{path:?}");
         assert_eq!(outcome.oom_kills, 0, "{path:?}");
         assert!(
             outcome.memory_bytes > 64 * 1024 && outcome.memory_bytes <= 256 * MIB,
             "{path:?}: {}",
-            said(&outcome)
+            describe(&outcome)
         );
         assert!(
             outcome.cpu > Duration::ZERO && outcome.cpu <= outcome.wall + Duration::from_millis(20),
             "{path:?}: {}",
-            said(&outcome)
+            describe(&outcome)
         );
     }
 }
 
 /// Checks that the compiler message contains all of `expected` and no path in the box.
-async fn check_compile_errors(wall: &dyn Wall, toolchain: &Toolchain, id: &str, expected: &[&str]) {
+async fn check_compile_errors(backend: &dyn Backend, toolchain: &Toolchain, id: &str, expected: &[&str]) {
     let path = &programs(id, "ce")[0];
-    let report = compile_sources(wall, toolchain, &sources(path)).await;
+    let report = compile_sources(backend, toolchain, &sources(path)).await;
     report.result.unwrap_err();
     for part in expected {
         assert!(
@@ -95,20 +95,20 @@ async fn check_compile_errors(wall: &dyn Wall, toolchain: &Toolchain, id: &str, 
     assert!(!report.message.contains("/box/"), "{}", report.message);
 }
 
-async fn check_run_time_errors(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
+async fn check_run_time_errors(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "rte") {
-        let outcome = run(wall, toolchain, &path, limits()).await;
-        assert_ne!(outcome.exit, Exit::Code(0), "{path:?}: {}", said(&outcome));
+        let outcome = run(backend, toolchain, &path, limits()).await;
+        assert_ne!(outcome.exit, Exit::Code(0), "{path:?}: {}", describe(&outcome));
         assert_eq!(
             (outcome.stop, outcome.oom_kills),
             (None, 0),
             "{path:?}: {}",
-            said(&outcome)
+            describe(&outcome)
         );
     }
 }
 
-async fn check_time_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
+async fn check_time_limits(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "tle") {
         // On a busy machine, one CPU second can take much longer, and only the CPU limit is under
         // test.
@@ -116,51 +116,51 @@ async fn check_time_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
             wall: Duration::from_secs(30),
             ..limits()
         };
-        let outcome = run(wall, toolchain, &path, limits).await;
+        let outcome = run(backend, toolchain, &path, limits).await;
         assert_eq!(
             outcome.stop,
             Some(Stop::CpuLimit),
             "{path:?}: {}",
-            said(&outcome)
+            describe(&outcome)
         );
         let over = outcome.cpu.checked_sub(Duration::from_secs(1));
         assert!(
             over.is_some_and(|over| over < Duration::from_millis(100)),
             "{path:?}: {}",
-            said(&outcome)
+            describe(&outcome)
         );
     }
 }
 
 /// Checks that each program is OOM-killed or reports running out of memory, without exceeding the
 /// limit.
-async fn check_memory_limits(wall: &dyn Wall, toolchain: &Toolchain, id: &str) {
+async fn check_memory_limits(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "mle") {
         let limits = Limits {
             cpu: Duration::from_secs(20),
             wall: Duration::from_secs(60),
             ..limits()
         };
-        let outcome = run(wall, toolchain, &path, limits).await;
+        let outcome = run(backend, toolchain, &path, limits).await;
         let own = toolchain.language().run.ran_out_of_memory(&outcome);
-        assert!(outcome.oom_kills > 0 || own, "{path:?}: {}", said(&outcome));
+        assert!(outcome.oom_kills > 0 || own, "{path:?}: {}", describe(&outcome));
         // The kernel can exceed the limit by a page or two for allocations that must not fail.
         assert!(
             outcome.memory_bytes <= 257 * MIB,
             "{path:?}: {}",
-            said(&outcome)
+            describe(&outcome)
         );
     }
 }
 
 fn check(id: &'static str, compile_error: &'static [&'static str]) {
-    behind_native(|wall| async move {
-        let toolchain = toolchain(&*wall, id).await;
-        check_accepted(&*wall, &toolchain, id).await;
-        check_compile_errors(&*wall, &toolchain, id, compile_error).await;
-        check_run_time_errors(&*wall, &toolchain, id).await;
-        check_time_limits(&*wall, &toolchain, id).await;
-        check_memory_limits(&*wall, &toolchain, id).await;
+    with_native_backend(|backend| async move {
+        let toolchain = toolchain(&*backend, id).await;
+        check_accepted(&*backend, &toolchain, id).await;
+        check_compile_errors(&*backend, &toolchain, id, compile_error).await;
+        check_run_time_errors(&*backend, &toolchain, id).await;
+        check_time_limits(&*backend, &toolchain, id).await;
+        check_memory_limits(&*backend, &toolchain, id).await;
     });
 }
 
@@ -206,12 +206,12 @@ fn bash() {
 
 #[test]
 fn programs_with_build_and_run_scripts() {
-    behind_native(|wall| async move {
-        let toolchain = toolchain(&*wall, "scripts").await;
-        check_accepted(&*wall, &toolchain, "scripts").await;
-        check_compile_errors(&*wall, &toolchain, "scripts", &["the build script says no"]).await;
+    with_native_backend(|backend| async move {
+        let toolchain = toolchain(&*backend, "scripts").await;
+        check_accepted(&*backend, &toolchain, "scripts").await;
+        check_compile_errors(&*backend, &toolchain, "scripts", &["the build script says no"]).await;
         let no_run = sources(&testdata("languages/scripts/ce_no_run"));
-        let report = compile_sources(&*wall, &toolchain, &no_run).await;
+        let report = compile_sources(&*backend, &toolchain, &no_run).await;
         assert!(
             report.message.contains("no run script"),
             "{}",
@@ -222,10 +222,10 @@ fn programs_with_build_and_run_scripts() {
 
 #[test]
 fn java_without_main_is_a_compile_error() {
-    behind_native(|wall| async move {
-        let toolchain = toolchain(&*wall, "java").await;
+    with_native_backend(|backend| async move {
+        let toolchain = toolchain(&*backend, "java").await;
         let report = compile_sources(
-            &*wall,
+            &*backend,
             &toolchain,
             &sources(&testdata("languages/java/ce_no_main.java")),
         )
@@ -239,8 +239,8 @@ fn java_without_main_is_a_compile_error() {
 
 #[test]
 fn java_takes_the_class_it_is_told() {
-    behind_native(|wall| async move {
-        let toolchain = toolchain(&*wall, "java").await;
+    with_native_backend(|backend| async move {
+        let toolchain = toolchain(&*backend, "java").await;
         let text = "class A { public static void main(String[] a) { System.out.print(1); } }\n\
                     class B { public static void main(String[] a) { System.out.print(2); } }\n";
         let both = |entry_point: Option<&str>| Sources {
@@ -248,7 +248,7 @@ fn java_takes_the_class_it_is_told() {
             ..Sources::single("b.java", text)
         };
         for (wanted, expected) in [(Some("A"), "A"), (Some("B"), "B"), (None, "B")] {
-            let report = compile_sources(&*wall, &toolchain, &both(wanted)).await;
+            let report = compile_sources(&*backend, &toolchain, &both(wanted)).await;
             assert_eq!(report.result.unwrap().entry.as_deref(), Some(expected));
         }
     });
@@ -257,9 +257,9 @@ fn java_takes_the_class_it_is_told() {
 /// Hostile sources must quickly result in a compile error with a message of bounded size.
 #[test]
 fn compile_bombs() {
-    behind_native(|wall| async move {
-        let c = toolchain(&*wall, "c").await;
-        for (crime, source) in [
+    with_native_backend(|backend| async move {
+        let c = toolchain(&*backend, "c").await;
+        for (attack, source) in [
             (
                 "huge data",
                 "char a[1L << 36] = {1}; int main(void) { return 0; }",
@@ -269,27 +269,27 @@ fn compile_bombs() {
             ("reads a secret", "#include \"/etc/shadow\"\n"),
             ("not text", "\0\u{1}\u{2}\0"),
         ] {
-            let report = compile_sources(&*wall, &c, &Sources::single("main.c", source)).await;
+            let report = compile_sources(&*backend, &c, &Sources::single("main.c", source)).await;
             assert!(
                 report.cpu < Duration::from_secs(15),
-                "{crime}: {:?}",
+                "{attack}: {:?}",
                 report.cpu
             );
             eprintln!(
-                "{crime}: {:?} in {:?}, {} MiB",
+                "{attack}: {:?} in {:?}, {} MiB",
                 report.result.as_ref().err(),
                 report.wall,
                 report.memory_bytes / MIB
             );
-            assert!(report.result.is_err(), "{crime}");
+            assert!(report.result.is_err(), "{attack}");
             assert!(
                 report.message.len() <= 64 * 1024,
-                "{crime}: {} bytes",
+                "{attack}: {} bytes",
                 report.message.len()
             );
             assert!(
                 !report.message.contains("root:"),
-                "{crime}: {}",
+                "{attack}: {}",
                 report.message
             );
         }

@@ -17,11 +17,11 @@ mod microvm {
     use std::sync::{Arc, Mutex, PoisonError};
     use std::time::{Duration, Instant, SystemTime};
 
-    use sandboxes::microvm::{MicroVmConfig, MicroVmWall};
+    use sandboxes::microvm::{MicroVmConfig, MicroVmBackend};
     use sandboxes::outcome::{Exit, Outcome};
     use sandboxes::root::{Bind, RootPlan, Symlink};
     use sandboxes::sandbox::{
-        CollectLimits, Content, Executable, Limits, PlacedFile, Run, Sandbox, Slot, Wall, WallError,
+        CollectLimits, Content, Executable, Limits, PlacedFile, Run, Sandbox, Slot, Backend, BackendError,
     };
 
     /// Serialises the tests, because they find processes by user id.
@@ -30,7 +30,7 @@ mod microvm {
     const SLOT: Slot = Slot { index: 0, cpu: 0 };
 
     /// A test program whose first argument selects its behaviour.
-    const DEEDS: &str = r#"
+    const ACTIONS: &str = r#"
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -64,11 +64,11 @@ int main(int count, char **args) {
         }
     }
 
-    fn deed(directory: &Path, args: &[&str]) -> Run {
+    fn action(directory: &Path, args: &[&str]) -> Run {
         let program = directory.join("deeds");
         if !program.exists() {
             let source = directory.join("deeds.c");
-            std::fs::write(&source, DEEDS).unwrap();
+            std::fs::write(&source, ACTIONS).unwrap();
             let compiled = Command::new("cc")
                 .args(["-O1", "-static", "-o"])
                 .args([&program, &source])
@@ -165,13 +165,13 @@ int main(int count, char **args) {
     fn continued_machines_differ_and_know_the_time() {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let directory = tempfile::tempdir().unwrap();
-        let wall = MicroVmWall::new(&config()).unwrap();
-        assert!(wall.restores(), "machines are continued, not booted");
+        let backend = MicroVmBackend::new(&config()).unwrap();
+        assert!(backend.restores(), "machines are continued, not booted");
         let mut seen = BTreeSet::new();
         runtime().block_on(async {
             for _ in 0..2 {
-                let mut sandbox = wall.prepare(SLOT).await.unwrap();
-                let (outcome, text) = run(&mut *sandbox, deed(directory.path(), &[])).await;
+                let mut sandbox = backend.prepare(SLOT).await.unwrap();
+                let (outcome, text) = run(&mut *sandbox, action(directory.path(), &[])).await;
                 assert_eq!(outcome.exit, Exit::Code(0));
                 let (random, time) = text.trim().split_once(' ').unwrap();
                 seen.insert(random.to_owned());
@@ -182,7 +182,7 @@ int main(int count, char **args) {
             }
         });
         assert_eq!(seen.len(), 2, "{seen:?}");
-        drop(wall);
+        drop(backend);
         assert_eq!(machines(), BTreeSet::new());
     }
 
@@ -190,7 +190,7 @@ int main(int count, char **args) {
     #[test]
     fn the_time_factor_is_measured_and_remembered() {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        let first = MicroVmWall::new(&config()).unwrap();
+        let first = MicroVmBackend::new(&config()).unwrap();
         let emulated = first.accelerator().0 == sandboxes::microvm::Accelerator::Tcg;
         assert_eq!(
             first.time_factor() > 1.0,
@@ -199,7 +199,7 @@ int main(int count, char **args) {
             first.time_factor()
         );
         let begin = Instant::now();
-        let second = MicroVmWall::new(&config()).unwrap();
+        let second = MicroVmBackend::new(&config()).unwrap();
         assert!(
             begin.elapsed() < Duration::from_secs(5),
             "nothing is found out twice"
@@ -214,13 +214,13 @@ int main(int count, char **args) {
     fn lost_when_killed(choose: impl Fn(&BTreeSet<u32>) -> u32) {
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let directory = tempfile::tempdir().unwrap();
-        let wall = MicroVmWall::new(&config()).unwrap();
+        let backend = MicroVmBackend::new(&config()).unwrap();
         runtime().block_on(async {
-            let mut sandbox = wall.prepare(SLOT).await.unwrap();
-            let (outcome, _) = run(&mut *sandbox, deed(directory.path(), &[])).await;
+            let mut sandbox = backend.prepare(SLOT).await.unwrap();
+            let (outcome, _) = run(&mut *sandbox, action(directory.path(), &[])).await;
             assert_eq!(outcome.exit, Exit::Code(0));
             sandbox
-                .start(deed(directory.path(), &["sleep"]))
+                .start(action(directory.path(), &["sleep"]))
                 .await
                 .unwrap();
             let victim = choose(&machines());
@@ -231,17 +231,17 @@ int main(int count, char **args) {
             });
             let error = sandbox.finish().await.unwrap_err();
             let took = killer.join().unwrap().elapsed();
-            assert!(matches!(error, WallError::Lost(_)), "{error}");
+            assert!(matches!(error, BackendError::Lost(_)), "{error}");
             assert!(took < Duration::from_secs(3), "{took:?}");
             let _ = sandbox.destroy().await;
             assert_eq!(machines(), BTreeSet::new());
             // The next sandbox is not affected.
-            let mut sandbox = wall.prepare(SLOT).await.unwrap();
-            let (outcome, _) = run(&mut *sandbox, deed(directory.path(), &[])).await;
+            let mut sandbox = backend.prepare(SLOT).await.unwrap();
+            let (outcome, _) = run(&mut *sandbox, action(directory.path(), &[])).await;
             assert_eq!(outcome.exit, Exit::Code(0));
             sandbox.destroy().await.unwrap();
         });
-        drop(wall);
+        drop(backend);
         assert_eq!(machines(), BTreeSet::new());
     }
 
@@ -262,8 +262,8 @@ int main(int count, char **args) {
 
     /// The child process of the next test. It prints its machine's pids and waits to be killed.
     fn be_a_judgehost() -> ! {
-        let wall = MicroVmWall::new(&config()).unwrap();
-        let _sandbox = runtime().block_on(wall.prepare(SLOT)).unwrap();
+        let backend = MicroVmBackend::new(&config()).unwrap();
+        let _sandbox = runtime().block_on(backend.prepare(SLOT)).unwrap();
         let pids: Vec<String> = machines().iter().map(u32::to_string).collect();
         let mut out = std::io::stdout();
         writeln!(out, "\nmachines {}", pids.join(" ")).unwrap();
@@ -344,9 +344,9 @@ int main(int count, char **args) {
             memory_bytes: 512 << 20,
             ..config()
         };
-        let wall = MicroVmWall::new(&config).unwrap();
+        let backend = MicroVmBackend::new(&config).unwrap();
         runtime().block_on(async {
-            let mut sandbox = wall.prepare(SLOT).await.unwrap();
+            let mut sandbox = backend.prepare(SLOT).await.unwrap();
             let source = PlacedFile {
                 path: "hello.c".to_owned(),
                 content: Content::Bytes(
@@ -355,7 +355,7 @@ int main(int count, char **args) {
                 executable: false,
             };
             sandbox.place(vec![source]).await.unwrap();
-            let mut compile = deed(directory.path(), &[]);
+            let mut compile = action(directory.path(), &[]);
             compile.executable = Executable::Path("/usr/bin/gcc".into());
             compile.args = ["gcc", "-o", "hello", "/box/hello.c"]
                 .map(str::to_owned)
@@ -375,13 +375,13 @@ int main(int count, char **args) {
             };
             let made = sandbox.collect("/tmp", limits).await.unwrap().remove(0);
             assert!(made.path == "hello" && made.executable, "{made:?}");
-            let mut hello = deed(directory.path(), &[]);
+            let mut hello = action(directory.path(), &[]);
             hello.executable = Executable::File(Arc::new(made.file));
             let (outcome, text) = run(&mut *sandbox, hello).await;
             assert_eq!((outcome.exit, text.as_str()), (Exit::Code(0), "hello\n"));
             sandbox.destroy().await.unwrap();
         });
-        drop(wall);
+        drop(backend);
         assert_eq!(machines(), BTreeSet::new());
     }
 
@@ -406,21 +406,21 @@ int main(int count, char **args) {
             time_factor: Some(8.0),
             ..config()
         };
-        drop(MicroVmWall::new(&config).unwrap());
+        drop(MicroVmBackend::new(&config).unwrap());
         let kept = std::fs::read_dir(&cache).unwrap().flatten();
         let mut machines_kept: Vec<_> = kept
             .filter(|entry| entry.file_name().to_string_lossy().starts_with("machine-"))
             .collect();
         assert_eq!(machines_kept.len(), 1);
         spoil(&machines_kept.remove(0).path());
-        let wall = MicroVmWall::new(&config).unwrap();
+        let backend = MicroVmBackend::new(&config).unwrap();
         runtime().block_on(async {
-            let mut sandbox = wall.prepare(SLOT).await.unwrap();
-            let (outcome, _) = run(&mut *sandbox, deed(directory.path(), &[])).await;
+            let mut sandbox = backend.prepare(SLOT).await.unwrap();
+            let (outcome, _) = run(&mut *sandbox, action(directory.path(), &[])).await;
             assert_eq!(outcome.exit, Exit::Code(0));
             sandbox.destroy().await.unwrap();
         });
-        drop(wall);
+        drop(backend);
         assert_eq!(machines(), BTreeSet::new());
     }
 }

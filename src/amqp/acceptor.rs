@@ -6,7 +6,7 @@ use std::time::Duration;
 use actors::admission::RefusalKind;
 use actors::clock::wall_now;
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
-use cluster::intake::answering::Answering;
+use cluster::intake::answering::VerdictSender;
 use cluster::intake::{Code, Problem, SubmissionRequest};
 
 use cluster::stream_log::{Note, StreamLog};
@@ -18,17 +18,17 @@ use judging::ids::{SubmissionId, Timestamp};
 use crate::service::{Draft, Refusal, Service};
 
 /// The retry delay for a rejected request if the refusal specifies none.
-const AGAIN: Duration = Duration::from_secs(1);
+const DEFAULT_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How long a request for an unknown problem is retried. The problem may just have been uploaded to
 /// another gateway and not been announced yet.
-const NEWS: Duration = Duration::from_secs(2);
+const UNKNOWN_PROBLEM_GRACE: Duration = Duration::from_secs(2);
 
 /// Accepts submission requests. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Orders {
     pub(super) service: Arc<Service>,
     pub(super) log: StreamLog,
-    pub(super) answering: Answering,
+    pub(super) answering: VerdictSender,
 }
 
 impl Acceptor for Orders {
@@ -90,7 +90,7 @@ impl Orders {
 /// `at` is the path of the request's fields within the message.
 fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
     let age = u128::try_from(wall_now().0 - arrived_at.0);
-    let is_news = age.is_ok_and(|age| age < NEWS.as_millis());
+    let is_news = age.is_ok_and(|age| age < UNKNOWN_PROBLEM_GRACE.as_millis());
     match refusal {
         Refusal::Never(refusal) if !is_news || refusal.code != drafts::Code::UnknownProblem => {
             Refused::Never(Problem::of(refusal, at))
@@ -102,7 +102,7 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
             Refused::Never(Problem::new(Code::ForbiddenTenant, sentence))
         }
         refusal => Refused::Later {
-            retry_after: refusal.retry_after().unwrap_or(AGAIN),
+            retry_after: refusal.retry_after().unwrap_or(DEFAULT_RETRY_DELAY),
         },
     }
 }

@@ -19,7 +19,7 @@ use super::gateway::Gateway;
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 
 /// Builds a current announcement. The argument is true if the process is draining.
-pub(crate) type Says = Box<dyn Fn(bool) -> Announcement + Send + Sync>;
+pub(crate) type Announcer = Box<dyn Fn(bool) -> Announcement + Send + Sync>;
 
 fn nobody(role: Role, name: &str) -> Announcement {
     Announcement {
@@ -33,7 +33,7 @@ fn nobody(role: Role, name: &str) -> Announcement {
         records: None,
         leads: false,
         slots: 0,
-        walls: Vec::new(),
+        backends: Vec::new(),
         serves: Vec::new(),
         broken: Vec::new(),
         languages: Vec::new(),
@@ -47,7 +47,7 @@ fn nobody(role: Role, name: &str) -> Announcement {
 }
 
 /// Returns the announcement builder of a gateway.
-pub(crate) fn gateway_says(gateway: &Gateway, store: Store, problems: &ProblemLibrary) -> Says {
+pub(crate) fn gateway_announcer(gateway: &Gateway, store: Store, problems: &ProblemLibrary) -> Announcer {
     let (name, url) = (gateway.wire.name.clone(), Arc::clone(&gateway.url));
     let (leads, inventory) = (gateway.leads_now(), problems.inventory().ok());
     Box::new(move |draining| Announcement {
@@ -64,13 +64,13 @@ pub(crate) fn gateway_says(gateway: &Gateway, store: Store, problems: &ProblemLi
 }
 
 /// Returns the announcement builder of a judgehost.
-pub(crate) fn host_says(name: String, pools: Pools, jobs: AmqpJobs) -> Says {
+pub(crate) fn host_announcer(name: String, pools: Pools, jobs: AmqpJobs) -> Announcer {
     Box::new(move |draining| {
-        let walls = pools.all().iter();
-        let walls = walls.map(|pool| (pool.kind(), pool.wall().to_owned()));
+        let backends = pools.all().iter();
+        let backends = backends.map(|pool| (pool.kind(), pool.wall().to_owned()));
         Announcement {
             slots: pools.slots(),
-            walls: walls.collect(),
+            backends: backends.collect(),
             serves: served_kinds(&pools),
             broken: KINDS
                 .into_iter()

@@ -12,17 +12,17 @@ use actors::records::Records;
 use actors::store::Store;
 use cluster::broker::BrokerState;
 use cluster::gateway::{Housekeeping, Leading, Sharing};
-use cluster::intake::answering::{Answering, AnsweringParts};
+use cluster::intake::answering::{VerdictSender, VerdictSenderParts};
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
 use cluster::transfer::Transfer;
-use judging::packages::MOST_HANDED_IN;
+use judging::packages::MAX_SUBMISSION_BYTES;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 
 use super::acceptor::Orders;
-use super::wire::Wire;
+use super::wire::ClusterLink;
 use crate::config::model::Config;
 use crate::service::Service;
 
@@ -31,11 +31,11 @@ const MAX_LAG: Duration = Duration::from_secs(5);
 
 /// The cluster components of a gateway.
 pub(crate) struct Gateway {
-    pub(crate) wire: Arc<Wire>,
+    pub(crate) wire: Arc<ClusterLink>,
     pub(crate) log: StreamLog,
     pub(crate) leading: Leading,
     clock: Arc<dyn Clock>,
-    answering: Answering,
+    answering: VerdictSender,
     stop_intake: tokio::sync::watch::Sender<bool>,
     /// The URL at which packages are served to judgehosts.
     pub(crate) url: Arc<Mutex<Option<String>>>,
@@ -55,14 +55,14 @@ pub(crate) struct GatewayParts<'a> {
 impl Gateway {
     /// Creates the gateway and its log without starting them.
     pub(crate) fn new(
-        wire: Arc<Wire>,
+        wire: Arc<ClusterLink>,
         store: &Store,
         clock: Arc<dyn Clock>,
         problems: &ProblemLibrary,
         routing: Routing,
     ) -> Self {
         let leading = Leading::default();
-        let answering = Answering::new(AnsweringParts {
+        let answering = VerdictSender::new(VerdictSenderParts {
             publisher: wire.publisher.clone(),
             store: store.clone(),
             members: Arc::clone(&wire.members),
@@ -254,7 +254,7 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
 }
 
 fn bounds(config: &Config) -> IntakeBounds {
-    let most = usize::try_from(MOST_HANDED_IN).unwrap_or(usize::MAX);
+    let most = usize::try_from(MAX_SUBMISSION_BYTES).unwrap_or(usize::MAX);
     let mut bounds = IntakeBounds {
         // The problem's own size limit is checked when the message is processed.
         source_bytes: config.http.max_source.bytes().max(most),

@@ -23,12 +23,12 @@ use tokio::sync::Notify;
 use crate::config::model::Config;
 
 /// How long shutdown waits for pending replies to be published.
-const TELLING: Duration = Duration::from_secs(1);
+const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long shutdown waits for the threads to stop.
-const ENDING: Duration = Duration::from_secs(2);
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The connection to the cluster.
-pub(crate) struct Wire {
+pub(crate) struct ClusterLink {
     pub(crate) broker: Broker,
     pub(crate) topology: Topology,
     pub(crate) publisher: Publisher,
@@ -45,7 +45,7 @@ pub(crate) struct Wire {
     pub(super) supervision: Supervision,
 }
 
-impl Wire {
+impl ClusterLink {
     /// Checks the broker and starts connecting. An unreachable broker is only logged, because it
     /// may become available later.
     ///
@@ -62,10 +62,10 @@ impl Wire {
         let broker = Broker::new(broker_config(config, role, &name)?);
         let topology = Topology::new(config.amqp.prefix.clone());
         match topology.check(&broker).await {
-            Ok(facts) => tracing::info!(
-                version = facts.version,
-                node = facts.node,
-                queues = facts.queues,
+            Ok(events) => tracing::info!(
+                version = events.version,
+                node = events.node,
+                queues = events.queues,
                 "connected to the broker"
             ),
             Err(error) if may_pass(&error) => tracing::error!(
@@ -82,7 +82,7 @@ impl Wire {
             .context("failed to start the publisher threads")?;
         let publisher = {
             let _entered = runtime.enter();
-            runtime.spawn(broker.clone().keep_watch(topology.clone()));
+            runtime.spawn(broker.clone().monitor_partitions(topology.clone()));
             Publisher::start(&broker, &topology)
         };
         let members = Members::new(clock, config.cluster.gateways.clone());
@@ -129,8 +129,8 @@ impl Wire {
     /// Starts announcing this process and listening to the other members.
     ///
     /// # Errors
-    /// See [`Wire::part`].
-    pub(crate) fn be_heard(
+    /// See [`ClusterLink::part`].
+    pub(crate) fn start_announcing(
         &self,
         announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
         hears_all: bool,
@@ -175,12 +175,12 @@ impl Wire {
         self.closing.close();
         let began = std::time::Instant::now();
         let threads = std::mem::take(&mut *self.threads.lock());
-        while began.elapsed() < ENDING && !threads.iter().all(JoinHandle::is_finished) {
+        while began.elapsed() < STOP_TIMEOUT && !threads.iter().all(JoinHandle::is_finished) {
             std::thread::sleep(Duration::from_millis(10));
         }
         if let Some(runtime) = self.runtime.lock().take() {
             // Publish pending replies before the process exits.
-            let told = async { tokio::time::timeout(TELLING, self.publisher.told()).await };
+            let told = async { tokio::time::timeout(REPLY_FLUSH_TIMEOUT, self.publisher.told()).await };
             if runtime.block_on(told).is_err() {
                 tracing::warn!("the broker did not confirm all replies in time");
             }
@@ -189,7 +189,7 @@ impl Wire {
     }
 }
 
-impl Drop for Wire {
+impl Drop for ClusterLink {
     fn drop(&mut self) {
         self.closing.close();
         if let Some(runtime) = self.runtime.lock().take() {

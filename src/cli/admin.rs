@@ -16,7 +16,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 
-use self::desk::{Desk, Place};
+use self::desk::{AdminClient, ServerOptions};
 use crate::service::access::Secret;
 use crate::service::access::accounts::{NewRights, NewUser};
 use crate::service::access::admin_requests::AdminRequest;
@@ -40,7 +40,7 @@ enum Command {
         #[command(flatten)]
         password: Password,
         #[command(flatten)]
-        place: Place,
+        place: ServerOptions,
     },
     /// Manages tenants: platforms or contests that are isolated from each other
     Tenant(At<Tenant>),
@@ -55,7 +55,7 @@ enum Command {
         #[command(flatten)]
         password: Password,
         #[command(flatten)]
-        place: Place,
+        place: ServerOptions,
     },
     /// Lists or replays AMQP messages that were rejected as invalid submissions
     Invalid {
@@ -69,7 +69,7 @@ enum Command {
     /// Verifies a data directory or a backup; exits with 1 if it is damaged
     Check(check::Check),
     /// Salvages a damaged store into a new one and lists what is lost; deletes nothing
-    Recover(Place),
+    Recover(ServerOptions),
 }
 
 #[derive(clap::Args)]
@@ -77,7 +77,7 @@ struct At<C: clap::Subcommand> {
     #[command(subcommand)]
     command: C,
     #[command(flatten)]
-    place: Place,
+    place: ServerOptions,
 }
 
 #[derive(clap::Args)]
@@ -196,8 +196,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     give(&place, request)
 }
 
-fn give(place: &Place, request: AdminRequest) -> anyhow::Result<ExitCode> {
-    let answer = Desk::new(place)?.ask(request.clone())?;
+fn give(place: &ServerOptions, request: AdminRequest) -> anyhow::Result<ExitCode> {
+    let answer = AdminClient::new(place)?.ask(request.clone())?;
     show::answer(&request, &answer, place);
     Ok(ExitCode::SUCCESS)
 }
@@ -231,7 +231,7 @@ impl Key {
 }
 
 impl User {
-    fn run(self, place: &Place) -> anyhow::Result<ExitCode> {
+    fn run(self, place: &ServerOptions) -> anyhow::Result<ExitCode> {
         let request = match self {
             Self::List => AdminRequest::Users,
             Self::Import { file, tenant } => return lists::import(place, &file, tenant.as_deref()),

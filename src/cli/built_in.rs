@@ -58,7 +58,7 @@ const DIRECTORY: &str = "built-in";
 ///
 /// # Errors
 /// When they cannot be written to the data directory.
-pub(crate) fn stand_in(paths: &mut Paths) -> anyhow::Result<()> {
+pub(crate) fn use_if_unconfigured(paths: &mut Paths) -> anyhow::Result<()> {
     let usual = Paths::default();
     let no_contests = is_open(&paths.contests, &usual.contests);
     if no_contests {
@@ -88,7 +88,7 @@ pub(crate) fn stand_in(paths: &mut Paths) -> anyhow::Result<()> {
 
 /// Drops the default problem directory if it does not exist. A judgehost fetches problems from
 /// gateways.
-pub(crate) fn do_without(paths: &mut Paths) {
+pub(crate) fn drop_missing_default(paths: &mut Paths) {
     if is_open(&paths.problems, &Paths::default().problems) {
         paths.problems.clear();
     }
@@ -257,7 +257,7 @@ mod tests {
             let mut paths = usual.clone();
             change(&mut paths);
             let given = paths.clone();
-            stand_in(&mut paths).unwrap();
+            use_if_unconfigured(&mut paths).unwrap();
             assert_eq!(paths, given);
         };
         // The default directories exist in the repository.

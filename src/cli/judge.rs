@@ -19,7 +19,7 @@ use super::table::{self, Progress};
 use super::watch;
 use crate::config::layers::{self, Sources};
 use crate::config::model::{Config, Log, LogFormat};
-use crate::config::pools::WallKind;
+use crate::config::pools::BackendKind;
 use crate::config::units::{Span, parse_span};
 use crate::service::views::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
 
@@ -49,7 +49,7 @@ pub(crate) struct Args {
     json: bool,
     /// The sandbox backend [default: native]
     #[arg(long, value_enum)]
-    wall: Option<WallKind>,
+    wall: Option<BackendKind>,
     /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
@@ -158,15 +158,15 @@ fn read(path: &Path) -> anyhow::Result<SourceFile> {
 fn config(args: &Args, problem: PathBuf, data: &Path) -> anyhow::Result<Config> {
     let mut config = layers::load(&Sources {
         environment: std::env::vars().collect(),
-        flags: args.wall.map(WallKind::as_flag).into_iter().collect(),
+        flags: args.wall.map(BackendKind::as_flag).into_iter().collect(),
         ..Sources::default()
     })?;
     data.clone_into(&mut config.paths.data);
     config.paths.problems = vec![problem];
     config.paths.contests = Vec::new();
     config.paths.linked.extend(args.linked.iter().cloned());
-    if let Some(wall) = args.wall {
-        config.pools.only(wall);
+    if let Some(backend) = args.wall {
+        config.pools.only(backend);
     }
     Ok(config)
 }

@@ -43,7 +43,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         )?)
     };
     anstream::println!("{}/jobs/{id}", args.server.url.trim_end_matches('/'));
-    terminal::sit(&api, &json!({"jobId": id}), &mut Panes::new(&api, read()?)?)?;
+    terminal::run_session(&api, &json!({"jobId": id}), &mut Panes::new(&api, read()?)?)?;
     let job = read()?;
     let number =
         |value: Option<f64>, unit| value.map_or("-".to_owned(), |it| format!("{it:.2} {unit}"));

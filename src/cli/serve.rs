@@ -141,9 +141,9 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     let counters = metrics::install().context("failed to set up metrics")?;
 
     if role.keeps() {
-        built_in::stand_in(&mut config.paths)?;
+        built_in::use_if_unconfigured(&mut config.paths)?;
     } else {
-        built_in::do_without(&mut config.paths);
+        built_in::drop_missing_default(&mut config.paths);
     }
     let launch = Launch {
         role,
@@ -191,7 +191,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
         () = system.gave_up() => ExitCode::from(GAVE_UP),
     };
     service_manager::tell("STOPPING=1");
-    signals.end_at_the_next();
+    signals.exit_on_next_signal();
     system.begin_draining();
     if system.gateway().is_some() {
         // Give load balancers time to notice the shutdown, because they poll `/readyz`.

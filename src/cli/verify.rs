@@ -25,13 +25,13 @@ use super::cache::Cache;
 use super::commands::OWN_FAILURE;
 use crate::config::layers::{self, Sources};
 use crate::config::model::{Config, Log, LogFormat, is_factor};
-use crate::config::pools::WallKind;
+use crate::config::pools::BackendKind;
 use crate::process::logging;
 use crate::process::signals::Signals;
 use crate::system::{Launch, Role, System, linking_to};
 use crate::verify::ledger::Ledger;
 use crate::verify::outcome::{Broken, Counts, Summary, Verified};
-use crate::verify::package::{AHEAD, Bench, OnBench};
+use crate::verify::package::{AHEAD, Bench, PackageVerifier};
 use crate::verify::wishes::Wishes;
 
 /// Number of packages verified concurrently. While the last submissions of one are judged, the next
@@ -111,7 +111,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     if args.hostile {
         return hostile::command::run(&hostile::command::Wishes {
             directory: args.problems.first().map(PathBuf::as_path),
-            walls: &args.wall,
+            backends: &args.wall,
             programs: &args.submission,
             brief: args.brief,
             mixed: args.mixed.map(|count| count as usize),
@@ -134,14 +134,14 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 }
 
 fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
-    let wall = match args.wall.as_slice() {
+    let backend = match args.wall.as_slice() {
         [] => None,
-        [name] => Some(wall(name)?),
+        [name] => Some(backend(name)?),
         _ => bail!("only one sandbox backend can be given without --hostile"),
     };
     let mut config = layers::load(&Sources {
         environment: std::env::vars().collect(),
-        flags: wall.map(WallKind::as_flag).into_iter().collect(),
+        flags: backend.map(BackendKind::as_flag).into_iter().collect(),
         ..Sources::default()
     })?;
     data.join("data").clone_into(&mut config.paths.data);
@@ -154,8 +154,8 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
         }
         config.judging.time_factor = factor;
     }
-    if let Some(wall) = wall {
-        config.pools.only(wall);
+    if let Some(backend) = backend {
+        config.pools.only(backend);
     }
     if let Some(jobs) = args.jobs {
         let usual = config.pools.usual();
@@ -164,8 +164,8 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
     Ok(config)
 }
 
-fn wall(name: &str) -> anyhow::Result<WallKind> {
-    <WallKind as clap::ValueEnum>::from_str(name, false)
+fn backend(name: &str) -> anyhow::Result<BackendKind> {
+    <BackendKind as clap::ValueEnum>::from_str(name, false)
         .map_err(|_| anyhow::anyhow!("unknown sandbox backend {name:?}"))
 }
 
@@ -251,7 +251,7 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
     show.opened(&package, &bench.wishes);
     bench.system.problems.insert(package.clone());
     let tell = |line| show.line(&line);
-    let done = OnBench::new(bench, package.clone(), shown, &tell)
+    let done = PackageVerifier::new(bench, package.clone(), shown, &tell)
         .verify()
         .await;
     bench.system.problems.remove(&package.id);

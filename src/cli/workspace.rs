@@ -204,7 +204,7 @@ fn open(view: &WorkspaceView) -> anyhow::Result<()> {
 /// detaches.
 fn attach(api: &Api, view: WorkspaceView) -> anyhow::Result<ExitCode> {
     let mut attached = Attached(view);
-    terminal::sit(api, &json!({"workspaceId": attached.0.id}), &mut attached)?;
+    terminal::run_session(api, &json!({"workspaceId": attached.0.id}), &mut attached)?;
     let Attached(view) = attached;
     anstream::eprintln!(
         "\ngavel: {}",
@@ -219,7 +219,7 @@ fn attach(api: &Api, view: WorkspaceView) -> anyhow::Result<ExitCode> {
 struct Attached(WorkspaceView);
 
 impl Viewer for Attached {
-    fn hear(
+    fn handle_event(
         &mut self,
         FeedEvent {
             r#type, payload, ..

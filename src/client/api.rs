@@ -10,7 +10,7 @@ use ureq::http::HeaderValue;
 use ureq::tls::{Certificate, TlsConfig};
 
 /// Maximum size of a response body. A submission with thousands of runs is far smaller.
-const ANSWER_CAP: u64 = 64 << 20;
+const MAX_RESPONSE_BYTES: u64 = 64 << 20;
 
 /// An HTTP client for one server.
 pub(crate) struct Api {
@@ -55,13 +55,13 @@ pub(crate) enum Posted {
 }
 
 /// An HTTP response.
-pub(crate) struct Answer {
+pub(crate) struct ApiResponse {
     pub(crate) status: u16,
     pub(crate) body: Value,
     retry_after: Option<u64>,
 }
 
-impl Answer {
+impl ApiResponse {
     /// Parses the body of a successful response.
     ///
     /// # Errors
@@ -132,19 +132,19 @@ impl Api {
         let body =
             serde_json::to_value(submission).context("failed to write the submission as JSON")?;
         let headers = [("Idempotency-Key", key)];
-        let answer = self.ask("POST", "/api/v1/submissions", Some(&body), &headers)?;
-        match (answer.status, answer.retry_after) {
+        let response = self.ask("POST", "/api/v1/submissions", Some(&body), &headers)?;
+        match (response.status, response.retry_after) {
             (200..=299, _) => {
-                let id = answer.body["id"]
+                let id = response.body["id"]
                     .as_str()
                     .context("the server's response has no id")?;
                 Ok(Posted::Accepted(id.to_owned()))
             }
             (429 | 503, Some(seconds)) => Ok(Posted::Later {
                 wait: Duration::from_secs(seconds),
-                message: answer.refusal(),
+                message: response.refusal(),
             }),
-            _ => bail!("the server refused the submission: {}", answer.refusal()),
+            _ => bail!("the server refused the submission: {}", response.refusal()),
         }
     }
 
@@ -154,8 +154,8 @@ impl Api {
     /// When the server is unreachable or returns another error.
     pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<Option<T>> {
         match self.ask("GET", path, None, &[])? {
-            answer if answer.status == 404 => Ok(None),
-            answer => answer.read().map(Some),
+            response if response.status == 404 => Ok(None),
+            response => response.read().map(Some),
         }
     }
 
@@ -169,7 +169,7 @@ impl Api {
         path: &str,
         body: Option<&Value>,
         headers: &[(&str, &str)],
-    ) -> anyhow::Result<Answer> {
+    ) -> anyhow::Result<ApiResponse> {
         let mut request = ureq::http::Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.base))
@@ -189,14 +189,14 @@ impl Api {
         let retry_after = response.headers().get("retry-after");
         let retry_after = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
         let status = response.status().as_u16();
-        let body = response.body_mut().with_config().limit(ANSWER_CAP);
+        let body = response.body_mut().with_config().limit(MAX_RESPONSE_BYTES);
         let body = match status {
             200..=202 => body
                 .read_json()
                 .context("the server's response is not JSON")?,
             _ => body.read_json().unwrap_or_default(),
         };
-        Ok(Answer {
+        Ok(ApiResponse {
             status,
             body,
             retry_after,

@@ -14,9 +14,9 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 use super::api::Api;
 
 /// How long the client tries to reconnect before it gives up.
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The idle timeout of a connection. The server pings more often than this.
-pub(super) const SILENCE: Duration = Duration::from_secs(60);
+pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A topic to subscribe to.
 #[derive(Clone, Debug)]
@@ -87,7 +87,7 @@ pub(crate) async fn follow(
                 if since > before {
                     delay = Duration::from_millis(100);
                 }
-                if lost.elapsed() > PATIENCE {
+                if lost.elapsed() > RECONNECT_TIMEOUT {
                     return Err(error.context(format!("lost the connection to {}", api.socket_url())));
                 }
                 tokio::time::sleep(delay).await;
@@ -117,7 +117,7 @@ async fn once(
         .context("failed to subscribe")
         .map_err(broken)?;
     loop {
-        let message = match tokio::time::timeout(SILENCE, socket.next()).await {
+        let message = match tokio::time::timeout(IDLE_TIMEOUT, socket.next()).await {
             Ok(Some(Ok(message))) => message,
             Ok(Some(Err(error))) => return Err(broken(error.into())),
             Ok(None) => return Err(broken(anyhow::anyhow!("the server closed the connection"))),
@@ -173,8 +173,8 @@ pub(super) async fn connect(
         Err(error) => error,
     };
     Err(match &error {
-        Error::Http(answer) if matches!(answer.status().as_u16(), 401 | 403) => {
-            let said = serde_json::from_slice(answer.body().as_deref().unwrap_or_default());
+        Error::Http(response) if matches!(response.status().as_u16(), 401 | 403) => {
+            let said = serde_json::from_slice(response.body().as_deref().unwrap_or_default());
             Broken::Final(said.map_or_else(|_| failed(error), |said| refused(&said)))
         }
         Error::Io(cause) if cause.kind() == std::io::ErrorKind::InvalidData => {

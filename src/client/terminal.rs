@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::api::Api;
-use super::feed::{Broken, FeedEvent, PATIENCE, SILENCE, connect, refused};
+use super::feed::{Broken, FeedEvent, RECONNECT_TIMEOUT, IDLE_TIMEOUT, connect, refused};
 
 /// The detach key, Ctrl-].
 const LEAVE: char = '\x1d';
@@ -23,7 +23,7 @@ const TIDY: &str = "\x1b7\x1b[?1047l\x1b[r\x1b8\x1b[0m\x1b(B\x0f\x1b>\x1b[4l\x1b
 
 /// Displays events and routes keyboard input.
 pub(crate) trait Viewer {
-    fn hear(&mut self, event: FeedEvent) -> anyhow::Result<ControlFlow<()>>;
+    fn handle_event(&mut self, event: FeedEvent) -> anyhow::Result<ControlFlow<()>>;
     /// Returns the workspaces that should receive this input.
     fn keys(&mut self, keys: &str) -> anyhow::Result<Vec<String>>;
     /// Returns the workspaces and the terminal size that each gets on a screen of `size`.
@@ -70,14 +70,14 @@ pub(crate) fn show(text: &str) -> io::Result<()> {
 }
 
 /// Runs a terminal session until the viewer ends it or the user detaches.
-pub(crate) fn sit(api: &Api, topic: &Value, viewer: &mut dyn Viewer) -> anyhow::Result<()> {
+pub(crate) fn run_session(api: &Api, topic: &Value, viewer: &mut dyn Viewer) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
     let (_raw, mut keys) = (Raw::begin(), keys());
     let sitting = async {
         loop {
-            let socket = tokio::time::timeout(PATIENCE, reach(api))
+            let socket = tokio::time::timeout(RECONNECT_TIMEOUT, reach(api))
                 .await
                 .with_context(|| format!("lost the connection to {}", api.socket_url()))??;
             if converse(socket, topic, viewer, &mut keys).await?.is_break() {
@@ -149,11 +149,11 @@ async fn converse(
                 let data = keys.split(LEAVE).next().unwrap_or_default();
                 sending.extend(viewer.keys(data)?.iter().map(|id| ("terminal_input", json!({"workspaceId": id, "data": data}))));
             }
-            message = tokio::time::timeout(SILENCE, socket.next()) => match message {
+            message = tokio::time::timeout(IDLE_TIMEOUT, socket.next()) => match message {
                 Ok(Some(Ok(Message::Text(text)))) => {
                     let event: FeedEvent = serde_json::from_str(&text)?;
                     if event.payload["code"] == "unauthorized" { return Err(refused(&event.payload)); }
-                    leaves = viewer.hear(event)?.is_break();
+                    leaves = viewer.handle_event(event)?.is_break();
                 }
                 Ok(Some(Ok(_))) => {}
                 _ => return Ok(ControlFlow::Continue(())),

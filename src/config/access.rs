@@ -67,7 +67,7 @@ impl Tls {
 }
 
 impl Issuer {
-    pub(super) fn mistake(&self) -> Option<&'static str> {
+    pub(super) fn error(&self) -> Option<&'static str> {
         if self.jwks_file.is_none() && self.secret_file.is_none() && self.keys.is_empty() {
             return Some("an issuer needs jwks_file, secret_file or keys");
         }

@@ -116,8 +116,8 @@ fn access(config: &Config, found: &mut Found) {
         "access.session_lifetime",
         "must be more than zero",
     );
-    for mistake in access.issuers.iter().filter_map(Issuer::mistake) {
-        found.must(false, "access.issuers", mistake);
+    for error in access.issuers.iter().filter_map(Issuer::error) {
+        found.must(false, "access.issuers", error);
     }
 }
 

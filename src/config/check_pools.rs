@@ -7,7 +7,7 @@ use actors::pool::PoolKind;
 
 use super::check::Found;
 use super::machine::Machine;
-use super::pools::{KINDS, Pool, Pools, WallKind};
+use super::pools::{KINDS, Pool, Pools, BackendKind};
 use super::units::Size;
 
 /// Upper bound on slots, chosen to exceed any realistic CPU count.
@@ -21,8 +21,8 @@ pub(super) fn pools(pools: &Pools, machine: &Machine, found: &mut Found) {
         one(kind, pools.of(kind), machine, found);
     }
     if pools.on().next().is_none() {
-        let walls = "every pool is off, so nothing can be judged; set a sandbox backend, usually native";
-        found.must(false, "pools.container.wall", walls);
+        let backends = "every pool is off, so nothing can be judged; set a sandbox backend, usually native";
+        found.must(false, "pools.container.wall", backends);
     }
     sums(pools, machine, found);
     if let Err(problem) = pools.chain() {
@@ -56,13 +56,13 @@ pub(super) fn pools(pools: &Pools, machine: &Machine, found: &mut Found) {
 fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
     let key = |name: &str| format!("pools.{}.{name}", kind.name());
     let mut must = |holds: bool, name: &str, problem: &str| found.must(holds, &key(name), problem);
-    let fitting: &[WallKind] = match kind {
-        PoolKind::Container => &[WallKind::Native, WallKind::Docker],
-        PoolKind::Microvm => &[WallKind::Microvm],
-        PoolKind::Trusted => &[WallKind::Trusted, WallKind::Native, WallKind::Docker],
+    let fitting: &[BackendKind] = match kind {
+        PoolKind::Container => &[BackendKind::Native, BackendKind::Docker],
+        PoolKind::Microvm => &[BackendKind::Microvm],
+        PoolKind::Trusted => &[BackendKind::Trusted, BackendKind::Native, BackendKind::Docker],
     };
-    if pool.wall != WallKind::Off && !fitting.contains(&pool.wall) {
-        let names: Vec<&str> = fitting.iter().map(|wall| wall.name()).collect();
+    if pool.wall != BackendKind::Off && !fitting.contains(&pool.wall) {
+        let names: Vec<&str> = fitting.iter().map(|backend| backend.name()).collect();
         must(
             false,
             "wall",
@@ -110,7 +110,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
         "max_run_cpu",
         "must be more than zero",
     );
-    if pool.wall == WallKind::Off {
+    if pool.wall == BackendKind::Off {
         return;
     }
     budgets(pool, machine, &mut must);
@@ -119,9 +119,9 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
         return;
     }
     match pool.wall {
-        WallKind::Docker => docker(pool, &mut must),
-        WallKind::Microvm => microvm(pool, machine, &mut must),
-        WallKind::Off | WallKind::Native | WallKind::Trusted => {}
+        BackendKind::Docker => docker(pool, &mut must),
+        BackendKind::Microvm => microvm(pool, machine, &mut must),
+        BackendKind::Off | BackendKind::Native | BackendKind::Trusted => {}
     }
 }
 
@@ -322,13 +322,13 @@ mod tests {
     }
 
     #[test]
-    fn a_wall_needs_what_it_is_made_of() {
+    fn a_backend_needs_what_it_is_made_of() {
         check(|_| (), &[]);
         check(
             |pools| {
-                pools.container.wall = WallKind::Docker;
+                pools.container.wall = BackendKind::Docker;
                 pools.container.runtime = "kata".to_owned();
-                pools.microvm.wall = WallKind::Microvm;
+                pools.microvm.wall = BackendKind::Microvm;
                 pools.microvm.kernel = "/nonexistent/vmlinuz".into();
                 pools.microvm.root = "/etc/passwd".into();
             },
@@ -342,9 +342,9 @@ mod tests {
         );
         check(
             |pools| {
-                pools.container.wall = WallKind::Docker;
+                pools.container.wall = BackendKind::Docker;
                 pools.container.image = "gavel:latest".to_owned();
-                pools.trusted.wall = WallKind::Microvm;
+                pools.trusted.wall = BackendKind::Microvm;
             },
             &[
                 ("pools.container.image", "pinned"),
@@ -353,7 +353,7 @@ mod tests {
         );
         check(
             |pools| {
-                pools.container.wall = WallKind::Docker;
+                pools.container.wall = BackendKind::Docker;
                 pools.container.image = format!("gavel@sha256:{}", "0f".repeat(32));
             },
             &[],
@@ -370,7 +370,7 @@ mod tests {
             |pools| {
                 pools.container.memory_budget = Size(5 * GIB);
                 pools.container.cpu_budget = 3;
-                pools.trusted.wall = WallKind::Trusted;
+                pools.trusted.wall = BackendKind::Trusted;
                 pools.trusted.memory_budget = Size(4 * GIB);
                 pools.trusted.cpu_budget = 2;
             },
@@ -385,7 +385,7 @@ mod tests {
         );
         check(
             |pools| {
-                pools.container.wall = WallKind::Docker;
+                pools.container.wall = BackendKind::Docker;
                 pools.container.image = format!("sha256:{}", "0f".repeat(32));
                 pools.container.max_compile_memory = Size(9 * GIB);
             },
@@ -401,7 +401,7 @@ mod tests {
             check(
                 |pools| {
                     let pool = &mut pools.microvm;
-                    pool.wall = WallKind::Microvm;
+                    pool.wall = BackendKind::Microvm;
                     for path in [
                         &mut pool.kernel,
                         &mut pool.initramfs,
@@ -430,7 +430,7 @@ mod tests {
     fn numbers_that_contradict_each_other_are_all_named() {
         check(
             |pools| {
-                pools.container.wall = WallKind::Off;
+                pools.container.wall = BackendKind::Off;
                 pools.container.min = 9;
                 pools.trusted.max_concurrent = 0;
                 pools.trusted.max_run_memory = Size(GIB);

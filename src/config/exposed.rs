@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::layers::{Mistake, Mistakes};
+use super::layers::{ConfigError, ConfigErrors};
 use super::model::Config;
 
 /// Checks the package and data directories against the directories visible in sandboxes, after
@@ -11,7 +11,7 @@ use super::model::Config;
 ///
 /// # Errors
 /// Returns an error, with the line to change, for each directory that is visible in a sandbox.
-pub(crate) fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), Mistakes> {
+pub(crate) fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), ConfigErrors> {
     let problems = config.paths.problems.iter();
     let secret = problems.map(|path| ("paths.problems", path));
     let exposed = secret
@@ -24,17 +24,17 @@ pub(crate) fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), Mistakes
                 real.display(),
                 tree.display()
             );
-            Some(Mistake {
+            Some(ConfigError {
                 key: key.to_owned(),
                 source: config.places.place(key).to_owned(),
                 problem,
             })
         });
-    let exposed: Vec<Mistake> = exposed.collect();
+    let exposed: Vec<ConfigError> = exposed.collect();
     if exposed.is_empty() {
         Ok(())
     } else {
-        Err(Mistakes(exposed))
+        Err(ConfigErrors(exposed))
     }
 }
 
@@ -70,12 +70,12 @@ mod tests {
                 file: Some(file),
                 ..Sources::default()
             };
-            let Mistakes(found) = answers(&load(&sources).unwrap(), &shown)
+            let ConfigErrors(found) = answers(&load(&sources).unwrap(), &shown)
                 .err()
-                .unwrap_or(Mistakes(Vec::new()));
-            let found = found.iter().map(|mistake| {
-                let line = mistake.source.rsplit('/').next().unwrap();
-                format!("{} {line}", mistake.key)
+                .unwrap_or(ConfigErrors(Vec::new()));
+            let found = found.iter().map(|error| {
+                let line = error.source.rsplit('/').next().unwrap();
+                format!("{} {line}", error.key)
             });
             assert_eq!(found.collect::<Vec<_>>(), expected, "{problems} {data}");
         };

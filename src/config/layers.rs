@@ -13,8 +13,8 @@ use figment::{Error, Figment, Metadata, Profile, Provider};
 
 use super::machine::Machine;
 use super::model::Config;
-use super::places::Places;
-use super::pools::{KINDS, WallKind};
+use super::places::KeySources;
+use super::pools::{KINDS, BackendKind};
 use super::{check, lines, renamed};
 
 /// Variables that have the `GAVEL_` prefix but are not configuration keys. The client commands and
@@ -41,11 +41,11 @@ const DEFAULT_FILE: &str = "gavel.toml";
 
 /// All errors found in a configuration.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Mistakes(pub(crate) Vec<Mistake>);
+pub(crate) struct ConfigErrors(pub(crate) Vec<ConfigError>);
 
 /// One invalid value.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Mistake {
+pub(crate) struct ConfigError {
     /// The key in dotted form: `http.listen`.
     pub(crate) key: String,
     /// Where the value came from: `gavel.toml:12`, `environment variable GAVEL_HTTP_LISTEN`,
@@ -55,22 +55,22 @@ pub(crate) struct Mistake {
     pub(crate) problem: String,
 }
 
-impl fmt::Display for Mistakes {
+impl fmt::Display for ConfigErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let plural = if self.0.len() == 1 { "" } else { "s" };
         write!(f, "{} error{plural} in the configuration", self.0.len())?;
-        for mistake in &self.0 {
+        for error in &self.0 {
             write!(
                 f,
                 "\n  {} ({}): {}",
-                mistake.key, mistake.source, mistake.problem
+                error.key, error.source, error.problem
             )?;
         }
         Ok(())
     }
 }
 
-impl std::error::Error for Mistakes {}
+impl std::error::Error for ConfigErrors {}
 
 /// The sources of values that override the defaults.
 #[derive(Debug, Default)]
@@ -87,80 +87,80 @@ pub(crate) struct Sources {
 ///
 /// # Errors
 /// Returns all errors from all layers, not only the first.
-pub(crate) fn load(sources: &Sources) -> Result<Config, Mistakes> {
+pub(crate) fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
     load_on(sources, &Machine::this())
 }
 
 /// Like [`load`], but validates against the resources of `machine`.
-pub(super) fn load_on(sources: &Sources, machine: &Machine) -> Result<Config, Mistakes> {
-    let mut mistakes = Vec::new();
+pub(super) fn load_on(sources: &Sources, machine: &Machine) -> Result<Config, ConfigErrors> {
+    let mut errors = Vec::new();
     let mut merged = Figment::from(Serialized::defaults(Config::default()));
     let keys = leaf_keys(&merged);
-    let file = file_layer(sources.file.as_deref(), &mut mistakes);
+    let file = file_layer(sources.file.as_deref(), &mut errors);
     if let Some((layer, _)) = &file {
         merged = merged.merge(layer);
     }
     let defaults = Figment::from(Serialized::defaults(Config::default()));
-    for layer in environment_layers(&sources.environment, &keys, &defaults, &mut mistakes) {
+    for layer in environment_layers(&sources.environment, &keys, &defaults, &mut errors) {
         merged = merged.merge(layer);
     }
     for (flag, key, value) in &sources.flags {
         merged = merged.merge(Layer::new(format!("flag {flag}"), key, value, &defaults));
     }
     let mut sifted = Sifted {
-        mistakes,
-        sound: Figment::from(Serialized::defaults(Config::default())),
+        errors,
+        valid: Figment::from(Serialized::defaults(Config::default())),
     };
     sifted.sift(&merged);
     let Sifted {
-        mut mistakes,
-        sound,
+        mut errors,
+        valid,
     } = sifted;
-    let checked: Result<Config, Error> = sound.extract();
+    let checked: Result<Config, Error> = valid.extract();
     if let Ok(config) = &checked {
         let found = check::problems(config, machine);
-        mistakes.extend(found.into_iter().map(|(key, problem)| Mistake {
+        errors.extend(found.into_iter().map(|(key, problem)| ConfigError {
             source: source_of(merged.find_metadata(&key), &key),
             key,
             problem,
         }));
-        mistakes.extend(meant_for_no_wall(config, &merged));
+        errors.extend(meant_for_no_backend(config, &merged));
     }
     if let Err(error) = &checked {
         let key = error.path.join(".");
-        mistakes.push(Mistake {
+        errors.push(ConfigError {
             source: source_of(error.metadata.as_ref(), &key),
             key,
             problem: error.kind.to_string(),
         });
     }
     if let Some((layer, text)) = &file {
-        name_lines(&mut mistakes, &layer.name, text);
+        name_lines(&mut errors, &layer.name, text);
     }
     match checked {
-        Ok(config) if mistakes.is_empty() => Ok(Config {
-            places: Places::of(
+        Ok(config) if errors.is_empty() => Ok(Config {
+            places: KeySources::of(
                 &merged,
                 file.as_ref().map(|(layer, text)| (&*layer.name, &**text)),
             ),
             ..config
         }),
-        _ => Err(Mistakes(mistakes)),
+        _ => Err(ConfigErrors(errors)),
     }
 }
 
 /// Adds the line number to every error that came from the file.
-pub(super) fn name_lines(mistakes: &mut [Mistake], file: &str, text: &str) {
-    for mistake in mistakes.iter_mut().filter(|mistake| mistake.source == file) {
-        if let Some(line) = lines::line_of(text, &mistake.key) {
-            mistake.source = format!("{file}:{line}");
+pub(super) fn name_lines(errors: &mut [ConfigError], file: &str, text: &str) {
+    for error in errors.iter_mut().filter(|error| error.source == file) {
+        if let Some(line) = lines::line_of(text, &error.key) {
+            error.source = format!("{file}:{line}");
         }
     }
 }
 
 /// Reports keys set for a pool that is off only because its sandbox backend was not set, which is
 /// probably an oversight.
-fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
+fn meant_for_no_backend(config: &Config, merged: &Figment) -> Vec<ConfigError> {
     let given = |key: &str| {
         merged
             .find_metadata(key)
@@ -169,7 +169,7 @@ fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
     };
     let off = KINDS
         .into_iter()
-        .filter(|kind| config.pools.of(*kind).wall == WallKind::Off);
+        .filter(|kind| config.pools.of(*kind).wall == BackendKind::Off);
     let forgotten = off.filter(|kind| given(&format!("pools.{}.wall", kind.name())).is_none());
     forgotten
         .flat_map(|kind| {
@@ -182,7 +182,7 @@ fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
                 "has no effect while pools.{}.wall is off: set it to a sandbox backend",
                 kind.name()
             );
-            Some(Mistake {
+            Some(ConfigError {
                 source: source_of(Some(&from), &key),
                 key,
                 problem,
@@ -192,7 +192,7 @@ fn meant_for_no_wall(config: &Config, merged: &Figment) -> Vec<Mistake> {
 }
 
 /// Reads the file layer. It is an error if a specified file is missing or is not valid TOML.
-fn file_layer(named: Option<&Path>, mistakes: &mut Vec<Mistake>) -> Option<(Layer, String)> {
+fn file_layer(named: Option<&Path>, errors: &mut Vec<ConfigError>) -> Option<(Layer, String)> {
     let path = match named {
         Some(path) => path.to_owned(),
         None if Path::new(DEFAULT_FILE).exists() => PathBuf::from(DEFAULT_FILE),
@@ -210,7 +210,7 @@ fn file_layer(named: Option<&Path>, mistakes: &mut Vec<Mistake>) -> Option<(Laye
             Some((Layer { name, dict }, text))
         }
         Err(problem) => {
-            mistakes.push(Mistake {
+            errors.push(ConfigError {
                 key: "the whole file".to_owned(),
                 source: path.display().to_string(),
                 problem,
@@ -225,7 +225,7 @@ fn environment_layers(
     environment: &[(String, String)],
     keys: &[String],
     defaults: &Figment,
-    mistakes: &mut Vec<Mistake>,
+    errors: &mut Vec<ConfigError>,
 ) -> Vec<Layer> {
     let mut layers = Vec::new();
     for (variable, value) in environment {
@@ -244,7 +244,7 @@ fn environment_layers(
         };
         match short.or_else(long) {
             Some(key) => layers.push(Layer::new(source, key, value, defaults)),
-            None => mistakes.push(Mistake {
+            None => errors.push(ConfigError {
                 key: variable.clone(),
                 source,
                 problem: renamed::unknown(variable, variable_of)
@@ -306,8 +306,8 @@ impl Provider for Layer {
 
 /// Separates the given values into errors and valid values, which are merged over the defaults.
 struct Sifted {
-    mistakes: Vec<Mistake>,
-    sound: Figment,
+    errors: Vec<ConfigError>,
+    valid: Figment,
 }
 
 impl Sifted {
@@ -346,7 +346,7 @@ impl Sifted {
                 value => value,
             };
             let source = source_of(merged.get_metadata(innermost.tag()), &key);
-            self.mistakes.push(Mistake {
+            self.errors.push(ConfigError {
                 key,
                 source,
                 problem,
@@ -356,11 +356,11 @@ impl Sifted {
 
     /// Adds a value to the valid ones if it has the type that its key requires.
     fn try_alone(&mut self, key: &str, value: &Value) -> Result<(), String> {
-        let candidate = self.sound.clone().merge((key, value));
+        let candidate = self.valid.clone().merge((key, value));
         candidate
             .extract::<Config>()
             .map_err(|error| error.kind.to_string())?;
-        self.sound = candidate;
+        self.valid = candidate;
         Ok(())
     }
 }

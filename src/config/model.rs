@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::access::{Access, Tls};
 use super::cluster::{Amqp, Cluster};
-use super::places::Places;
+use super::places::KeySources;
 use super::pools::Pools;
 use super::runs::{Dify, Judge0, Piston, Runs, SandboxFusion, Webhooks};
 use super::units::{Size, Span, socket_address};
@@ -69,7 +69,7 @@ pub(crate) struct Config {
     pub(crate) debug: Debug,
     /// The sources of selected keys, for error messages.
     #[serde(skip)]
-    pub(crate) places: Places,
+    pub(crate) places: KeySources,
 }
 
 /// Directories.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use actors::pool::PoolKind;
 use figment::Figment;
 
-use super::layers::{Mistake, name_lines, source_of};
+use super::layers::{ConfigError, name_lines, source_of};
 use super::pools::KINDS;
 
 /// The pool keys that a backend error may refer to.
@@ -30,24 +30,24 @@ const PATHS: [&str; 2] = ["paths.problems", "paths.data"];
 
 /// The source of each key, such as `gavel.toml:4`. This is not part of the configuration itself.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Places(BTreeMap<String, String>);
+pub(crate) struct KeySources(BTreeMap<String, String>);
 
-impl PartialEq for Places {
+impl PartialEq for KeySources {
     /// Configurations with equal values are equal, regardless of where the values were set.
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Places {
+impl KeySources {
     /// Collects the sources from a merged configuration. `file` is the file's name and content.
     pub(super) fn of(merged: &Figment, file: Option<(&str, &str)>) -> Self {
         let keys = KINDS
             .into_iter()
             .flat_map(|kind| NAMES.map(|name| format!("pools.{}.{name}", kind.name())))
             .chain(PATHS.map(str::to_owned));
-        let mut written: Vec<Mistake> = keys
-            .map(|key| Mistake {
+        let mut written: Vec<ConfigError> = keys
+            .map(|key| ConfigError {
                 source: source_of(merged.find_metadata(&key), &key),
                 key,
                 problem: String::new(),
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn a_refusal_names_the_lines_it_speaks_of() {
-        let places = Places(BTreeMap::from([
+        let places = KeySources(BTreeMap::from([
             ("pools.container.wall".to_owned(), "gavel.toml:2".to_owned()),
             (
                 "pools.container.image".to_owned(),

@@ -12,7 +12,7 @@ use super::units::{Size, Span};
 /// The sandbox backend of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum WallKind {
+pub(crate) enum BackendKind {
     /// The pool is disabled on this judgehost.
     #[value(skip)]
     Off,
@@ -26,7 +26,7 @@ pub(crate) enum WallKind {
     Trusted,
 }
 
-impl WallKind {
+impl BackendKind {
     /// Returns the name used in the configuration.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -62,7 +62,7 @@ impl WallKind {
 /// The acceleration mode of virtual machines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Accelerating {
+pub(crate) enum AccelerationMode {
     /// KVM if a guest can run with it, otherwise emulation.
     #[default]
     Auto,
@@ -151,7 +151,7 @@ pub(crate) struct Pools {
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Pool {
     /// Sandbox backend: `native`, `docker`, `microvm` or `trusted`. `off` disables the pool.
-    pub(crate) wall: WallKind,
+    pub(crate) wall: BackendKind,
     /// Docker daemon address, such as `unix:///run/docker.sock`. Empty: `DOCKER_HOST` or the
     /// default socket.
     pub(crate) docker: String,
@@ -172,7 +172,7 @@ pub(crate) struct Pool {
     pub(crate) qemu: String,
     /// `auto`: KVM if it works, otherwise emulation; `kvm`: the pool fails to start without KVM;
     /// `tcg`: emulation.
-    pub(crate) acceleration: Accelerating,
+    pub(crate) acceleration: AccelerationMode,
     /// Slowdown factor of programs in virtual machines. 0: measure it.
     pub(crate) time_factor: f64,
     /// Maximum concurrent programs, capped at the number of CPUs.
@@ -199,7 +199,7 @@ pub(crate) struct Pool {
 impl Default for Pool {
     fn default() -> Self {
         Self {
-            wall: WallKind::Off,
+            backend: BackendKind::Off,
             docker: String::new(),
             runtime: "runc".to_owned(),
             image: String::new(),
@@ -208,7 +208,7 @@ impl Default for Pool {
             root: PathBuf::new(),
             manifest: PathBuf::new(),
             qemu: "qemu-system-x86_64".to_owned(),
-            acceleration: Accelerating::Auto,
+            acceleration: AccelerationMode::Auto,
             time_factor: 0.0,
             max_concurrent: 8,
             min: 0,
@@ -239,7 +239,7 @@ impl Default for Pools {
             health_check: Span::secs(30),
             autoscale: Autoscale::default(),
             container: Pool {
-                wall: WallKind::Native,
+                backend: BackendKind::Native,
                 ..Pool::default()
             },
             microvm: Pool {
@@ -279,7 +279,7 @@ impl Pool {
     /// Returns the minimum number of ready slots, given `most` slots in total.
     pub(crate) fn least(&self, most: u32) -> u32 {
         match self.min {
-            0 if self.wall.is_light() => most,
+            0 if self.backend.is_light() => most,
             0 => 1.min(most),
             min => min.min(most),
         }
@@ -313,16 +313,16 @@ impl Pools {
         KINDS
             .into_iter()
             .map(|kind| (kind, self.of(kind)))
-            .filter(|(_, pool)| pool.wall != WallKind::Off)
+            .filter(|(_, pool)| pool.wall != BackendKind::Off)
     }
 
     /// Routes all work to the given backend and disables the other pools, for a backend chosen on
     /// the command line.
-    pub(crate) fn only(&mut self, wall: WallKind) {
-        let chosen = wall.pool();
+    pub(crate) fn only(&mut self, backend: BackendKind) {
+        let chosen = backend.pool();
         for kind in KINDS {
             let pool = self.of_mut(kind);
-            pool.wall = if kind == chosen { wall } else { WallKind::Off };
+            pool.wall = if kind == chosen { backend } else { BackendKind::Off };
         }
         self.compile_in = OWN.to_owned();
         let others = KINDS.into_iter().filter(|kind| *kind != chosen);
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn chains_are_read_and_mistakes_in_them_named() {
+    fn chains_are_read_and_errors_in_them_named() {
         assert_eq!(chain(&[]), Ok(vec![]));
         assert_eq!(
             chain(&["trusted -> microvm->container", "microvm -> container"]),
@@ -484,12 +484,12 @@ mod tests {
     }
 
     #[test]
-    fn a_wall_chosen_by_hand_serves_everything() {
-        for wall in [WallKind::Native, WallKind::Microvm, WallKind::Trusted] {
+    fn a_backend_chosen_by_hand_serves_everything() {
+        for backend in [BackendKind::Native, BackendKind::Microvm, BackendKind::Trusted] {
             let mut pools = Pools::default();
-            pools.only(wall);
+            pools.only(backend);
             let on: Vec<_> = pools.on().map(|(_, pool)| pool.wall).collect();
-            assert_eq!(on, [wall]);
+            assert_eq!(on, [backend]);
             assert_eq!(pools.chain().unwrap().len(), 2);
             assert_eq!(pools.compiler(), Ok(None));
         }

@@ -158,7 +158,7 @@ pub(super) fn problems(config: &Config, found: &mut Found) {
         "webhooks.allow",
         "expected hostnames, addresses or networks without a port, such as backend, 10.0.0.0/8",
     );
-    if let Err(mistake) = Settings::read(&config.judge0.settings) {
-        found.add("judge0.settings".to_owned(), mistake);
+    if let Err(error) = Settings::read(&config.judge0.settings) {
+        found.add("judge0.settings".to_owned(), error);
     }
 }

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::layers::{Mistake, Mistakes, Sources, load_on};
+use super::layers::{ConfigError, ConfigErrors, Sources, load_on};
 use super::machine::Machine;
 use super::model::Config;
-use super::pools::WallKind;
+use super::pools::BackendKind;
 use super::units::parse_size;
 
 type Variables = Vec<(String, String)>;
@@ -39,10 +39,10 @@ fn check(container: &str, own: Variables, machine: &Machine) -> Option<Config> {
     };
     match load_on(&sources, machine) {
         Ok(config) => Some(config),
-        Err(Mistakes(mistakes)) => {
+        Err(ConfigErrors(errors)) => {
             let of_the_image =
-                |mistake: &&Mistake| mistake.problem.starts_with("there is no file /usr/local/");
-            let wrong = mistakes.iter().find(|mistake| !of_the_image(mistake));
+                |error: &&ConfigError| error.problem.starts_with("there is no file /usr/local/");
+            let wrong = errors.iter().find(|error| !of_the_image(error));
             assert_eq!(wrong, None, "{container}");
             None
         }
@@ -106,7 +106,7 @@ fn the_configuration_for_kubernetes_is_accepted() {
         let name = container["image"].as_str().unwrap();
         let config = check(name, variables(container, &maps), &machine);
         let judges = container["args"][0] == "judgehost";
-        let containers_only = |config: &Config| config.pools.container.wall == WallKind::Native;
+        let containers_only = |config: &Config| config.pools.container.wall == BackendKind::Native;
         let config = config.filter(|config| judges && containers_only(config));
         chains.extend(config.map(|config| config.pools.chain()));
     }

@@ -160,7 +160,7 @@ pub(super) fn problems(config: &Config, found: &mut Found) {
         "apps.url",
         "expected a URL like https://*.apps.example.org",
     );
-    for mistake in workspaces.secrets.iter().filter_map(Secret::mistake) {
-        found.add("workspaces.secrets".to_owned(), mistake);
+    for error in workspaces.secrets.iter().filter_map(Secret::error) {
+        found.add("workspaces.secrets".to_owned(), error);
     }
 }

@@ -13,7 +13,7 @@ use crate::service::access::keys::{KeyView, NewKey};
 use crate::service::access::tenants::TenantView;
 use crate::service::access::{Access, Secret};
 
-type Answer = Result<HttpResponse, ApiError>;
+type ApiResult = Result<HttpResponse, ApiError>;
 
 /// Tenants, sorted by name.
 #[derive(Serialize, ToSchema)]
@@ -51,11 +51,11 @@ pub(super) struct NewPassword {
 /// Lists the tenants that the caller manages.
 #[utoipa::path(get, path = "/api/v1/admin/tenants", tag = "admin",
     responses((status = 200, body = Tenants)))]
-pub(super) async fn list_tenants(access: web::Data<Access>, caller: Caller) -> Answer {
-    let answer = Tenants {
+pub(super) async fn list_tenants(access: web::Data<Access>, caller: Caller) -> ApiResult {
+    let response = Tenants {
         tenants: access.tenants(&caller)?,
     };
-    Ok(HttpResponse::Ok().json(answer))
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// Creates a tenant.
@@ -65,9 +65,9 @@ pub(super) async fn add_tenant(
     access: web::Data<Access>,
     caller: Caller,
     body: Json<TenantView>,
-) -> Answer {
-    let answer = access.add_tenant(&caller, body.0).await?;
-    Ok(HttpResponse::Created().json(answer))
+) -> ApiResult {
+    let response = access.add_tenant(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(response))
 }
 
 /// Replaces the RabbitMQ users of a tenant.
@@ -78,8 +78,8 @@ pub(super) async fn set_tenant(
     caller: Caller,
     path: web::Path<String>,
     body: Json<Producers>,
-) -> Answer {
-    let answer = access
+) -> ApiResult {
+    let response = access
         .set_tenant(
             &caller,
             TenantView {
@@ -88,7 +88,7 @@ pub(super) async fn set_tenant(
             },
         )
         .await?;
-    Ok(HttpResponse::Ok().json(answer))
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// Deletes a tenant. It must have no accounts and no API keys.
@@ -98,7 +98,7 @@ pub(super) async fn remove_tenant(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<String>,
-) -> Answer {
+) -> ApiResult {
     access.remove_tenant(&caller, &path).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -110,7 +110,7 @@ pub(super) async fn adopt(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<String>,
-) -> Answer {
+) -> ApiResult {
     access.adopt(&caller, &path).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -118,11 +118,11 @@ pub(super) async fn adopt(
 /// Lists accounts.
 #[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin",
     responses((status = 200, body = Users)))]
-pub(super) async fn list_users(access: web::Data<Access>, caller: Caller) -> Answer {
-    let answer = Users {
+pub(super) async fn list_users(access: web::Data<Access>, caller: Caller) -> ApiResult {
+    let response = Users {
         users: access.users(&caller)?,
     };
-    Ok(HttpResponse::Ok().json(answer))
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// Creates an account.
@@ -132,9 +132,9 @@ pub(super) async fn add_user(
     access: web::Data<Access>,
     caller: Caller,
     body: Json<NewUser>,
-) -> Answer {
-    let answer = access.add_user(&caller, body.0).await?;
-    Ok(HttpResponse::Created().json(answer))
+) -> ApiResult {
+    let response = access.add_user(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(response))
 }
 
 /// Changes the permissions of an account.
@@ -145,9 +145,9 @@ pub(super) async fn set_user(
     caller: Caller,
     path: web::Path<(String, String)>,
     body: Json<NewRights>,
-) -> Answer {
-    let answer = access.set_user(&caller, &login(&path), body.0).await?;
-    Ok(HttpResponse::Ok().json(answer))
+) -> ApiResult {
+    let response = access.set_user(&caller, &login(&path), body.0).await?;
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// Deletes an account and its API keys.
@@ -157,7 +157,7 @@ pub(super) async fn remove_user(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<(String, String)>,
-) -> Answer {
+) -> ApiResult {
     access.remove_user(&caller, &login(&path)).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -170,21 +170,21 @@ pub(super) async fn set_password(
     caller: Caller,
     path: web::Path<(String, String)>,
     body: Json<NewPassword>,
-) -> Answer {
-    let answer = access
+) -> ApiResult {
+    let response = access
         .set_password(&caller, &login(&path), body.0.password)
         .await?;
-    Ok(HttpResponse::Ok().json(answer))
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// Lists API keys, without their tokens.
 #[utoipa::path(get, path = "/api/v1/admin/keys", tag = "admin",
     responses((status = 200, body = Keys)))]
-pub(super) async fn list_keys(access: web::Data<Access>, caller: Caller) -> Answer {
-    let answer = Keys {
+pub(super) async fn list_keys(access: web::Data<Access>, caller: Caller) -> ApiResult {
+    let response = Keys {
         keys: access.keys(&caller)?,
     };
-    Ok(HttpResponse::Ok().json(answer))
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// Creates an API key.
@@ -194,9 +194,9 @@ pub(super) async fn add_key(
     access: web::Data<Access>,
     caller: Caller,
     body: Json<NewKey>,
-) -> Answer {
-    let answer = access.add_key(&caller, body.0).await?;
-    Ok(HttpResponse::Created().json(answer))
+) -> ApiResult {
+    let response = access.add_key(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(response))
 }
 
 /// Revokes an API key.
@@ -206,7 +206,7 @@ pub(super) async fn revoke_key(
     access: web::Data<Access>,
     caller: Caller,
     path: web::Path<String>,
-) -> Answer {
+) -> ApiResult {
     access.revoke_key(&caller, &path).await?;
     Ok(HttpResponse::NoContent().finish())
 }

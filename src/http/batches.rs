@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
-use super::create::{OFFSET, handed_in, idempotency_key};
+use super::create::{OFFSET, authenticate_and_read, idempotency_key};
 use super::error::{ApiError, Code};
 use super::intake::{self, CreateBody};
 use super::runs::{self, RunBody};
@@ -220,7 +220,7 @@ async fn take_all<D>(
     unpacked_bytes: impl Fn(&D) -> usize,
     take: impl AsyncFn(&Caller, D, Option<String>) -> Result<Receipt, Refusal>,
 ) -> Result<HttpResponse, ApiError> {
-    let (mut caller, body) = handed_in(system, request, payload, system.max_run_body).await?;
+    let (mut caller, body) = authenticate_and_read(system, request, payload, system.max_run_body).await?;
     if caller.rights.role >= Role::Service {
         caller.count_as_service();
     }

@@ -29,7 +29,7 @@ use judging::packages::ProblemPackage;
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
-use super::connections::{self, Patience};
+use super::connections::{self, ConnectionTimeouts};
 use super::error::{ApiError, Code};
 use super::guard;
 use super::server::Running;
@@ -41,7 +41,7 @@ const MAX_CONNECTIONS: usize = 1024;
 /// How long an idle connection is kept.
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
 /// The timeouts for connections from judgehosts.
-const PATIENCE: Patience = Patience {
+const CONNECTION_TIMEOUTS: ConnectionTimeouts = ConnectionTimeouts {
     request: Duration::from_secs(5),
     idle: KEEP_ALIVE,
     acknowledgement: Duration::from_secs(30),
@@ -126,7 +126,7 @@ pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io
     .keep_alive(KEEP_ALIVE)
     .shutdown_timeout(3)
     .disable_signals()
-    .on_connect(|io, connection| connections::watch(io, connection, PATIENCE))
+    .on_connect(|io, connection| connections::watch(io, connection, CONNECTION_TIMEOUTS))
     .listen(listener)?;
     Ok(Running::spawn(address, server.run(), "cluster"))
 }
@@ -157,7 +157,7 @@ async fn authorize<B: MessageBody + 'static>(
     let given = request.headers().get(header::AUTHORIZATION);
     let state = request.app_data::<web::Data<ClusterState>>();
     let proved = match (given, state) {
-        (Some(given), Some(state)) => state.secret.is_proved_by(given.as_bytes()),
+        (Some(given), Some(state)) => state.secret.authenticates_member(given.as_bytes()),
         _ => false,
     };
     if proved {
@@ -209,15 +209,15 @@ async fn package(
         .map_err(|error| ApiError::internal("pack a package", &error))??
         .ok_or_else(absent)?;
     let limits = state.problems.limits().get(hash);
-    let mut answer = HttpResponse::Ok();
-    answer.content_type("application/x-tar");
+    let mut response = HttpResponse::Ok();
+    response.content_type("application/x-tar");
     if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
-        answer.insert_header((wire::TIME_LIMITS, limits));
+        response.insert_header((wire::TIME_LIMITS, limits));
     }
     let length = tar.length();
     // Holding the package keeps its files even if this version is deleted during the transfer.
     let pieces = pieces((held, tar), |(_, tar)| tar.next_piece());
-    Ok(answer.body(SizedStream::new(length, pieces)))
+    Ok(response.body(SizedStream::new(length, pieces)))
 }
 
 type Packed = (Arc<ProblemPackage>, PackageTar);
@@ -248,8 +248,8 @@ async fn artifact(
         .map_err(|error| ApiError::internal("read an artifact", &error))?
         .map_err(|error| ApiError::internal("read an artifact", &error))?
         .ok_or_else(absent)?;
-    let mut answer = HttpResponse::Ok();
-    Ok(answer.content_type("application/octet-stream").body(bytes))
+    let mut response = HttpResponse::Ok();
+    Ok(response.content_type("application/octet-stream").body(bytes))
 }
 
 /// Streams a new snapshot with its hash. It contains all tenants' submissions, so the gateway
@@ -259,7 +259,7 @@ async fn snapshot(
     request: HttpRequest,
 ) -> Result<HttpResponse, ApiError> {
     let given = request.headers().get(header::AUTHORIZATION);
-    if !given.is_some_and(|given| state.secret.is_proved_by_gateway(given.as_bytes())) {
+    if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
         let sentence = "fetching a snapshot requires the gateway secret";
         return Err(ApiError::new(Code::Unauthorized, sentence));
     }
@@ -273,8 +273,8 @@ async fn snapshot(
     let opened = web::block(move || open_and_remove(&path)).await;
     let opened = opened.map_err(|error| failed(&error))?;
     let (file, length, hash) = opened.map_err(|error| failed(&error))?;
-    let mut answer = HttpResponse::Ok();
-    answer
+    let mut response = HttpResponse::Ok();
+    response
         .content_type("application/octet-stream")
         .insert_header((wire::BLAKE3, hash.to_string()));
     let pieces = pieces((file, length, permit), |(file, left, _)| {
@@ -284,7 +284,7 @@ async fn snapshot(
         *left -= piece.len() as u64;
         Ok((!piece.is_empty()).then_some(piece))
     });
-    Ok(answer.body(SizedStream::new(length, pieces)))
+    Ok(response.body(SizedStream::new(length, pieces)))
 }
 
 /// Opens and unlinks a snapshot, so that its space is freed when the transfer or the process ends.

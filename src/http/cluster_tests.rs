@@ -42,13 +42,13 @@ impl Snapshots for Written {
     }
 }
 
-struct Stand {
+struct Fixture {
     dir: tempfile::TempDir,
     state: web::Data<ClusterState>,
     content: Vec<u8>,
 }
 
-impl Stand {
+impl Fixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let bundled = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/problems");
@@ -103,8 +103,8 @@ impl Stand {
         let routes = |app: &mut web::ServiceConfig| configure(app, self.state.clone());
         let app = App::new().wrap(from_fn(guard::guard)).configure(routes);
         let app = init_service(app).await;
-        let proof = (header::AUTHORIZATION, format!("Bearer {SECRET}"));
-        let request = TestRequest::get().uri(path).insert_header(proof);
+        let credentials = (header::AUTHORIZATION, format!("Bearer {SECRET}"));
+        let request = TestRequest::get().uri(path).insert_header(credentials);
         let answer = call_service(&app, request.to_request()).await;
         let retry = answer.headers().get(header::RETRY_AFTER).cloned();
         (answer.status(), retry, read_body_json(answer).await)
@@ -138,10 +138,10 @@ fn submission(source: Vec<u8>) -> Submission {
 
 #[actix_web::test]
 async fn nothing_is_answered_without_the_secret() {
-    let stand = Stand::new();
-    let routes = |app: &mut web::ServiceConfig| configure(app, stand.state.clone());
+    let fixture = Fixture::new();
+    let routes = |app: &mut web::ServiceConfig| configure(app, fixture.state.clone());
     let app = init_service(App::new().wrap(from_fn(guard::guard)).configure(routes)).await;
-    let hash = stand.state.problems.list()[0].hash;
+    let hash = fixture.state.problems.list()[0].hash;
     for path in [
         wire::package(hash),
         wire::package(ContentHash::of(b"another")),
@@ -165,51 +165,51 @@ async fn nothing_is_answered_without_the_secret() {
             assert!(!body["requestId"].as_str().unwrap().is_empty());
         }
     }
-    assert!(!stand.dir.path().join("snapshot").exists());
+    assert!(!fixture.dir.path().join("snapshot").exists());
 }
 
 #[actix_web::test]
 async fn a_judgehosts_secret_opens_no_snapshot() {
-    let mut stand = Stand::new();
+    let mut fixture = Fixture::new();
     let own = secret(SECRET).with_gateways(&secret("what-only-gateways-know"));
     let written = Arc::new(Written {
-        dir: stand.dir.path().to_owned(),
-        content: stand.content.clone(),
+        dir: fixture.dir.path().to_owned(),
+        content: fixture.content.clone(),
     });
-    let (problems, store) = (stand.state.problems.clone(), stand.state.store.clone());
+    let (problems, store) = (fixture.state.problems.clone(), fixture.state.store.clone());
     let state = ClusterState::new(own.clone(), problems, store, written);
-    stand.state = web::Data::new(state);
-    let server = start(listener(), stand.state.clone()).unwrap();
-    let to = stand.dir.path().join("fetched");
-    let judgehost = stand.transfer(server.address, secret(SECRET));
-    let hello = stand.state.problems.get(&"hello".into()).unwrap();
+    fixture.state = web::Data::new(state);
+    let server = start(listener(), fixture.state.clone()).unwrap();
+    let to = fixture.dir.path().join("fetched");
+    let judgehost = fixture.transfer(server.address, secret(SECRET));
+    let hello = fixture.state.problems.get(&"hello".into()).unwrap();
     judgehost.package(&hello.id, hello.hash).await.unwrap();
     let refused = judgehost.snapshot(&to).await.unwrap_err().to_string();
     assert!(refused.contains("refused the secret"), "{refused}");
-    assert!(!to.exists() && !stand.dir.path().join("snapshot").exists());
+    assert!(!to.exists() && !fixture.dir.path().join("snapshot").exists());
     drop(judgehost);
-    let gateway = stand.transfer(server.address, own);
+    let gateway = fixture.transfer(server.address, own);
     gateway.snapshot(&to).await.unwrap();
-    assert!(std::fs::read(&to).unwrap() == stand.content);
+    assert!(std::fs::read(&to).unwrap() == fixture.content);
     server.stop().await;
 }
 
 #[actix_web::test]
 async fn a_judgehost_fetches_what_it_needs() {
-    let stand = Stand::new();
+    let fixture = Fixture::new();
     let source = b"int main() {}\n".repeat(5000);
     let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
-    let log = stand.state.store.log();
+    let log = fixture.state.store.log();
     log.append(vec![accepted]).await.unwrap();
-    let server = start(listener(), stand.state.clone()).unwrap();
-    let quiz = stand.state.problems.get(&"quiz".into()).unwrap();
-    let hello = stand.state.problems.get(&"hello".into()).unwrap();
-    let limits = stand.state.problems.limits();
+    let server = start(listener(), fixture.state.clone()).unwrap();
+    let quiz = fixture.state.problems.get(&"quiz".into()).unwrap();
+    let hello = fixture.state.problems.get(&"hello".into()).unwrap();
+    let limits = fixture.state.problems.limits();
     let limit = Duration::from_millis(2500);
     let limits_of_quiz = MeasuredLimits::all(limit);
     limits.remember(quiz.hash, limits_of_quiz.clone()).unwrap();
 
-    let transfer = stand.transfer(server.address, secret(SECRET));
+    let transfer = fixture.transfer(server.address, secret(SECRET));
     for (package, limit) in [(&quiz, Some(&limits_of_quiz)), (&hello, None)] {
         let fetched = transfer.package(&package.id, package.hash).await.unwrap();
         let loaded = packages::load(fetched.path()).unwrap();
@@ -219,16 +219,16 @@ async fn a_judgehost_fetches_what_it_needs() {
     }
     let artifact = transfer.artifact(ContentHash::of(&source)).await.unwrap();
     assert!(artifact == source);
-    let to = stand.dir.path().join("fetched");
+    let to = fixture.dir.path().join("fetched");
     transfer.snapshot(&to).await.unwrap();
-    assert!(std::fs::read(&to).unwrap() == stand.content);
-    assert!(!stand.dir.path().join("snapshot").exists(), "it was sent");
+    assert!(std::fs::read(&to).unwrap() == fixture.content);
+    assert!(!fixture.dir.path().join("snapshot").exists(), "it was sent");
     let other = ContentHash::of(b"another");
     let nowhere = transfer.package(&quiz.id, other).await.unwrap_err();
     assert!(matches!(nowhere, TransferError::NotFound(_)), "{nowhere:?}");
     drop(transfer);
 
-    let stranger = stand.transfer(server.address, secret("another-secret-of-letters"));
+    let stranger = fixture.transfer(server.address, secret("another-secret-of-letters"));
     let refused = stranger.artifact(other).await.unwrap_err().to_string();
     assert!(refused.contains("refused the secret"), "{refused}");
     server.stop().await;
@@ -236,9 +236,9 @@ async fn a_judgehost_fetches_what_it_needs() {
 
 #[actix_web::test]
 async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
-    let stand = Stand::new();
-    let (status, _, body) = stand.ask("/cluster/v1/problems").await;
-    let current = stand.state.problems.list();
+    let fixture = Fixture::new();
+    let (status, _, body) = fixture.ask("/cluster/v1/problems").await;
+    let current = fixture.state.problems.list();
     let expected: Vec<Value> = current
         .iter()
         .map(|package| json!({ "id": package.id, "hash": package.hash }))
@@ -248,8 +248,8 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
         (StatusCode::OK, Value::Array(expected)),
         "by id"
     );
-    let hash = stand.upload("3\n");
-    let (status, _, body) = stand.ask(&wire::inventory()).await;
+    let hash = fixture.upload("3\n");
+    let (status, _, body) = fixture.ask(&wire::inventory()).await;
     let uploaded =
         json!([{ "problem": "sum", "hash": hash, "at": 1, "number": 0, "fate": "uploaded" }]);
     assert_eq!((status, body), (StatusCode::OK, uploaded));
@@ -269,13 +269,13 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
             "invalid_request",
         ),
     ] {
-        let (answered, _, body) = stand.ask(&path).await;
+        let (answered, _, body) = fixture.ask(&path).await;
         assert_eq!(answered.as_u16(), status, "{path}");
         assert_eq!(body["code"], code, "{path}");
     }
-    let busy = Arc::clone(&stand.state.exporting);
+    let busy = Arc::clone(&fixture.state.exporting);
     let busy = busy.try_acquire_owned().unwrap();
-    let (status, retry, body) = stand.ask(&wire::snapshot()).await;
+    let (status, retry, body) = fixture.ask(&wire::snapshot()).await;
     assert_eq!((status.as_u16(), &body["code"]), (503, &json!("busy")));
     assert_eq!(retry.unwrap(), "10");
     drop(busy);
@@ -283,7 +283,7 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
 
 #[actix_web::test]
 async fn what_is_uploaded_to_one_gateway_comes_to_another() {
-    let (one, other) = (Stand::new(), Stand::new());
+    let (one, other) = (Fixture::new(), Fixture::new());
     let server = start(listener(), one.state.clone()).unwrap();
     let (peers, receiver) = watch::channel(Vec::new());
     let (changed, mut changes) = watch::channel(0);
@@ -307,14 +307,14 @@ async fn what_is_uploaded_to_one_gateway_comes_to_another() {
         let all = vec![dead, peer("one", format!("http://{}", server.address))];
         peers.send(all).unwrap();
     };
-    let patience = Duration::from_secs(30);
+    let max_wait = Duration::from_secs(30);
     let active = || Some(other.state.problems.get(&"sum".into())?.hash);
 
     let first = one.upload("3\n");
     let second = one.upload("4\n");
     tell();
     let both = changes.wait_for(|count| *count == 2);
-    tokio::time::timeout(patience, both).await.unwrap().unwrap();
+    tokio::time::timeout(max_wait, both).await.unwrap().unwrap();
     assert_eq!(active(), Some(second));
     let problems = &one.state.problems;
     problems
@@ -322,7 +322,7 @@ async fn what_is_uploaded_to_one_gateway_comes_to_another() {
         .unwrap();
     tell();
     let third = changes.wait_for(|count| *count == 3);
-    tokio::time::timeout(patience, third)
+    tokio::time::timeout(max_wait, third)
         .await
         .unwrap()
         .unwrap();
@@ -341,11 +341,11 @@ async fn a_large_package_leaves_in_small_pieces() {
     std::fs::write(root.join("data/secret/1.ans"), "3\n").unwrap();
     let input = File::create(root.join("data/secret/1.in")).unwrap();
     input.set_len(64 << 20).unwrap();
-    let stand = Stand::new();
+    let fixture = Fixture::new();
     let package = Arc::new(packages::load(&root).unwrap());
-    stand.state.problems.insert(Arc::clone(&package));
+    fixture.state.problems.insert(Arc::clone(&package));
     let path = web::Path::from(package.hash.to_string());
-    let answer = super::package(stand.state.clone(), path).await.unwrap();
+    let answer = super::package(fixture.state.clone(), path).await.unwrap();
     let mut body = Box::pin(answer.into_body());
     let promised = body.as_ref().size();
     let (mut sent, mut largest) = (0, 0);

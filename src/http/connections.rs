@@ -37,7 +37,7 @@ const SLOWEST: u64 = 8 << 10;
 
 /// The timeouts of a connection.
 #[derive(Clone, Copy)]
-pub(super) struct Patience {
+pub(super) struct ConnectionTimeouts {
     /// The timeout for the first request, and between chunks of a body.
     pub(super) request: Duration,
     /// The idle time allowed after a response. The next request then has `request` to arrive.
@@ -51,9 +51,9 @@ struct Peer {
     socket: OwnedFd,
     /// With TLS, a response cannot be written directly to the socket.
     is_encrypted: bool,
-    patience: Patience,
+    max_wait: ConnectionTimeouts,
     /// The number of requests whose responses are not complete.
-    in_hand: Cell<u32>,
+    in_flight: Cell<u32>,
     /// Sleeps since the last request or response.
     naps: Cell<u32>,
     has_spoken: Cell<bool>,
@@ -64,11 +64,11 @@ struct Peer {
 }
 
 /// Applies the timeouts to a new connection.
-pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patience) {
+pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, max_wait: ConnectionTimeouts) {
     let Some(stream) = socket_of(io) else {
         return;
     };
-    let acknowledgement = patience.acknowledgement.as_millis();
+    let acknowledgement = max_wait.acknowledgement.as_millis();
     let acknowledgement = u32::try_from(acknowledgement).unwrap_or(u32::MAX);
     if let Err(error) = rustix::net::sockopt::set_tcp_user_timeout(stream, acknowledgement) {
         tracing::warn!(%error, "failed to set TCP_USER_TIMEOUT");
@@ -88,8 +88,8 @@ pub(super) fn watch(io: &dyn Any, connection: &mut Extensions, patience: Patienc
     let peer = Rc::new(Peer {
         socket,
         is_encrypted: !io.is::<TcpStream>(),
-        patience,
-        in_hand: Cell::new(0),
+        max_wait,
+        in_flight: Cell::new(0),
         naps: Cell::new(0),
         has_spoken: Cell::new(false),
         is_dismissed: Cell::new(false),
@@ -109,7 +109,7 @@ pub(super) fn socket_of(io: &dyn Any) -> Option<&TcpStream> {
 async fn await_requests(peer: Weak<Peer>) {
     while let Some(nap) = peer.upgrade().map(|peer| peer.nap()) {
         tokio::time::sleep(nap).await;
-        if peer.upgrade().is_some_and(|peer| peer.has_overslept()) {
+        if peer.upgrade().is_some_and(|peer| peer.tick_timeout()) {
             return;
         }
     }
@@ -117,21 +117,21 @@ async fn await_requests(peer: Weak<Peer>) {
 
 impl Peer {
     fn nap(&self) -> Duration {
-        let Patience { request, idle, .. } = self.patience;
-        let patience = if self.has_spoken.get() {
+        let ConnectionTimeouts { request, idle, .. } = self.max_wait;
+        let max_wait = if self.has_spoken.get() {
             idle + request
         } else {
             request
         };
-        patience / NAPS
+        max_wait / NAPS
     }
 
     /// Counts one sleep, and closes the connection if the timeout has elapsed.
-    fn has_overslept(&self) -> bool {
+    fn tick_timeout(&self) -> bool {
         if let Some(task) = self.untimed.take() {
             task.wake();
         }
-        if self.in_hand.get() == 0 {
+        if self.in_flight.get() == 0 {
             self.naps.set(self.naps.get() + 1);
         }
         let over = self.naps.get() >= NAPS;
@@ -146,11 +146,11 @@ impl Peer {
         // Send a 408 only before the first request. Later, the client would take it for the
         // response to its next request.
         if !self.has_spoken.get() && !self.is_encrypted {
-            let answer = refusal();
+            let response = refusal();
             // Ignore errors: the client may have disconnected.
             let _ = rustix::net::send(
                 &self.socket,
-                &answer,
+                &response,
                 SendFlags::DONTWAIT | SendFlags::NOSIGNAL,
             );
         }
@@ -172,9 +172,9 @@ fn late(message: &str) -> ApiError {
 }
 
 /// A guard for a request in progress. The idle timeout is suspended while it exists.
-pub(super) struct InHand(Option<Rc<Peer>>);
+pub(super) struct InFlight(Option<Rc<Peer>>);
 
-impl InHand {
+impl InFlight {
     /// Registers a request and applies the timeout to its body. `task` is the task that handles it.
     ///
     /// # Errors
@@ -188,11 +188,11 @@ impl InHand {
             return Err(late("the connection timed out; reconnect and retry"));
         }
         peer.has_spoken.set(true);
-        peer.in_hand.set(peer.in_hand.get() + 1);
+        peer.in_flight.set(peer.in_flight.get() + 1);
         // The bytes after a GET are WebSocket frames, not a body.
         if request.method() != Method::GET {
             let reader = (request.version() <= Version::HTTP_11).then(|| (task, Rc::clone(&peer)));
-            let body = Incoming::new(request.take_payload(), peer.patience.request, reader);
+            let body = Incoming::new(request.take_payload(), peer.max_wait.request, reader);
             request.set_payload(Payload::Stream {
                 payload: Box::pin(body),
             });
@@ -201,22 +201,22 @@ impl InHand {
     }
 }
 
-impl Drop for InHand {
+impl Drop for InFlight {
     fn drop(&mut self) {
         if let Some(peer) = &self.0 {
-            peer.in_hand.set(peer.in_hand.get() - 1);
+            peer.in_flight.set(peer.in_flight.get() - 1);
             peer.naps.set(0);
         }
     }
 }
 
 /// A response body that keeps its request in progress until the last byte is consumed.
-pub(super) struct Answer {
+pub(super) struct ResponseBody {
     pub(super) body: BoxBody,
-    pub(super) _in_hand: InHand,
+    pub(super) _in_flight: InFlight,
 }
 
-impl MessageBody for Answer {
+impl MessageBody for ResponseBody {
     type Error = <BoxBody as MessageBody>::Error;
 
     fn size(&self) -> BodySize {
@@ -234,7 +234,7 @@ impl MessageBody for Answer {
 /// A request body that fails if it arrives too slowly.
 struct Incoming {
     body: Payload,
-    patience: Duration,
+    max_wait: Duration,
     taken: u64,
     /// Sleeps in total, and since the last chunk.
     naps: (u32, u32),
@@ -245,10 +245,10 @@ struct Incoming {
 }
 
 impl Incoming {
-    fn new(body: Payload, patience: Duration, reader: Option<(Waker, Rc<Peer>)>) -> Self {
+    fn new(body: Payload, max_wait: Duration, reader: Option<(Waker, Rc<Peer>)>) -> Self {
         Self {
             body,
-            patience,
+            max_wait,
             taken: 0,
             naps: (0, 0),
             nap: None,
@@ -275,8 +275,8 @@ impl Incoming {
 
     fn is_too_slow(&self) -> bool {
         let (all, silent) = self.naps;
-        let most = self.patience + Duration::from_secs(self.taken / SLOWEST);
-        silent >= NAPS || self.patience / NAPS * all >= most
+        let most = self.max_wait + Duration::from_secs(self.taken / SLOWEST);
+        silent >= NAPS || self.max_wait / NAPS * all >= most
     }
 }
 
@@ -294,7 +294,7 @@ impl Stream for Incoming {
             return Poll::Ready(piece);
         }
         while !this.is_too_slow() {
-            let nap = this.patience / NAPS;
+            let nap = this.max_wait / NAPS;
             let nap = this
                 .nap
                 .get_or_insert_with(|| Box::pin(tokio::time::sleep(nap)));
@@ -317,12 +317,12 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let (_client, accepted) = tokio::join!(TcpStream::connect(address), listener.accept());
         let (server, _) = accepted.unwrap();
-        let patience = Patience {
+        let max_wait = ConnectionTimeouts {
             request: Duration::from_secs(1),
             idle: Duration::from_secs(1),
             acknowledgement: Duration::from_secs(1),
         };
-        watch(&server, &mut Extensions::new(), patience);
+        watch(&server, &mut Extensions::new(), max_wait);
         assert!(server.nodelay().unwrap());
     }
 }

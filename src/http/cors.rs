@@ -18,9 +18,9 @@ use crate::system::System;
 type Response = ServiceResponse<EitherBody<BoxBody>>;
 
 /// The CORS middleware.
-pub(super) struct ForPages(Cors);
+pub(super) struct CorsLayer(Cors);
 
-impl ForPages {
+impl CorsLayer {
     pub(super) fn new(system: web::Data<System>, only: Option<Api>) -> Self {
         Self(cors(system, only))
     }
@@ -33,7 +33,7 @@ pub(super) struct Fork<S> {
 }
 
 impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'static>
-    Transform<S, ServiceRequest> for ForPages
+    Transform<S, ServiceRequest> for CorsLayer
 {
     type Response = Response;
     type Error = Error;

@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 use super::error::{ApiError, Code};
 use super::intake::{self, CreateBody};
 use super::{bodies, identity, rate_limits, unknown_fields};
-use crate::service::{Caller, Scope, Taken};
+use crate::service::{Caller, Scope, AcceptedSubmission};
 use crate::system::System;
 
 /// The log offset of a write. Clients pass it as `min_offset` to read their write from another
@@ -63,7 +63,7 @@ pub(crate) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let (caller, body) = handed_in(&system, &request, payload, longest(&system, &request)).await?;
+    let (caller, body) = authenticate_and_read(&system, &request, payload, longest(&system, &request)).await?;
     let (json, mut reservation) = body.json()?;
     let (mut draft, unknown) = intake::draft(json)?;
     reservation.grow(system.service().unpacked_bytes(&draft))?;
@@ -76,7 +76,7 @@ pub(crate) async fn create(
 }
 
 /// Authenticates the submitter and reads a body of at most `most` bytes.
-pub(super) async fn handed_in(
+pub(super) async fn authenticate_and_read(
     system: &System,
     request: &HttpRequest,
     payload: web::Payload,
@@ -117,7 +117,7 @@ fn longest(system: &System, request: &HttpRequest) -> usize {
     let usual = system.http.max_body.bytes();
     match bodies::length(request) {
         Some(length) if length <= usual => usual,
-        _ => usual.max(in_json(system.problems.most_handed_in())),
+        _ => usual.max(in_json(system.problems.max_submission_bytes())),
     }
 }
 
@@ -127,7 +127,7 @@ fn in_json(bytes: u64) -> usize {
     usize::try_from(bytes / 3 * 4 + REST).unwrap_or(usize::MAX)
 }
 
-fn answer(taken: Taken, warnings: Vec<String>) -> HttpResponse {
+fn answer(taken: AcceptedSubmission, warnings: Vec<String>) -> HttpResponse {
     let receipt = taken.receipt;
     let id = receipt.submission.to_string();
     HttpResponse::Accepted()

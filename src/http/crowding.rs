@@ -14,12 +14,12 @@ use crate::system::System;
 
 /// The open connections of each address.
 #[derive(Clone, Default)]
-pub(super) struct Crowd(Arc<Mutex<HashMap<IpAddr, usize>>>);
+pub(super) struct ConnectionCounts(Arc<Mutex<HashMap<IpAddr, usize>>>);
 
 /// A guard stored in the connection's extensions. It releases the count when the connection closes.
-struct Seat(Crowd, IpAddr);
+struct ConnectionGuard(ConnectionCounts, IpAddr);
 
-impl Crowd {
+impl ConnectionCounts {
     /// Counts a new connection, and closes it if its address is over the limit. Proxies and servers
     /// without accounts are exempt, because many users share an address there.
     pub(super) fn seat(&self, stream: &TcpStream, connection: &mut Extensions, system: &System) {
@@ -39,7 +39,7 @@ impl Crowd {
             .entry(address)
             .and_modify(|many| *many += 1)
             .or_insert(1);
-        connection.insert(Seat(self.clone(), address));
+        connection.insert(ConnectionGuard(self.clone(), address));
         if seated > system.http.max_connections.div_ceil(2) {
             metrics::counter!("gavel_http_crowded_total").increment(1);
             // Ignore errors: the client may have disconnected.
@@ -48,7 +48,7 @@ impl Crowd {
     }
 }
 
-impl Drop for Seat {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         let mut all = self.0.0.lock();
         if let Some(many @ 2..) = all.remove(&self.1) {

@@ -23,7 +23,7 @@ use super::routes::Routes;
 use super::{bodies, identity, origin};
 use crate::config::judge0::Settings;
 use crate::config::model::Config;
-use crate::service::access::{Grant, Proof};
+use crate::service::access::{Grant, Credentials};
 use crate::service::{Caller, Service};
 use crate::system::System;
 
@@ -67,7 +67,7 @@ impl Api {
             Self::Dify => dify::routes(&mut all),
         }
         let nothing = move || async move {
-            Answer::Err(self.failure(ApiError::new(Code::NotFound, "Not Found")))
+            CompatResult::Err(self.failure(ApiError::new(Code::NotFound, "Not Found")))
         };
         let scope = web::scope(prefix)
             .configure(|app| all.mount(app))
@@ -91,7 +91,7 @@ impl Api {
     }
 }
 
-type Answer = Result<HttpResponse, Failure>;
+type CompatResult = Result<HttpResponse, Failure>;
 
 /// An error in a compatible API's format. The `guard` middleware does not rewrite it.
 #[derive(Debug, thiserror::Error)]
@@ -189,7 +189,7 @@ impl Foreign {
         access.informed(true).await?;
         let identified = access
             .identify(
-                token.map_or(Proof::Nothing, Proof::Bearer),
+                token.map_or(Credentials::Nothing, Credentials::Bearer),
                 identity::address(system, request),
             )
             .await;
@@ -218,7 +218,7 @@ impl Foreign {
     }
 
     /// Returns the caller, the JSON body and its share of the body budget.
-    async fn handed_in(
+    async fn authenticate_and_read(
         &self,
         api: Api,
         request: &HttpRequest,

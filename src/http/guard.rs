@@ -15,7 +15,7 @@ use actix_web::middleware::Next;
 use actix_web::{Error, ResponseError};
 use futures_util::FutureExt;
 
-use super::connections::{Answer, InHand};
+use super::connections::{ResponseBody, InFlight};
 use super::error::{ApiError, Code};
 
 /// The header with the request id, in requests and responses.
@@ -35,9 +35,9 @@ impl RequestId {
 pub(super) async fn guard<B: MessageBody + 'static>(
     mut request: ServiceRequest,
     next: Next<B>,
-) -> Result<ServiceResponse<Answer>, Error> {
+) -> Result<ServiceResponse<ResponseBody>, Error> {
     let task = std::future::poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
-    let in_hand = InHand::take(&mut request, task)?;
+    let in_flight = InFlight::take(&mut request, task)?;
     let id = request_id(request.headers());
     let began = Instant::now();
     let outcome = AssertUnwindSafe(next.call(request)).catch_unwind().await;
@@ -46,7 +46,7 @@ pub(super) async fn guard<B: MessageBody + 'static>(
         // The panic dropped the request, so the response is built from the error alone.
         Err(panic) => return Err(panicked(panic.as_ref(), &id).into()),
     };
-    let mut response = in_one_form(response, &id);
+    let mut response = normalise_error(response, &id);
     count(response.status(), began);
     tracing::debug!(
         request_id = id.as_str(),
@@ -65,9 +65,9 @@ pub(super) async fn guard<B: MessageBody + 'static>(
     let headers = response.headers_mut();
     headers.insert(REQUEST_ID, id.0);
     protect(headers);
-    Ok(response.map_body(|_, body| Answer {
+    Ok(response.map_body(|_, body| ResponseBody {
         body: body.boxed(),
-        _in_hand: in_hand,
+        _in_flight: in_flight,
     }))
 }
 
@@ -134,7 +134,7 @@ fn panicked(panic: &(dyn std::any::Any + Send), id: &RequestId) -> ApiError {
 }
 
 /// Gives every failure the body `{code, message, requestId}`.
-fn in_one_form<B: MessageBody + 'static>(
+fn normalise_error<B: MessageBody + 'static>(
     response: ServiceResponse<B>,
     id: &RequestId,
 ) -> ServiceResponse<EitherBody<B, BoxBody>> {

@@ -10,7 +10,7 @@ use futures_util::future::LocalBoxFuture;
 
 use super::error::ApiError;
 use super::{origin, proxies, rate_limits};
-use crate::service::access::{Grant, Proof, Secret};
+use crate::service::access::{Grant, Credentials, Secret};
 use crate::service::{Caller, Refusal};
 use crate::system::System;
 
@@ -63,7 +63,7 @@ pub(super) async fn identify(
         request,
         access
             .identify(
-                proof(headers, system.session_cookie),
+                credentials(headers, system.session_cookie),
                 address(system, request),
             )
             .await,
@@ -92,7 +92,7 @@ pub(super) fn counted(
     ) && let Some((standing, refusal)) = system
         .service()
         .access()
-        .count_stranger(address(system, request))
+        .limit_anonymous(address(system, request))
     {
         rate_limits::note(request, vec![standing]);
         refusal.map_or(Ok(()), Err)?;
@@ -100,13 +100,13 @@ pub(super) fn counted(
     identified
 }
 
-fn proof<'a>(headers: &'a HeaderMap, cookie: &str) -> Proof<'a> {
+fn credentials<'a>(headers: &'a HeaderMap, cookie: &str) -> Credentials<'a> {
     if let Some(value) = headers.get(AUTHORIZATION) {
         return value
             .to_str()
             .ok()
             .and_then(authorization)
-            .unwrap_or(Proof::Unreadable);
+            .unwrap_or(Credentials::Unreadable);
     }
     // Cookies of other applications on this host may not be UTF-8.
     let cookies = headers
@@ -114,13 +114,13 @@ fn proof<'a>(headers: &'a HeaderMap, cookie: &str) -> Proof<'a> {
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let mut cookies = cookies.filter_map(|one| str::from_utf8(one).ok()?.trim().split_once('='));
     let own = cookies.find(|(name, _)| *name == cookie);
-    own.map_or(Proof::Nothing, |(_, value)| Proof::Cookie(value))
+    own.map_or(Credentials::Nothing, |(_, value)| Credentials::Cookie(value))
 }
 
-fn authorization(value: &str) -> Option<Proof<'_>> {
+fn authorization(value: &str) -> Option<Credentials<'_>> {
     let (scheme, rest) = value.split_once(' ')?;
     if scheme.eq_ignore_ascii_case("bearer") {
-        return Some(Proof::Bearer(rest.trim()));
+        return Some(Credentials::Bearer(rest.trim()));
     }
     let pair = STANDARD.decode(rest.trim()).ok();
     let pair = pair.filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
@@ -128,5 +128,5 @@ fn authorization(value: &str) -> Option<Proof<'_>> {
     let pair = String::from_utf8(pair)
         .unwrap_or_else(|other| other.into_bytes().into_iter().map(char::from).collect());
     let (name, password) = pair.split_once(':')?;
-    Some(Proof::Basic(name.to_owned(), Secret(password.to_owned())))
+    Some(Credentials::Basic(name.to_owned(), Secret(password.to_owned())))
 }

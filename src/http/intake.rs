@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use super::error::ApiError;
 use crate::service::Draft;
-use crate::service::webhooks::Asked;
+use crate::service::webhooks::WebhookRequest;
 
 /// The body of `POST /api/v1/submissions`.
 #[derive(ToSchema)]
@@ -37,7 +37,7 @@ pub(crate) struct CreateBody {
     /// `high`, `normal` or `low`. Contest submissions default to `high`.
     priority: Option<Priority>,
     /// A webhook to notify about this submission.
-    webhook: Option<Asked>,
+    webhook: Option<WebhookRequest>,
 }
 
 /// A `.zip` or `.kpp` archive.
@@ -71,7 +71,7 @@ pub(super) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
     ))
 }
 
-pub(super) fn webhook(fields: &mut Fields) -> Result<Option<Box<Asked>>, ApiError> {
+pub(super) fn webhook(fields: &mut Fields) -> Result<Option<Box<WebhookRequest>>, ApiError> {
     Ok(fields.value(
         &["webhook"],
         "an object with url, and optionally events (accepted, finished), fields and secret",

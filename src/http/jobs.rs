@@ -5,13 +5,13 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
-use workspaces::link::Wish;
+use workspaces::link::StartOptions;
 
 use super::create::idempotency_key;
 use super::error::{ApiError, ErrorBody};
 use super::workspaces::{Lifetime, body, duration};
 use crate::service::views::workspaces::JobView;
-use crate::service::workspaces::making::Asked;
+use crate::service::workspaces::making::WorkspaceRequest;
 use crate::service::{Caller, Service};
 
 #[derive(Deserialize, ToSchema)]
@@ -52,13 +52,13 @@ pub(super) async fn create(
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     let (new, _reservation): (NewJob, _) = body(&request, payload, 8 << 10).await?;
-    let wish = Wish {
+    let wish = StartOptions {
         repository: Some(new.repository_url.trim().to_owned()),
         ttl: duration(new.timeout)?,
         shared_input: new.shared_input == Some(true),
-        ..Wish::default()
+        ..StartOptions::default()
     };
-    let asked = Asked {
+    let asked = WorkspaceRequest {
         profiles: new.contenders,
         is_race: true,
         wish,

@@ -71,7 +71,7 @@ impl Addresses {
         metrics::keep_up(counters.clone());
         let packages = serve_packages(config, system, self.packages)?;
         if self.api.is_some() {
-            guard_the_door(config, system).await?;
+            check_exposure(config, system).await?;
         }
         self.apps
             .map(|bound| serve_apps(config, system, bound))
@@ -121,7 +121,7 @@ impl Listeners {
 }
 
 /// Starts the admin socket, and returns when it is safe to accept clients.
-async fn guard_the_door(config: &Config, system: &System) -> anyhow::Result<()> {
+async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> {
     let (access, http) = (system.service().access(), &config.http);
     let served = admin_socket::serve(config.paths.clone(), Arc::clone(system.service()));
     served.context("failed to create the socket for gavel admin in the data directory")?;

@@ -65,11 +65,11 @@ async fn asset(
     let packed = read(&system.http.page, &format!("assets/{name}.gz"))
         .await
         .ok_or(Refusal::NoSuch("file"))?;
-    let mut answer = HttpResponse::Ok();
-    answer
+    let mut response = HttpResponse::Ok();
+    response
         .insert_header((CACHE_CONTROL, "public, max-age=31536000, immutable"))
         .insert_header((VARY, "Accept-Encoding"));
-    answer.content_type(match name.rsplit('.').next() {
+    response.content_type(match name.rsplit('.').next() {
         Some("js") => "text/javascript; charset=utf-8",
         Some("css") => "text/css; charset=utf-8",
         Some("svg") => "image/svg+xml",
@@ -81,7 +81,7 @@ async fn asset(
         .get(ACCEPT_ENCODING)
         .and_then(|it| it.to_str().ok());
     if accepted.is_some_and(|it| it.contains("gzip")) {
-        return Ok(answer
+        return Ok(response
             .insert_header((CONTENT_ENCODING, "gzip"))
             .body(packed));
     }
@@ -89,7 +89,7 @@ async fn asset(
     flate2::read::GzDecoder::new(&*packed)
         .read_to_end(&mut plain)
         .map_err(|error| ApiError::internal("unpack an asset", &error))?;
-    Ok(answer.body(plain))
+    Ok(response.body(plain))
 }
 
 async fn read(directory: &Path, name: &str) -> Option<Cow<'static, [u8]>> {

@@ -6,13 +6,13 @@ use std::time::Duration;
 use actix_web::dev::ServiceResponse;
 use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
 use actix_web::{HttpMessage, HttpRequest};
-use actors::admission::Standing;
+use actors::admission::LimitStatus;
 
 pub(super) const LEFT: HeaderName = HeaderName::from_static("ratelimit");
 pub(super) const POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
 
 /// Stores the rate limit state in the request, for its response.
-pub(super) fn note(request: &HttpRequest, standings: Vec<Standing>) {
+pub(super) fn note(request: &HttpRequest, standings: Vec<LimitStatus>) {
     if !standings.is_empty() {
         request.extensions_mut().insert(standings);
     }
@@ -23,20 +23,20 @@ pub(super) fn write<B>(response: &mut ServiceResponse<B>) {
     let noted = response
         .request()
         .extensions_mut()
-        .remove::<Vec<Standing>>();
+        .remove::<Vec<LimitStatus>>();
     say(response.headers_mut(), &noted.unwrap_or_default());
 }
 
 /// Formats the limits and their remaining quotas as headers.
-fn say(headers: &mut HeaderMap, all: &[Standing]) {
-    let policy = |one: &Standing| {
+fn say(headers: &mut HeaderMap, all: &[LimitStatus]) {
+    let policy = |one: &LimitStatus| {
         item(
             one.name,
             (";q=", one.limit),
             (";w=", seconds(one.window).max(1)),
         )
     };
-    let left = |one: &Standing| item(one.name, (";r=", one.left), (";t=", seconds(one.more_in)));
+    let left = |one: &LimitStatus| item(one.name, (";r=", one.left), (";t=", seconds(one.more_in)));
     let list = |before: String, item: String| before + ", " + &item;
     for (name, text) in [
         (POLICY, all.iter().map(policy).reduce(list)),

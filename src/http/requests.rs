@@ -192,7 +192,7 @@ impl Allowance {
     }
 
     /// Refunds part of the last token.
-    pub(crate) fn give_back(&mut self, part: f64) {
+    pub(crate) fn refund(&mut self, part: f64) {
         self.left += part;
     }
 }

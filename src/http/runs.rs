@@ -15,15 +15,15 @@ use serde::Deserialize;
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
-use super::create::{OFFSET, handed_in, idempotency_key};
+use super::create::{OFFSET, authenticate_and_read, idempotency_key};
 use super::error::{ApiError, Code, ErrorBody};
 use super::intake::{self, FileBody};
 use super::submissions::ReadQuery;
 use super::{rate_limits, unknown_fields};
 use crate::service::views::shapes::Status;
 use crate::service::views::snippets::SnippetView;
-use crate::service::webhooks::Asked;
-use crate::service::{Caller, Ran, Refusal, Scope, Service, SnippetDraft, submission_id};
+use crate::service::webhooks::WebhookRequest;
+use crate::service::{Caller, RunState, Refusal, Scope, Service, SnippetDraft, submission_id};
 use crate::system::System;
 
 /// A program with its own input. Each `…Base64` field takes arbitrary bytes instead of the
@@ -61,7 +61,7 @@ pub(super) struct RunBody {
     /// The output limit. Defaults to 4 MiB.
     output_limit_bytes: Option<u64>,
     priority: Option<Priority>,
-    webhook: Option<Asked>,
+    webhook: Option<WebhookRequest>,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -94,7 +94,7 @@ pub(super) async fn create(
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     let (service, wait) = (system.service(), query.time()?);
-    let (caller, body) = handed_in(&system, &request, payload, system.max_run_body).await?;
+    let (caller, body) = authenticate_and_read(&system, &request, payload, system.max_run_body).await?;
     let (json, reservation) = body.json()?;
     caller.needs(Scope::Read)?;
     let (draft, unknown) = draft(service, json)?;
@@ -110,11 +110,11 @@ pub(super) async fn create(
     let receipt = receipt?;
     let mut view = SnippetView::from(&waited(&system, &caller, receipt.submission, wait).await?);
     view.warnings = warnings;
-    let mut answer = match view.status == Status::Done && !wait.is_zero() {
+    let mut response = match view.status == Status::Done && !wait.is_zero() {
         true => HttpResponse::Ok(),
         false => HttpResponse::Accepted(),
     };
-    Ok(answer
+    Ok(response
         .insert_header((LOCATION, format!("/api/v1/runs/{}", view.id)))
         .insert_header((OFFSET, receipt.seq))
         .json(view))
@@ -162,7 +162,7 @@ pub(super) async fn waited(
     caller: &Caller,
     id: SubmissionId,
     wait: Duration,
-) -> Result<Ran, Refusal> {
+) -> Result<RunState, Refusal> {
     tokio::select! {
         biased;
         ran = system.service().ran(caller, id, wait) => ran,

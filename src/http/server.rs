@@ -11,9 +11,9 @@ use actix_web::{App, HttpServer, web};
 use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
 
-use super::connections::{self, Patience};
-use super::cors::ForPages;
-use super::crowding::Crowd;
+use super::connections::{self, ConnectionTimeouts};
+use super::cors::CorsLayer;
+use super::crowding::ConnectionCounts;
 use super::error::{ApiError, Code};
 use super::foreign::{Api, Foreign};
 use super::{bodies, guard, routes};
@@ -69,15 +69,15 @@ pub(crate) fn start(
     let foreign =
         web::Data::new(Foreign::new(config, system.clone()).map_err(std::io::Error::other)?);
     bodies::BUDGET.set_limit(http.body_budget.bytes());
-    let patience = Patience {
+    let max_wait = ConnectionTimeouts {
         request: http.request_timeout.0,
         idle: http.keep_alive.0,
         acknowledgement: config.websocket.user_timeout.0,
     };
-    let (crowd, host) = (Crowd::default(), system.clone());
+    let (crowd, host) = (ConnectionCounts::default(), system.clone());
     let server = HttpServer::new(move || {
         App::new()
-            .wrap(ForPages::new(system.clone(), only))
+            .wrap(CorsLayer::new(system.clone(), only))
             .wrap(from_fn(guard::guard))
             .app_data(system.clone())
             .app_data(web::Data::from(system.service().clone()))
@@ -98,14 +98,14 @@ pub(crate) fn start(
     .disable_signals()
     .client_disconnect_timeout(Duration::from_secs(1))
     .on_connect(move |io, connection| {
-        connections::watch(io, connection, patience);
+        connections::watch(io, connection, max_wait);
         if let Some(stream) = connections::socket_of(io) {
             crowd.seat(stream, connection, &host);
         }
     });
     let server = match tls {
         Some(tls) => server
-            .tls_handshake_timeout(patience.request)
+            .tls_handshake_timeout(max_wait.request)
             .listen_rustls_0_23(listener, tls)?,
         None => server.listen(listener)?,
     };

@@ -74,7 +74,7 @@ pub(crate) struct Session {
     asked: Instant,
     /// Pings since the client's last message.
     unanswered: u32,
-    tells_moves: bool,
+    reports_positions: bool,
     adopted: Option<Adopted>,
     _place: Place,
 }
@@ -120,7 +120,7 @@ impl Session {
             pieces: Vec::new(),
             asked: now,
             unanswered: 0,
-            tells_moves: false,
+            reports_positions: false,
             adopted: None,
             system,
             _place: place,
@@ -150,7 +150,7 @@ impl Session {
                 self.subscribe(topic.clone(), since, ctx)?;
                 if let (true, Topic::Submission(id)) = (queue, topic) {
                     self.watch.follow_position(id);
-                    self.tell_moves_after(MOVES / 10, ctx);
+                    self.report_positions_after(MOVES / 10, ctx);
                 }
                 Ok(())
             }
@@ -181,15 +181,15 @@ impl Session {
     }
 
     /// Reports queue positions after `pause`, and repeatedly while a submission is queued.
-    fn tell_moves_after(&mut self, pause: Duration, ctx: &mut WebsocketContext<Self>) {
-        if std::mem::replace(&mut self.tells_moves, true) {
+    fn report_positions_after(&mut self, pause: Duration, ctx: &mut WebsocketContext<Self>) {
+        if std::mem::replace(&mut self.reports_positions, true) {
             return;
         }
         ctx.run_later(pause, |session, ctx| {
-            session.tells_moves = false;
+            session.reports_positions = false;
             if let Some(moves) = session.watch.moves() {
                 moves.into_iter().for_each(|text| ctx.text(text));
-                session.tell_moves_after(MOVES, ctx);
+                session.report_positions_after(MOVES, ctx);
             }
         });
     }

@@ -53,11 +53,11 @@ pub(super) async fn file(
 ) -> Result<HttpResponse, ApiError> {
     let (id, name) = path.into_inner();
     let (media_type, bytes) = service.attachment(&caller, &ProblemId(id), &name).await?;
-    let mut answer = HttpResponse::Ok();
+    let mut response = HttpResponse::Ok();
     if media_type.starts_with("image/svg") {
-        answer.insert_header((CONTENT_SECURITY_POLICY, OF_PICTURES));
+        response.insert_header((CONTENT_SECURITY_POLICY, OF_PICTURES));
     }
-    Ok(answer
+    Ok(response
         .content_type(media_type)
         .insert_header((CACHE_CONTROL, "private, max-age=3600"))
         .body(bytes))

@@ -288,9 +288,9 @@ pub(crate) async fn plant(
             };
             system.supervision.inject_panic(actor, place)
         }
-        Fault::Wall { pool, failures } => {
+        Fault::Backend { pool, failures } => {
             let pool = system.judging().and_then(|half| half.pools.get(*pool));
-            pool.inspect(|pool| pool.plant_failures(*failures))
+            pool.inspect(|pool| pool.inject_failures(*failures))
                 .is_some()
         }
     };

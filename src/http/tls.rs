@@ -11,20 +11,20 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
 use crate::config::access::Tls;
-use crate::process::renewed::{Renewed, Unusable};
+use crate::process::renewed::{Reloadable, ReloadError};
 
-struct Certificate(Renewed<CertifiedKey>);
+struct Certificate(Reloadable<CertifiedKey>);
 
 /// Reads the files that the configuration names.
-pub(super) fn open(tls: &Tls) -> Result<ServerConfig, Unusable> {
-    let renewed = Renewed::open(vec![tls.certificate.clone(), tls.key.clone()], read)?;
+pub(super) fn open(tls: &Tls) -> Result<ServerConfig, ReloadError> {
+    let renewed = Reloadable::open(vec![tls.certificate.clone(), tls.key.clone()], read)?;
     Ok(ServerConfig::builder()
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(Certificate(renewed))))
 }
 
 fn read(files: &[Vec<u8>]) -> Result<CertifiedKey, String> {
-    let [chain, key] = [0, 1].map(|at| judging::text::without_mark(&files[at]));
+    let [chain, key] = [0, 1].map(|at| judging::text::strip_bom(&files[at]));
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(chain).collect();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
     let chain = chain.ok_or("the file has no PEM certificate")?;

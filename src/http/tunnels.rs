@@ -13,12 +13,12 @@ pub(super) async fn open(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Error> {
-    let mut answer = actix_web_actors::ws::handshake(&request)?;
+    let mut response = actix_web_actors::ws::handshake(&request)?;
     let (ours, theirs) = tokio::io::duplex(PIECE);
     let (reader, mut writer) = tokio::io::split(ours);
     actix::spawn(async move {
         let mut coming = StreamReader::new(payload.map_err(std::io::Error::other));
         tokio::select! { _ = tokio::io::copy(&mut coming, &mut writer) => {}, () = workspaces::tunnel::accept(theirs, directory.into_inner()) => {} }
     });
-    Ok(answer.streaming(ReaderStream::with_capacity(reader, PIECE)))
+    Ok(response.streaming(ReaderStream::with_capacity(reader, PIECE)))
 }

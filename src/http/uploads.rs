@@ -33,7 +33,7 @@ use crate::system::System;
 
 /// Limits concurrent uploads. Each may write up to `http.max_package` and is hashed on its own
 /// thread.
-static AT_ONCE: Semaphore = Semaphore::const_new(2);
+static UPLOAD_PERMITS: Semaphore = Semaphore::const_new(2);
 /// The number of chunks buffered between network and disk. A faster client has to wait.
 const PIECES: usize = 16;
 /// The temporary file name of an upload.
@@ -125,7 +125,7 @@ pub(crate) async fn upload(
         return Err(ApiError::new(Code::Draining, "the server is stopping")
             .retry_after(Duration::from_secs(5)));
     }
-    let _permit = AT_ONCE.try_acquire().map_err(|_| {
+    let _permit = UPLOAD_PERMITS.try_acquire().map_err(|_| {
         ApiError::new(Code::Busy, "other packages are being uploaded")
             .retry_after(Duration::from_secs(5))
     })?;

@@ -18,11 +18,11 @@ use crate::service::{Caller, Scope};
 use crate::system::System;
 use crate::verify::ledger::{Cost, Ledger};
 use crate::verify::outcome::{Line, Verified};
-use crate::verify::package::{Bench, OnBench};
+use crate::verify::package::{Bench, PackageVerifier};
 use crate::verify::wishes::Wishes;
 
 /// Allows one verification at a time, because it occupies the slots that contestants leave free.
-static AT_ONCE: Semaphore = Semaphore::const_new(1);
+static VERIFY_PERMITS: Semaphore = Semaphore::const_new(1);
 
 /// The summary, which is the last line.
 #[derive(Serialize, ToSchema)]
@@ -85,7 +85,7 @@ pub(crate) async fn verify(
             "a gateway cannot verify packages; run gavel verify on a judgehost";
         return Err(ApiError::new(Code::NotHere, sentence));
     }
-    let permit = AT_ONCE
+    let permit = VERIFY_PERMITS
         .try_acquire()
         .map_err(|_| ApiError::new(Code::Busy, "another problem is being verified"))?;
     let (sender, lines) = mpsc::unbounded_channel();
@@ -123,7 +123,7 @@ async fn work(
     };
     let tell = |line: Line| send(VerifyLine::Submission(line));
     let shown = package.id.to_string();
-    match OnBench::new(&bench, package, shown, &tell).verify().await {
+    match PackageVerifier::new(&bench, package, shown, &tell).verify().await {
         Ok(verified) => send(VerifyLine::Sums(Sums {
             summary: true,
             ok: verified.is_ok(),

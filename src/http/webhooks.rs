@@ -8,7 +8,7 @@ use super::bodies::Json;
 use super::error::{ApiError, ErrorBody};
 use crate::service::access::Secret;
 use crate::service::webhooks::dead_letters::{DeadLetter, Resent};
-use crate::service::webhooks::{Asked, WebhookView};
+use crate::service::webhooks::{WebhookRequest, WebhookView};
 use crate::service::{Caller, Service};
 
 #[derive(Serialize, ToSchema)]
@@ -39,12 +39,12 @@ pub(super) async fn list(
 }
 
 /// Registers a webhook for all future submissions and runs of the tenant.
-#[utoipa::path(post, path = "/api/v1/webhooks", operation_id = "add_webhook", tag = "webhooks", request_body = Asked,
+#[utoipa::path(post, path = "/api/v1/webhooks", operation_id = "add_webhook", tag = "webhooks", request_body = WebhookRequest,
     responses((status = 201, body = WebhookView), (status = 409, body = ErrorBody)))]
 pub(super) async fn add(
     service: web::Data<Service>,
     caller: Caller,
-    asked: Json<Asked>,
+    asked: Json<WebhookRequest>,
 ) -> Result<HttpResponse, ApiError> {
     Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.0).await?))
 }

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
-use workspaces::link::Wish;
+use workspaces::link::StartOptions;
 use workspaces::profiles::Offer;
 use workspaces::state::State;
 
@@ -19,7 +19,7 @@ use super::create::idempotency_key;
 use super::error::{ApiError, Code, ErrorBody};
 use crate::config::units::parse_span;
 use crate::service::views::workspaces::WorkspaceView;
-use crate::service::workspaces::making::Asked;
+use crate::service::workspaces::making::WorkspaceRequest;
 use crate::service::{Caller, Service};
 
 /// Large enough for the maximum file size in base64.
@@ -153,14 +153,14 @@ pub(super) async fn create(
         .flatten()
         .map(file)
         .collect::<Result<_, ApiError>>()?;
-    let wish = Wish {
+    let wish = StartOptions {
         prompt: new.prompt,
         files,
         repository: new.repository_url,
         ttl: duration(new.ttl)?,
         shared_input: new.shared_input == Some(true),
     };
-    let asked = Asked {
+    let asked = WorkspaceRequest {
         profiles: new.profile.map(|it| vec![it]),
         is_race: false,
         wish,

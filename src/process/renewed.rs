@@ -16,13 +16,13 @@ type Make<T> = fn(&[Vec<u8>]) -> Result<T, String>;
 /// An error in reading or parsing the files.
 #[derive(Debug, PartialEq, thiserror::Error)]
 #[error("{} cannot be used: {reason}", path.display())]
-pub(crate) struct Unusable {
+pub(crate) struct ReloadError {
     path: PathBuf,
     reason: String,
 }
 
 /// The most recent value that was loaded successfully.
-pub(crate) struct Renewed<T> {
+pub(crate) struct Reloadable<T> {
     paths: Vec<PathBuf>,
     make: Make<T>,
     latest: Mutex<Latest<T>>,
@@ -30,15 +30,15 @@ pub(crate) struct Renewed<T> {
 
 struct Latest<T> {
     made: Arc<T>,
-    of: Result<Vec<Vec<u8>>, Unusable>,
+    of: Result<Vec<Vec<u8>>, ReloadError>,
     at: Instant,
 }
 
-impl<T> Renewed<T> {
+impl<T> Reloadable<T> {
     /// Loads the initial value.
-    pub(crate) fn open(paths: Vec<PathBuf>, make: Make<T>) -> Result<Self, Unusable> {
+    pub(crate) fn open(paths: Vec<PathBuf>, make: Make<T>) -> Result<Self, ReloadError> {
         let contents = read(&paths)?;
-        let made = make(&contents).map_err(|reason| Unusable {
+        let made = make(&contents).map_err(|reason| ReloadError {
             path: paths[0].clone(),
             reason,
         })?;
@@ -82,9 +82,9 @@ impl<T> Renewed<T> {
     }
 }
 
-fn read(paths: &[PathBuf]) -> Result<Vec<Vec<u8>>, Unusable> {
+fn read(paths: &[PathBuf]) -> Result<Vec<Vec<u8>>, ReloadError> {
     let one = |path: &PathBuf| {
-        std::fs::read(path).map_err(|error| Unusable {
+        std::fs::read(path).map_err(|error| ReloadError {
             path: path.clone(),
             reason: error.to_string(),
         })

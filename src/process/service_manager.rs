@@ -8,12 +8,12 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 /// Notifies the service manager if `NOTIFY_SOCKET` is set. Nothing else depends on this, so a
 /// failure is only logged.
-pub(crate) fn tell(fact: &str) {
+pub(crate) fn tell(message: &str) {
     let Some(address) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
     };
-    if let Err(error) = send(&address, fact) {
-        tracing::warn!(%error, fact, "failed to notify the service manager");
+    if let Err(error) = send(&address, message) {
+        tracing::warn!(%error, message, "failed to notify the service manager");
     }
 }
 
@@ -38,13 +38,13 @@ fn waits(time: Option<&str>, process: Option<&str>) -> bool {
     time.is_some() && process.is_none_or(|process| process == own)
 }
 
-fn send(address: &OsStr, fact: &str) -> Result<()> {
+fn send(address: &OsStr, message: &str) -> Result<()> {
     let address = match address.as_bytes() {
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
         _ => SocketAddr::from_pathname(address)?,
     };
     let socket = UnixDatagram::unbound()?;
-    socket.send_to_addr(fact.as_bytes(), &address)?;
+    socket.send_to_addr(message.as_bytes(), &address)?;
     Ok(())
 }
 
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn facts_arrive_at_either_kind_of_address() {
+    fn events_arrive_at_either_kind_of_address() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("notify");
         let manager = UnixDatagram::bind(&path).unwrap();

@@ -29,7 +29,7 @@ impl Signals {
     }
 
     /// Exits the process immediately on the next signal.
-    pub(crate) fn end_at_the_next(mut self) {
+    pub(crate) fn exit_on_next_signal(mut self) {
         actix::spawn(async move {
             let name = self.next().await;
             tracing::warn!(signal = name, "second signal, stopping immediately");

@@ -8,7 +8,7 @@ pub(crate) mod accounts;
 pub(crate) mod admin_requests;
 pub(crate) mod keys;
 mod logins;
-mod proofs;
+mod authentication;
 mod revoking;
 mod secrets;
 mod sessions;
@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use actors::admission::{Addresses, Standing};
+use actors::admission::{AddressLimiter, LimitStatus};
 use actors::records::Records;
 use judging::ids::Timestamp;
 use judging::records::SITE;
@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use self::logins::Logins;
-pub(crate) use self::proofs::{Grant, Proof};
+pub(crate) use self::authentication::{Grant, Credentials};
 pub(crate) use self::revoking::revoked_value;
 pub(crate) use self::secrets::{Secret, random_bytes};
 pub(crate) use self::tokens::Issuers;
@@ -45,7 +45,7 @@ const READING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_mi
 
 /// Whether a replica has read its cluster's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Informed {
+pub(crate) enum SyncState {
     /// The replica has all records up to some point in time.
     Yes,
     /// The replica is reading the stream for the first time.
@@ -66,7 +66,7 @@ struct Site {
 pub(crate) struct Access {
     records: Records,
     changes: watch::Receiver<u64>,
-    informed: Box<dyn Fn() -> Informed + Send + Sync>,
+    informed: Box<dyn Fn() -> SyncState + Send + Sync>,
     marker: PathBuf,
     has_accounts: AtomicBool,
     /// The record change count at which there was last known to be no account.
@@ -79,7 +79,7 @@ pub(crate) struct Access {
     logins: Arc<Logins>,
     /// Rate limits per IP address. `None` behind an authenticating proxy, whose address all clients
     /// share.
-    addresses: Option<Addresses>,
+    addresses: Option<AddressLimiter>,
     issuers: Issuers,
     session_lifetime: Duration,
     quotas: bool,
@@ -90,7 +90,7 @@ impl Access {
         config: &Config,
         records: Records,
         issuers: Issuers,
-        informed: impl Fn() -> Informed + Send + Sync + 'static,
+        informed: impl Fn() -> SyncState + Send + Sync + 'static,
     ) -> Arc<Self> {
         let marker = config.paths.data.join(MARKER);
         Arc::new(Self {
@@ -104,7 +104,7 @@ impl Access {
             changing: tokio::sync::Mutex::default(),
             logins: Arc::default(),
             addresses: (!config.http.behind_access_control)
-                .then(|| Addresses::new(config.admission.address_bucket)),
+                .then(|| AddressLimiter::new(config.admission.address_bucket)),
             issuers,
             session_lifetime: config.access.session_lifetime.0,
             quotas: config.http.quotas,
@@ -133,10 +133,10 @@ impl Access {
 
     /// Charges an unauthenticated request to its address's rate limit. Returns the remaining
     /// allowance, and an error if the limit is exceeded.
-    pub(crate) fn count_stranger(
+    pub(crate) fn limit_anonymous(
         &self,
         address: Option<IpAddr>,
-    ) -> Option<(Standing, Option<Refusal>)> {
+    ) -> Option<(LimitStatus, Option<Refusal>)> {
         let (standing, refusal) = self.addresses.as_ref()?.take(address?);
         Some((standing, refusal.map(Into::into)))
     }
@@ -153,14 +153,14 @@ impl Access {
         let (mut left, pause) = READING;
         loop {
             match (self.informed)() {
-                Informed::Yes => return Ok(()),
-                Informed::No if only_reads => return Ok(()),
-                Informed::No => {
+                SyncState::Yes => return Ok(()),
+                SyncState::No if only_reads => return Ok(()),
+                SyncState::No => {
                     return Err(
                         actors::admission::Refusal::without_broker("the broker is unreachable").into(),
                     );
                 }
-                Informed::Soon => left = left.checked_sub(pause).ok_or(Refusal::Behind)?,
+                SyncState::Soon => left = left.checked_sub(pause).ok_or(Refusal::Behind)?,
             }
             tokio::time::sleep(pause).await;
         }

@@ -25,8 +25,8 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<Seen<SubmissionView>, Refusal> {
-        let (found, sight) = self.find(caller, id)?;
-        caller.may_cancel(&found.submission, sight)?;
+        let (found, visibility) = self.find(caller, id)?;
+        caller.may_cancel(&found.submission, visibility)?;
         let judgement = match found.state {
             State::Judged(summary) => summary.judgement,
             State::Queued | State::Judging { .. } => self.end(caller, id).await?,

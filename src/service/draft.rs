@@ -9,9 +9,9 @@ use judging::packages::ProblemPackage;
 use judging::submissions::{Extras, SourceFile, Submission};
 use uuid::Uuid;
 
-use super::languages::Spoken;
+use super::languages::ResolvedLanguage;
 use super::views::times;
-use super::webhooks::Asked;
+use super::webhooks::WebhookRequest;
 use super::{Caller, Refusal, Scope, Service};
 
 /// A submission that has not been validated yet, independent of the interface that received it.
@@ -26,7 +26,7 @@ pub(crate) struct Draft {
     /// Makes it safe to repeat the request.
     pub(crate) idempotency_key: Option<String>,
     /// The webhook to notify about this submission.
-    pub(crate) webhook: Option<Box<Asked>>,
+    pub(crate) webhook: Option<Box<WebhookRequest>>,
 }
 
 impl Service {
@@ -42,12 +42,12 @@ impl Service {
         package: Option<&ProblemPackage>,
     ) -> Result<Box<Submission>, Refusal> {
         caller.needs(Scope::Submit)?;
-        let language = self.spoken(&draft, package)?;
+        let language = self.resolve_language(&draft, package)?;
         let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
         let mut submission = draft.into_submission(caller, language);
         submission.extras.webhook = webhook;
         self.place(caller, &mut submission);
-        submission.files = sound(submission.files, package, self.parts.usual)?;
+        submission.files = validate_files(submission.files, package, self.parts.usual)?;
         Ok(Box::new(submission))
     }
 
@@ -107,7 +107,7 @@ impl Draft {
         }
     }
 
-    pub(super) fn into_submission(self, caller: &Caller, language: Spoken) -> Submission {
+    pub(super) fn into_submission(self, caller: &Caller, language: ResolvedLanguage) -> Submission {
         let body = self.body;
         let priority = caller.priority(body.priority, body.entry.is_some());
         let (contest, team) = body.entry.unzip();
@@ -134,7 +134,7 @@ impl Draft {
 
 /// Returns the maximum total size of a submission's files.
 fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> usize {
-    let own = package.and_then(ProblemPackage::handed_in_bytes);
+    let own = package.and_then(ProblemPackage::max_submission_bytes);
     let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
     usual.source_bytes.max(own)
 }
@@ -142,7 +142,7 @@ fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> usize {
 /// Validates the files and returns them as they will be stored. The package's size limit applies if
 /// it exceeds the default. An answer archive is unpacked unless it has more files than the limit
 /// allows.
-fn sound(
+fn validate_files(
     files: Vec<SourceFile>,
     package: Option<&ProblemPackage>,
     usual: Bounds,

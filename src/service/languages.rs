@@ -18,7 +18,7 @@ use super::{Draft, Service};
 const ANSWER: &str = "answer";
 
 /// The resolved language of a submission.
-pub(super) struct Spoken {
+pub(super) struct ResolvedLanguage {
     /// The language id.
     pub(super) id: LanguageId,
     /// The file name for a source that is submitted without one.
@@ -53,11 +53,11 @@ impl Service {
     /// Returns the time until a pool may recover, if the circuit breakers of all pools that could
     /// judge the submission are open.
     pub(super) fn pools_back_in(&self, submission: &Submission) -> Option<Duration> {
-        let Speakers {
+        let LanguageAvailability {
             pools,
             members,
             routing,
-        } = &self.parts.speakers;
+        } = &self.parts.availability;
         if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
             return None;
         }
@@ -77,11 +77,11 @@ impl Service {
 
     /// Resolves a draft's language, or the pseudo-language for answers. The problem's existence is
     /// checked later.
-    pub(super) fn spoken(
+    pub(super) fn resolve_language(
         &self,
         draft: &Draft,
         package: Option<&ProblemPackage>,
-    ) -> Result<Spoken, Refusal> {
+    ) -> Result<ResolvedLanguage, Refusal> {
         let named = draft.body.language.as_deref();
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),
@@ -91,7 +91,7 @@ impl Service {
             (Some(_), None) => false,
         };
         if is_answer {
-            return Ok(Spoken {
+            return Ok(ResolvedLanguage {
                 id: LanguageId(ANSWER.to_owned()),
                 file_name: format!("{ANSWER}.txt"),
                 dialect: None,
@@ -107,10 +107,10 @@ impl Service {
     /// Returns a language if it is available or still being tested.
     pub(crate) fn offered(&self, name: &str) -> Option<Offered> {
         let language = Arc::clone(self.parts.catalogue.get(name)?);
-        self.can_speak(&language.id.as_str().into()).ok()?;
+        self.check_available(&language.id.as_str().into()).ok()?;
         let state = self
             .parts
-            .speakers
+            .availability
             .pools
             .as_ref()
             .and_then(|pools| pools.language(name));
@@ -129,8 +129,8 @@ impl Service {
             .filter_map(|it| self.offered(&it.id))
     }
 
-    pub(super) fn can_speak(&self, language: &LanguageId) -> Result<(), Refusal> {
-        let Speakers { pools, members, .. } = &self.parts.speakers;
+    pub(super) fn check_available(&self, language: &LanguageId) -> Result<(), Refusal> {
+        let LanguageAvailability { pools, members, .. } = &self.parts.availability;
         // Judgehosts do not announce internal languages.
         let Some(known) = self
             .parts
@@ -149,10 +149,10 @@ impl Service {
         {
             return Err(unavailable(&known.id, "it is not installed"));
         }
-        self.parts.speakers.check(language)
+        self.parts.availability.check(language)
     }
 
-    pub(super) fn named(&self, name: &str, also_internal: bool) -> Result<Spoken, Refusal> {
+    pub(super) fn named(&self, name: &str, also_internal: bool) -> Result<ResolvedLanguage, Refusal> {
         let language = self.parts.catalogue.get(name);
         let language = language.filter(|language| also_internal || !language.internal);
         let language = language.ok_or_else(|| {
@@ -160,7 +160,7 @@ impl Service {
             let sentence = format!("unknown language {shown:?}");
             Refusal::new(Code::UnknownLanguage, sentence).at("/language")
         })?;
-        Ok(Spoken {
+        Ok(ResolvedLanguage {
             id: LanguageId(language.id.clone()),
             file_name: language.source.default.clone(),
             dialect: language.dialect(name).map(|_| name.to_lowercase()),
@@ -170,7 +170,7 @@ impl Service {
 
 /// The pools and judgehosts that can judge submissions accepted here.
 #[derive(Clone, Default)]
-pub(crate) struct Speakers {
+pub(crate) struct LanguageAvailability {
     /// The pools of this process, if it judges.
     pub(crate) pools: Option<Pools>,
     /// The judgehosts of the cluster.
@@ -179,7 +179,7 @@ pub(crate) struct Speakers {
     pub(crate) routing: Routing,
 }
 
-impl Speakers {
+impl LanguageAvailability {
     /// Rejects a language that no judgehost supports. While a self-test is running or no judgehost
     /// is known, submissions are accepted and queued.
     ///

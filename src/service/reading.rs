@@ -9,7 +9,7 @@ use judging::events::Event;
 use judging::ids::{LanguageId, SubmissionId};
 use judging::snippets::Snippet;
 
-use super::rights::Sight;
+use super::rights::Visibility;
 use super::views::lists::{Sources, SubmissionPage, line, source_view};
 use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
 use super::views::{Seen, sees, times};
@@ -46,12 +46,12 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<Seen<SubmissionView>, Refusal> {
-        let (found, sight) = self.find(caller, id)?;
-        let mut view = self.shown(found, sight.audience).await?;
+        let (found, visibility) = self.find(caller, id)?;
+        let mut view = self.shown(found, visibility.audience).await?;
         if view.status == Status::Queued {
             view.queue = self.parts.reception.gate().place(id).map(Into::into);
         }
-        Ok(Seen::by(sight.audience, view))
+        Ok(Seen::by(visibility.audience, view))
     }
 
     /// Builds the full view of a submission, without the program outputs that `audience` may not
@@ -96,8 +96,8 @@ impl Service {
         id: SubmissionId,
     ) -> Result<Seen<Sources>, Refusal> {
         caller.needs(Scope::Read)?;
-        let (_, sight) = self.find(caller, id)?;
-        if !sees(sight.audience, "", "files") {
+        let (_, visibility) = self.find(caller, id)?;
+        if !sees(visibility.audience, "", "files") {
             return Err(caller.may_not("read the sources of others"));
         }
         let found = self.blocking(move |store| store.submission(id)).await?;
@@ -118,7 +118,7 @@ impl Service {
                 .map(|file| source_view(file.name, file.content))
                 .collect(),
         };
-        Ok(Seen::by(sight.audience, Sources { files }))
+        Ok(Seen::by(visibility.audience, Sources { files }))
     }
 
     /// Returns one page of the submissions visible to the caller, newest first.
@@ -152,13 +152,13 @@ impl Service {
                 .items
                 .into_iter()
                 .filter_map(|one| self.seen(caller, one));
-            for (found, sight) in seen.filter(|(_, sight)| sight.may_filter(&filter)) {
+            for (found, visibility) in seen.filter(|(_, visibility)| visibility.may_filter(&filter)) {
                 if submissions.len() == limit {
                     let next = Some(last.to_string());
                     return Ok(SubmissionPage { submissions, next });
                 }
                 last = found.seq;
-                submissions.push(Seen::by(sight.audience, line(found)));
+                submissions.push(Seen::by(visibility.audience, line(found)));
             }
             before = page.next;
             // The store's cursor would reveal hidden submissions, so only operators receive it.
@@ -184,23 +184,23 @@ impl Service {
         &self,
         caller: &Caller,
         id: SubmissionId,
-    ) -> Result<(Stored, Sight), Refusal> {
+    ) -> Result<(Stored, Visibility), Refusal> {
         let found = self.parts.store.view(id)?;
         let seen = found.and_then(|found| self.seen(caller, found));
         seen.ok_or(Refusal::NoSubmission)
     }
 
-    pub(super) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Sight)> {
+    pub(super) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
         let contest = found.submission.contest.as_ref();
         let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
-        let sight = caller.sight(&found.submission, contest.map(AsRef::as_ref), times::now())?;
+        let visibility = caller.visibility(&found.submission, contest.map(AsRef::as_ref), times::now())?;
         if found.submission.is_snippet() && self.is_withdrawn(found.submission.id) {
             return None;
         }
-        if sight.frozen {
+        if visibility.frozen {
             found.state = State::Queued;
         }
-        Some((found, sight))
+        Some((found, visibility))
     }
 
     /// Reads the store on a thread that may block.

@@ -12,13 +12,13 @@ use super::{Caller, Refusal, Rights, Role, Scope};
 
 /// How much of a submission a caller sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Sight {
+pub(super) struct Visibility {
     pub(super) audience: Audience,
     /// The submission arrived after the scoreboard freeze, so it appears queued until the thaw.
     pub(super) frozen: bool,
 }
 
-impl Sight {
+impl Visibility {
     /// Whether the submission may appear in a filtered list. It may not if the filter would reveal
     /// a hidden field.
     pub(super) fn may_filter(self, filter: &Filter) -> bool {
@@ -158,12 +158,12 @@ impl Caller {
 
     /// Returns how much of a submission the caller may see, or `None` if its existence must be
     /// hidden.
-    pub(super) fn sight(
+    pub(super) fn visibility(
         &self,
         submission: &Submission,
         contest: Option<&Contest>,
         now: Timestamp,
-    ) -> Option<Sight> {
+    ) -> Option<Visibility> {
         let audience = self.audience(submission, contest)?;
         let hides = |contest: &Contest| {
             let is_late = contest
@@ -172,7 +172,7 @@ impl Caller {
             is_late && contest.thaw.is_none_or(|thaw| now < thaw)
         };
         let frozen = audience == Audience::Public && contest.is_some_and(hides);
-        Some(Sight { audience, frozen })
+        Some(Visibility { audience, frozen })
     }
 
     fn audience(&self, submission: &Submission, contest: Option<&Contest>) -> Option<Audience> {
@@ -205,9 +205,9 @@ impl Caller {
 
     /// Checks that the caller may cancel a submission. Teams may not, because they could see a
     /// testcase fail and cancel to avoid the penalty.
-    pub(super) fn may_cancel(&self, submission: &Submission, sight: Sight) -> Result<(), Refusal> {
+    pub(super) fn may_cancel(&self, submission: &Submission, visibility: Visibility) -> Result<(), Refusal> {
         let is_own = self.user == submission.user && self.tenant == submission.tenant;
-        match sight.audience {
+        match visibility.audience {
             Audience::Staff if !is_own || submission.contest.is_some() => self.needs(Scope::Judge),
             Audience::Staff => self.needs(Scope::Submit),
             Audience::Owner if submission.contest.is_none() => self.needs(Scope::Submit),

@@ -7,19 +7,19 @@ use std::time::Duration;
 use actors::admission::Receipt;
 use judging::drafts::SnippetBody;
 use judging::ids::SubmissionId;
-use judging::snippets::{Ceilings, File};
+use judging::snippets::{MaxLimits, File};
 use judging::submissions::{Extras, Priority, Submission};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-pub(crate) use self::reading::Ran;
+pub(crate) use self::reading::RunState;
 use super::views::shapes::Status;
 use super::views::times;
-use super::webhooks::Asked;
+use super::webhooks::WebhookRequest;
 use super::{Caller, Refusal, Scope, Service};
 
 /// The retry interval for a request that is waiting for admission.
-const AGAIN: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A run that has not been validated yet.
 #[derive(Clone)]
@@ -28,7 +28,7 @@ pub(crate) struct SnippetDraft {
     pub(crate) body: SnippetBody,
     /// Whether a client is waiting interactively for the result.
     pub(crate) awaited: bool,
-    pub(crate) webhook: Option<Box<Asked>>,
+    pub(crate) webhook: Option<Box<WebhookRequest>>,
     pub(crate) idempotency_key: Option<String>,
 }
 
@@ -46,7 +46,7 @@ impl SnippetDraft {
 
 impl Service {
     /// Returns the maximum limits that a run may request.
-    pub(crate) fn ceilings(&self) -> Ceilings {
+    pub(crate) fn ceilings(&self) -> MaxLimits {
         self.parts.ceilings
     }
 
@@ -67,7 +67,7 @@ impl Service {
 
     /// Accepts a run for a client that cannot retry. If it is refused as an interactive run, it is
     /// queued normally. Admission is retried until `deadline`.
-    pub(crate) async fn run_patiently(
+    pub(crate) async fn run_with_retries(
         &self,
         caller: &Caller,
         draft: SnippetDraft,
@@ -96,7 +96,7 @@ impl Service {
                 .iter()
                 .map(|it| it.content.len() >> 20)
                 .sum::<usize>();
-            tokio::time::sleep_until(deadline.min(Instant::now() + AGAIN * (1 + mib as u32))).await;
+            tokio::time::sleep_until(deadline.min(Instant::now() + RETRY_INTERVAL * (1 + mib as u32))).await;
         }
     }
 
@@ -108,11 +108,11 @@ impl Service {
         caller: &Caller,
         draft: SnippetDraft,
         reservation: impl Sized,
-        patience: Duration,
-    ) -> Result<Option<Ran>, Refusal> {
+        max_wait: Duration,
+    ) -> Result<Option<RunState>, Refusal> {
         caller.needs(Scope::Read)?;
-        let deadline = Instant::now() + patience;
-        let id = match self.run_patiently(caller, draft, deadline).await {
+        let deadline = Instant::now() + max_wait;
+        let id = match self.run_with_retries(caller, draft, deadline).await {
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
             taken => taken?.submission,
         };
@@ -151,7 +151,7 @@ impl Service {
             mut snippet,
         } = draft.body;
         let language = self.named(&language, true)?;
-        self.can_speak(&language.id)?;
+        self.check_available(&language.id)?;
         let takes_options = self
             .parts
             .catalogue

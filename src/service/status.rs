@@ -35,8 +35,8 @@ impl Service {
     /// Returns the number of slots and the number of submissions without a verdict, across all
     /// tenants.
     pub(crate) fn capacity(&self) -> (usize, usize) {
-        let (speakers, mut slots) = (&self.parts.speakers, 0);
-        match (&speakers.members, &speakers.pools) {
+        let (availability, mut slots) = (&self.parts.availability, 0);
+        match (&availability.members, &availability.pools) {
             (Some(members), _) => members.each(|member| slots += member.state.slots),
             (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
         }

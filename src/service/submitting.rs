@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use actors::admission::{self, Client, Receipt, RefusalKind, Standing};
+use actors::admission::{self, Client, Receipt, RefusalKind, LimitStatus};
 use actors::judge::ANSWERS;
 use cluster::messages::Envelope;
 use judging::drafts::{self, Code};
@@ -16,7 +16,7 @@ use super::{Caller, Draft, Refusal, Scope, Service};
 const ARRIVAL: Duration = Duration::from_secs(1);
 
 /// A submission that is on disk and will be judged.
-pub(crate) struct Taken {
+pub(crate) struct AcceptedSubmission {
     pub(crate) problem: ProblemId,
     pub(crate) language: LanguageId,
     pub(crate) receipt: Receipt,
@@ -27,7 +27,7 @@ impl Service {
     ///
     /// # Errors
     /// Returns the [`Refusal`] to send to the caller.
-    pub(crate) async fn submit(&self, caller: &Caller, draft: Draft) -> Result<Taken, Refusal> {
+    pub(crate) async fn submit(&self, caller: &Caller, draft: Draft) -> Result<AcceptedSubmission, Refusal> {
         let package = self.package(caller, &draft.body.problem);
         let submission = self.submission(caller, draft, package.as_deref())?;
         let (problem, language) = (submission.problem.clone(), submission.language.clone());
@@ -36,7 +36,7 @@ impl Service {
             // A submission accepted before the contest ended can still be repeated afterwards.
             Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
         };
-        Ok(Taken {
+        Ok(AcceptedSubmission {
             problem,
             language,
             receipt,
@@ -73,7 +73,7 @@ impl Service {
     ) -> Result<Receipt, Refusal> {
         caller.operates(Scope::Upload)?;
         let package = self.package(caller, &draft.body.problem);
-        let mut language = self.spoken(&draft, package.as_deref())?;
+        let mut language = self.resolve_language(&draft, package.as_deref())?;
         if draft.body.language.as_deref() == Some(ANSWERS) {
             // This id lets the judge distinguish answers from a jury program that prints them.
             language.id = ANSWERS.into();
@@ -102,9 +102,9 @@ impl Service {
     }
 
     /// Returns the caller's remaining allowance under each submission limit.
-    pub(crate) fn allowances(&self, caller: &Caller) -> Vec<Standing> {
+    pub(crate) fn allowances(&self, caller: &Caller) -> Vec<LimitStatus> {
         let gate = self.parts.reception.gate();
-        gate.standings(&caller.tenant, &caller.user, &caller.limits)
+        gate.limit_statuses(&caller.tenant, &caller.user, &caller.limits)
     }
 
     /// Whether the disk has room for more submissions.
@@ -160,8 +160,8 @@ impl Service {
     /// An older gateway would drop a submission's extras and send runs to judgehosts that cannot
     /// handle them.
     async fn get_ready_for(&self, submission: &Submission) -> Result<(), Refusal> {
-        let members = self.parts.speakers.members.as_ref();
-        if let Some(name) = members.and_then(|all| all.passing_over(judging::records::WEBHOOK)) {
+        let members = self.parts.availability.members.as_ref();
+        if let Some(name) = members.and_then(|all| all.gateway_ignoring(judging::records::WEBHOOK)) {
             return Err(Refusal::UpgradeUnfinished(format!(
                 "gateway {name} does not support runs or webhooks: upgrade it or stop it"
             )));
@@ -189,7 +189,7 @@ impl Service {
             return Err(self.unknown(problem));
         };
         if !package.kind.submit_answer {
-            self.parts.speakers.check(&submission.language)?;
+            self.parts.availability.check(&submission.language)?;
         }
         self.may_take_part(caller, submission)
     }

@@ -13,7 +13,7 @@ use judging::ids::SubmissionId;
 use judging::judgements::VerdictReport;
 use judging::scoreboards::View;
 
-use super::rights::Sight;
+use super::rights::Visibility;
 use super::views::standings::ScoreboardMessage;
 use super::views::{Seen, feed, lists, sees, times};
 use super::{Caller, Refusal, Scope, Service};
@@ -28,7 +28,7 @@ pub(crate) struct Watch {
     session: Session,
     /// The visibility of each subscribed submission, or `None` if it has not reached this replica
     /// yet.
-    sights: HashMap<SubmissionId, Option<Sight>>,
+    visibilities: HashMap<SubmissionId, Option<Visibility>>,
     /// The submissions whose queue position is followed, with the last position sent.
     positions: HashMap<SubmissionId, usize>,
 }
@@ -42,7 +42,7 @@ impl Service {
             service: Arc::clone(self),
             caller,
             session,
-            sights: HashMap::new(),
+            visibilities: HashMap::new(),
             positions: HashMap::new(),
         };
         (watch, inbox)
@@ -148,28 +148,28 @@ impl Watch {
                 return Ok(None);
             }
         };
-        let sight = match self.service.find(&self.caller, id) {
-            Ok((_, sight)) => Some(sight),
+        let visibility = match self.service.find(&self.caller, id) {
+            Ok((_, visibility)) => Some(visibility),
             Err(Refusal::NoSubmission) if self.service.is_replica() => None,
             Err(refusal) => return Err(refusal),
         };
         self.session.subscribe(topic, Some(since.unwrap_or(0)))?;
-        self.sights.insert(id, sight);
-        Ok(sight.is_none().then_some(id))
+        self.visibilities.insert(id, visibility);
+        Ok(visibility.is_none().then_some(id))
     }
 
     /// Unsubscribes from a topic.
     pub(crate) fn unsubscribe(&mut self, topic: &Topic) {
         self.session.unsubscribe(topic);
         if let Topic::Submission(id) = topic {
-            self.sights.remove(id);
+            self.visibilities.remove(id);
             self.positions.remove(id);
         }
     }
 
     /// Ends the subscription and returns an error if the submission has still not arrived.
     pub(crate) fn give_up(&mut self, id: SubmissionId) -> Result<(), Refusal> {
-        if self.sights.contains_key(&id)
+        if self.visibilities.contains_key(&id)
             && let Err(Refusal::NoSubmission) = self.service.find(&self.caller, id)
         {
             self.unsubscribe(&Topic::Submission(id));
@@ -189,13 +189,13 @@ impl Watch {
         }
         let audience = match &frame.content {
             Content::Event(one) => {
-                let sight = self.sight(one.event.submission())?;
-                let is_shown = !sight.frozen || matches!(one.event, Event::SubmissionAccepted(_));
-                is_shown.then_some(sight.audience)?
+                let visibility = self.visibility(one.event.submission())?;
+                let is_shown = !visibility.frozen || matches!(one.event, Event::SubmissionAccepted(_));
+                is_shown.then_some(visibility.audience)?
             }
             Content::Change(found) => {
-                let (_, sight) = self.service.seen(&self.caller, found.as_ref().clone())?;
-                Some(sight.audience).filter(|it| *it != Audience::Public)?
+                let (_, visibility) = self.service.seen(&self.caller, found.as_ref().clone())?;
+                Some(visibility.audience).filter(|it| *it != Audience::Public)?
             }
             // Each scoreboard view has its own frames.
             Content::BoardSnapshot(_) | Content::BoardDelta(_) => Audience::Public,
@@ -216,10 +216,10 @@ impl Watch {
         let (service, mut messages) = (&self.service, Vec::new());
         self.positions.retain(|id, said| {
             // An unknown submission either arrives later or is unsubscribed.
-            let Ok((found, sight)) = service.find(&self.caller, *id) else {
+            let Ok((found, visibility)) = service.find(&self.caller, *id) else {
                 return true;
             };
-            let waits = found.state == State::Queued && sees(sight.audience, "", "queue");
+            let waits = found.state == State::Queued && sees(visibility.audience, "", "queue");
             if waits
                 && let Some(place) = service.parts.reception.gate().place(*id)
                 && std::mem::replace(said, place.position) != place.position
@@ -236,12 +236,12 @@ impl Watch {
         self.session.resumable()
     }
 
-    fn sight(&mut self, id: SubmissionId) -> Option<Sight> {
-        let sight = self.sights.get_mut(&id)?;
-        if sight.is_none() {
-            *sight = Some(self.service.find(&self.caller, id).ok()?.1);
+    fn visibility(&mut self, id: SubmissionId) -> Option<Visibility> {
+        let visibility = self.visibilities.get_mut(&id)?;
+        if visibility.is_none() {
+            *visibility = Some(self.service.find(&self.caller, id).ok()?.1);
         }
-        *sight
+        *visibility
     }
 }
 

@@ -25,7 +25,7 @@ use self::sealing::Sealer;
 pub(crate) use self::sealing::{KEY_FILE, KeySource};
 use super::access::{Secret, random_bytes};
 use super::views::times;
-use super::{Caller, Ran, Refusal, Role, Scope, Service};
+use super::{Caller, RunState, Refusal, Role, Scope, Service};
 use crate::config::model::Config;
 use crate::config::runs;
 
@@ -42,11 +42,11 @@ pub(crate) struct Webhooks {
     sealer: Sealer,
     agent: OnceLock<ureq::Agent>,
     /// Builds the body of a Judge0 callback.
-    callback: fn(&Ran) -> Value,
+    callback: fn(&RunState) -> Value,
 }
 
 impl Webhooks {
-    pub(crate) fn new(config: &Config, key: KeySource, callback: fn(&Ran) -> Value) -> Self {
+    pub(crate) fn new(config: &Config, key: KeySource, callback: fn(&RunState) -> Value) -> Self {
         Self {
             config: config.webhooks.clone(),
             public_url: config.http.public_url.trim_end_matches('/').to_owned(),
@@ -62,7 +62,7 @@ impl Webhooks {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = WebhookBody)]
-pub(crate) struct Asked {
+pub(crate) struct WebhookRequest {
     /// The receiver's `http` or `https` URL.
     pub(crate) url: String,
     /// The events to send. Defaults to `finished`.
@@ -91,14 +91,14 @@ pub(crate) struct WebhookView {
 
 /// The record of a tenant's webhook.
 #[derive(Serialize, Deserialize)]
-struct Standing {
+struct TenantWebhook {
     id: String,
     webhook: Webhook,
     /// The log position and time of creation. Either may differ slightly between gateways.
     since: (u64, Timestamp),
 }
 
-impl Standing {
+impl TenantWebhook {
     fn view(self, secret: Option<Secret>) -> WebhookView {
         let Webhook {
             url,
@@ -122,7 +122,7 @@ fn owner(tenant: &TenantId) -> &str {
 }
 
 /// Returns the caller's tenant if the caller may manage its webhooks with `scope`.
-fn tended(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
+fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
     if caller.rights.role < Role::Service {
         return Err(caller.may_not("manage webhooks"));
     }
@@ -132,7 +132,7 @@ fn tended(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
 
 impl Service {
     pub(crate) fn webhooks(&self, caller: &Caller) -> Result<Vec<WebhookView>, Refusal> {
-        let all = self.standing(tended(caller, Scope::Admin)?)?;
+        let all = self.standing(managed_tenant(caller, Scope::Admin)?)?;
         Ok(all.into_iter().map(|one| one.view(None)).collect())
     }
 
@@ -140,9 +140,9 @@ impl Service {
     pub(crate) async fn add_webhook(
         &self,
         caller: &Caller,
-        mut asked: Asked,
+        mut asked: WebhookRequest,
     ) -> Result<WebhookView, Refusal> {
-        let tenant = tended(caller, Scope::Admin)?;
+        let tenant = managed_tenant(caller, Scope::Admin)?;
         if self.standing(tenant)?.len() >= MOST {
             return Err(Refusal::Conflict(format!(
                 "a tenant can have at most {MOST} webhooks; remove one first"
@@ -152,9 +152,9 @@ impl Service {
             .secret
             .get_or_insert_with(|| sealing::spelled(&random_bytes::<32>()))
             .clone();
-        let one = Standing {
+        let one = TenantWebhook {
             id: uuid::Uuid::now_v7().to_string(),
-            webhook: self.sound(caller, asked)?,
+            webhook: self.validate_webhook(caller, asked)?,
             since: (self.parts.log.last_seq(), times::now()),
         };
         self.begin_delivering().await?;
@@ -167,10 +167,10 @@ impl Service {
 
     /// Removes a webhook and drops its pending deliveries.
     pub(crate) async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
-        let key = format!("{}/{id}", tended(caller, Scope::Admin)?);
+        let key = format!("{}/{id}", managed_tenant(caller, Scope::Admin)?);
         self.parts
             .records
-            .get::<Standing>(WEBHOOK, &key)?
+            .get::<TenantWebhook>(WEBHOOK, &key)?
             .ok_or(Refusal::NoSuch("webhook"))?;
         Ok(self.parts.records.delete(WEBHOOK, &key).await?)
     }
@@ -183,7 +183,7 @@ impl Service {
                 .parts
                 .webhooks
                 .sealer
-                .of_tenant(tended(caller, Scope::Admin)?)?,
+                .of_tenant(managed_tenant(caller, Scope::Admin)?)?,
         ))
     }
 
@@ -199,10 +199,10 @@ impl Service {
     pub(super) fn webhook_of_request(
         &self,
         caller: &Caller,
-        asked: Option<Box<Asked>>,
+        asked: Option<Box<WebhookRequest>>,
     ) -> Result<Option<Box<Webhook>>, Refusal> {
         asked
-            .map(|asked| self.sound(caller, *asked).map(Box::new))
+            .map(|asked| self.validate_webhook(caller, *asked).map(Box::new))
             .transpose()
     }
 
@@ -224,12 +224,12 @@ impl Service {
         Ok(())
     }
 
-    fn standing(&self, tenant: &str) -> Result<Vec<Standing>, Refusal> {
+    fn standing(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
         let all = self.parts.records.all(WEBHOOK, &format!("{tenant}/"))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }
 
-    fn sound(&self, caller: &Caller, asked: Asked) -> Result<Webhook, Refusal> {
+    fn validate_webhook(&self, caller: &Caller, asked: WebhookRequest) -> Result<Webhook, Refusal> {
         caller.needs(Scope::Read)?;
         let is_name =
             |name: &String| name.len() <= 24 && name.bytes().all(|it| it.is_ascii_alphanumeric());

@@ -12,7 +12,7 @@ use futures_util::future::try_join_all;
 use uuid::Uuid;
 use workspaces::apps::Addresses;
 use workspaces::directory::{Directory, OrderError};
-use workspaces::link::{Door, HostOrder, Io, Refused};
+use workspaces::link::{StreamTarget, HostOrder, Io, Refused};
 use workspaces::profiles::Offer;
 use workspaces::state::{Head, Workspace, contender};
 
@@ -156,7 +156,7 @@ impl Service {
     ) -> Result<Box<dyn Io>, Refusal> {
         let opened = self
             .directory()
-            .open_door(&self.own(caller, id, Scope::Read)?.head, Door::Recording)
+            .open_stream(&self.own(caller, id, Scope::Read)?.head, StreamTarget::Recording)
             .await;
         opened.map_err(|error| match error.kind() {
             std::io::ErrorKind::HostUnreachable => {

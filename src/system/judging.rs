@@ -9,8 +9,8 @@ use actors::clock::Clock;
 use actors::event_log::EventLog;
 use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
 use actors::judge::measure::{LimitMeasurer, MeasureLimits};
-use actors::judge::{Environment, MadeAhead, Measuring, OptionsBySubmission};
-use actors::language_tester::{LanguageTester, LeaveOff};
+use actors::judge::{Environment, PrecompiledPackages, Measuring, OptionsBySubmission};
+use actors::language_tester::{LanguageTester, StopBackgroundWork};
 use actors::pool::Pools;
 use actors::problems::ProblemLibrary;
 use actors::scheduler::{Drain, Scheduler};
@@ -22,13 +22,13 @@ use futures_util::FutureExt;
 use sandboxes::languages::Catalogue;
 
 use super::settings::{compile_cache, name, testlib};
-use super::{Keeping, Launch, pools};
-use crate::amqp::{self, LocalShelf, Wire};
+use super::{Storage, Launch, pools};
+use crate::amqp::{self, LocalShelf, ClusterLink};
 use crate::config::model::Config;
 
 /// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
 /// the outbox.
-const LAST_WORDS: Duration = Duration::from_secs(10);
+const OUTBOX_DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The judging subsystem.
 pub(crate) struct Judging {
@@ -55,7 +55,7 @@ impl Judging {
         }
         if let Some((tester, measurer)) = &self.background {
             // A send error means that the actor has already stopped.
-            let _ = tokio::join!(tester.send(LeaveOff), measurer.send(LeaveOff));
+            let _ = tokio::join!(tester.send(StopBackgroundWork), measurer.send(StopBackgroundWork));
         }
         let asked = self.scheduler.send(Drain { deadline });
         match tokio::time::timeout(deadline + Duration::from_secs(2), asked).await {
@@ -68,7 +68,7 @@ impl Judging {
             Err(_) => tracing::error!("the scheduler did not drain in time"),
         }
         if let Some(jobs) = &self.jobs
-            && tokio::time::timeout(deadline.min(LAST_WORDS), jobs.drained())
+            && tokio::time::timeout(deadline.min(OUTBOX_DRAIN_TIMEOUT), jobs.drained())
                 .await
                 .is_err()
         {
@@ -97,7 +97,7 @@ pub(super) fn measure(judging: Option<&Judging>) -> Arc<dyn Fn() + Send + Sync> 
 }
 
 /// The shared inputs for starting the storage and judging subsystems.
-pub(crate) struct Half<'a> {
+pub(crate) struct SubsystemBuilder<'a> {
     pub(crate) config: &'a Config,
     pub(crate) launch: &'a Launch,
     pub(crate) supervision: &'a Supervision,
@@ -105,20 +105,20 @@ pub(crate) struct Half<'a> {
     pub(crate) problems: &'a ProblemLibrary,
 }
 
-impl Half<'_> {
+impl SubsystemBuilder<'_> {
     /// Starts the judging subsystem. Jobs come from the broker in a cluster, and otherwise from the
     /// local store.
     pub(super) fn judging(
         &self,
-        keeping: Option<&Keeping>,
-        wire: Option<&Wire>,
-        walls: Vec<pools::Standing>,
+        keeping: Option<&Storage>,
+        wire: Option<&ClusterLink>,
+        backends: Vec<pools::StartedBackend>,
         catalogue: &Catalogue,
     ) -> anyhow::Result<Judging> {
         let (config, cache) = (self.config, &self.launch.cache);
         let pools = pools::start(
             config,
-            walls,
+            backends,
             catalogue,
             cache,
             self.clock,
@@ -137,7 +137,7 @@ impl Half<'_> {
     /// Starts judging jobs from the broker.
     fn in_cluster(
         &self,
-        wire: &Wire,
+        wire: &ClusterLink,
         pools: Pools,
         store: Option<Store>,
     ) -> anyhow::Result<Judging> {
@@ -186,7 +186,7 @@ impl Half<'_> {
             clock: Arc::clone(self.clock),
             testlib: testlib(config),
             measuring: Measuring::default(),
-            made_ahead: MadeAhead::default(),
+            precompiled_packages: PrecompiledPackages::default(),
             options: options.clone(),
             transcripts: config.judging.transcripts.into(),
         });

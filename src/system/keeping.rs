@@ -18,20 +18,20 @@ use cluster::threads;
 use sandboxes::languages::Catalogue;
 use workspaces::directory::Directory;
 
-use super::judging::{self, Half, Judging};
+use super::judging::{self, SubsystemBuilder, Judging};
 use super::{live, pools, settings};
-use crate::amqp::{Gateway, GatewayParts, Wire};
+use crate::amqp::{Gateway, GatewayParts, ClusterLink};
 use crate::config::model::Http;
 use crate::contests::{self, Contests};
-use crate::service::access::{Access, Informed, Issuers};
+use crate::service::access::{Access, SyncState, Issuers};
 use crate::service::workspaces::Workspaces;
-use crate::service::{Parts, Service, Speakers};
+use crate::service::{Parts, Service, LanguageAvailability};
 
 /// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
 const FOLLOWER_MAILBOX: usize = 16;
 
 /// The storage subsystem.
-pub(super) struct Keeping {
+pub(super) struct Storage {
     pub(super) store: Store,
     pub(super) log: Arc<dyn EventLog>,
     pub(super) hub: Arc<Hub>,
@@ -53,10 +53,10 @@ struct Followers {
     _janitor: Addr<Janitor>,
 }
 
-impl Half<'_> {
+impl SubsystemBuilder<'_> {
     /// Starts the store and the actors that follow its event log.
-    pub(super) fn keeping(&self, wire: Option<Arc<Wire>>) -> anyhow::Result<Keeping> {
-        let Half {
+    pub(super) fn keeping(&self, wire: Option<Arc<ClusterLink>>) -> anyhow::Result<Storage> {
+        let SubsystemBuilder {
             config,
             supervision,
             clock,
@@ -104,7 +104,7 @@ impl Half<'_> {
         let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
         let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
         let janitor = Janitor::new(config.retention.clone(), &store, Arc::clone(clock));
-        Ok(Keeping {
+        Ok(Storage {
             _followers: Followers {
                 _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
@@ -125,12 +125,12 @@ impl Half<'_> {
     /// Creates the service layer and starts accepting submissions from the broker.
     pub(super) fn service(
         &self,
-        keeping: &Keeping,
+        keeping: &Storage,
         judging: Option<&Judging>,
         catalogue: &Catalogue,
         http: &Http,
     ) -> anyhow::Result<Arc<Service>> {
-        let Keeping {
+        let Storage {
             store, log, gate, ..
         } = keeping;
         let gateway = keeping.cluster.as_ref();
@@ -154,7 +154,7 @@ impl Half<'_> {
             problems: self.problems.clone(),
             catalogue: catalogue.clone(),
             contests: Arc::clone(&keeping.contests),
-            speakers: Speakers {
+            availability: LanguageAvailability {
                 routing: pools::routing(self.config)?,
                 pools: judging.map(|half| half.pools.clone()),
                 members: gateway.map(|gateway| Arc::clone(&gateway.wire.members)),
@@ -193,7 +193,7 @@ impl Half<'_> {
     }
 
     /// Starts the thread that delivers webhooks.
-    fn deliver(&self, keeping: &Keeping, service: Arc<Service>) -> std::io::Result<()> {
+    fn deliver(&self, keeping: &Storage, service: Arc<Service>) -> std::io::Result<()> {
         let leads = keeping
             .cluster
             .as_ref()
@@ -211,17 +211,17 @@ impl Half<'_> {
 fn informed(
     store: &Store,
     gateway: Option<&Gateway>,
-) -> Result<impl Fn() -> Informed + use<>, StoreError> {
-    let is_new = store.position()?.is_none() || store.has_passed_over()?;
+) -> Result<impl Fn() -> SyncState + use<>, StoreError> {
+    let is_new = store.position()?.is_none() || store.has_skipped_entries()?;
     let reading = gateway
         .filter(|_| is_new)
         .map(|it| (it.log.clone(), it.wire.broker.state()));
     Ok(move || match &reading {
         Some((log, broker)) if log.lag().is_none() => match *broker.borrow() {
-            BrokerState::Down { .. } => Informed::No,
-            BrokerState::Up | BrokerState::Blocked { .. } => Informed::Soon,
+            BrokerState::Down { .. } => SyncState::No,
+            BrokerState::Up | BrokerState::Blocked { .. } => SyncState::Soon,
         },
-        _ => Informed::Yes,
+        _ => SyncState::Yes,
     })
 }
 

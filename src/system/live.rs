@@ -7,9 +7,9 @@ use actors::scheduler::CancelSubmission;
 use cluster::gateway::{News, cancellation};
 use judging::events::Event;
 
-use super::keeping::Keeping;
+use super::keeping::Storage;
 use super::{Judging, System};
-use crate::amqp::{self, Wire};
+use crate::amqp::{self, ClusterLink};
 use crate::service::Stop;
 
 /// Returns a function that cancels a judgement in this process's scheduler, if there is one.
@@ -24,7 +24,7 @@ pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
 
 /// Returns a function that broadcasts a cancellation to all judgehosts. A judgehost that misses it
 /// is notified again when it reports the judgement.
-pub(super) fn stop_anywhere(wire: &Wire) -> Stop {
+pub(super) fn stop_anywhere(wire: &ClusterLink) -> Stop {
     let (publisher, topology) = (wire.publisher.clone(), wire.topology.clone());
     let name = wire.name.clone();
     Arc::new(move |judgement| publisher.transient(cancellation(&topology, &name, judgement)))
@@ -32,10 +32,10 @@ pub(super) fn stop_anywhere(wire: &Wire) -> Stop {
 
 impl System {
     /// Starts announcing this process's roles and listening to the other members.
-    pub(super) fn be_heard(&self, wire: &Wire) -> anyhow::Result<()> {
+    pub(super) fn start_announcing(&self, wire: &ClusterLink) -> anyhow::Result<()> {
         let mut halves = Vec::new();
         if let (Some(keeping), Some(gateway)) = (&self.keeping, self.gateway()) {
-            halves.push(amqp::gateway_says(
+            halves.push(amqp::gateway_announcer(
                 gateway,
                 keeping.store.clone(),
                 &self.problems,
@@ -44,7 +44,7 @@ impl System {
         if let Some(half) = &self.judging
             && let Some(jobs) = half.jobs.clone()
         {
-            halves.push(amqp::host_says(wire.name.clone(), half.pools.clone(), jobs));
+            halves.push(amqp::host_announcer(wire.name.clone(), half.pools.clone(), jobs));
         }
         let stopping = self.stopping.subscribe();
         let announce = move || {
@@ -61,12 +61,12 @@ impl System {
             (news, Some(show)) => show(news),
             (_, None) => {}
         };
-        wire.be_heard(Arc::new(announce), self.keeping.is_some(), Arc::new(news))
+        wire.start_announcing(Arc::new(announce), self.keeping.is_some(), Arc::new(news))
     }
 }
 
 /// Returns a handler that publishes judgehosts' progress and stops work on cancelled judgements.
-fn showing(keeping: &Keeping, stop: Stop) -> impl Fn(News) + use<> {
+fn showing(keeping: &Storage, stop: Stop) -> impl Fn(News) + use<> {
     let (store, hub) = (keeping.store.clone(), Arc::clone(&keeping.hub));
     let gate = Arc::clone(&keeping.gate);
     move |news| match news {

@@ -13,20 +13,20 @@ use actors::supervision::Supervision;
 use actors::toolchains::{Kept, Toolchains};
 use anyhow::Context;
 use judging::ids::{ContentHash, UserId};
-use sandboxes::docker::{DockerConfig, DockerWall};
-use sandboxes::languages::{Catalogue, CompileBounds, Prepared, Remembered};
-use sandboxes::microvm::{Acceleration, MicroVmConfig, MicroVmWall};
-use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeWall};
+use sandboxes::docker::{DockerConfig, DockerBackend};
+use sandboxes::languages::{Catalogue, CompileBounds, Prepared, SelfTestCache};
+use sandboxes::microvm::{Acceleration, MicroVmConfig, MicroVmBackend};
+use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeBackend};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Slot, Wall};
-use sandboxes::trusted::{TrustedConfig, TrustedWall};
+use sandboxes::sandbox::{Slot, Backend};
+use sandboxes::trusted::{TrustedConfig, TrustedBackend};
 
 use super::Launch;
 use crate::config::exposed;
 use crate::config::machine;
 use crate::config::model::Config;
 use crate::config::pools::{
-    Accelerating, Autoscale, AutoscaleMode, KINDS, Pool as Settings, WallKind,
+    AccelerationMode, Autoscale, AutoscaleMode, KINDS, Pool as Settings, BackendKind,
 };
 
 /// The first UID of the first pool's slots. Each pool has its own range of `UIDS_PER_POOL` UIDs.
@@ -35,8 +35,8 @@ const UIDS_PER_POOL: u32 = 2_048;
 
 /// A sandbox backend, with the file system in which its toolchains are found and the origin of that
 /// file system.
-pub(crate) struct Standing {
-    pub(crate) wall: Arc<dyn Wall>,
+pub(crate) struct StartedBackend {
+    pub(crate) backend: Arc<dyn Backend>,
     pub(crate) host: Host,
     pub(crate) origin: String,
     /// Host directories that are visible in the sandboxes.
@@ -50,23 +50,23 @@ pub(crate) struct Standing {
 /// # Errors
 /// Fails if a required mechanism is unavailable. If a setting can fix that, the message names its
 /// key.
-pub(crate) fn wall(
+pub(crate) fn backend(
     kind: PoolKind,
     settings: &Settings,
     catalogue: &Catalogue,
     cache: &Path,
     compiled: &Path,
-) -> anyhow::Result<Standing> {
+) -> anyhow::Result<StartedBackend> {
     let first_uid = first_uid(kind);
-    let on_host = |wall: Arc<dyn Wall>, shown, prepared| Standing {
-        wall,
+    let on_host = |backend: Arc<dyn Backend>, shown, prepared| StartedBackend {
+        backend,
         host: Host::this(),
         origin: "host".to_owned(),
         shown,
         prepared,
     };
     match settings.wall {
-        WallKind::Native => {
+        BackendKind::Native => {
             let accounts: Vec<Account> = slots(kind, "", &[])
                 .iter()
                 .map(|slot| Account {
@@ -80,11 +80,11 @@ pub(crate) fn wall(
             let shown = root.binds.iter().map(|bind| bind.host.clone()).collect();
             let mut native = NativeConfig::new(root);
             native.first_uid = first_uid;
-            let wall = NativeWall::new(native)
+            let backend = NativeBackend::new(native)
                 .context("failed to start the native sandbox backend; run gavel doctor for details")?;
-            Ok(on_host(Arc::new(wall), shown, prepared))
+            Ok(on_host(Arc::new(backend), shown, prepared))
         }
-        WallKind::Trusted => {
+        BackendKind::Trusted => {
             tracing::warn!(
                 pool = kind.name(),
                 "programs of this pool run without isolation"
@@ -93,13 +93,13 @@ pub(crate) fn wall(
                 first_uid,
                 ..TrustedConfig::default()
             };
-            let wall = TrustedWall::new(trusted).context("failed to start the trusted sandbox backend")?;
+            let backend = TrustedBackend::new(trusted).context("failed to start the trusted sandbox backend")?;
             // The host's file permissions determine what programs can read.
-            Ok(on_host(Arc::new(wall), Vec::new(), None))
+            Ok(on_host(Arc::new(backend), Vec::new(), None))
         }
-        WallKind::Docker => docker(kind, settings),
-        WallKind::Microvm => microvm(kind, settings, cache),
-        WallKind::Off => anyhow::bail!("the {} pool is off", kind.name()),
+        BackendKind::Docker => docker(kind, settings),
+        BackendKind::Microvm => microvm(kind, settings, cache),
+        BackendKind::Off => anyhow::bail!("the {} pool is off", kind.name()),
     }
 }
 
@@ -134,15 +134,15 @@ pub(crate) fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
     }
 }
 
-fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<Standing> {
-    let wall = DockerWall::new(containers(kind, settings))
+fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<StartedBackend> {
+    let backend = DockerBackend::new(containers(kind, settings))
         .context("failed to start the docker sandbox backend; run gavel doctor for details")?;
-    Ok(Standing {
-        host: wall.host().clone(),
-        origin: wall.image_id().to_owned(),
+    Ok(StartedBackend {
+        host: backend.host().clone(),
+        origin: backend.image_id().to_owned(),
         shown: Vec::new(),
         prepared: None,
-        wall: Arc::new(wall),
+        backend: Arc::new(backend),
     })
 }
 
@@ -157,9 +157,9 @@ pub(crate) fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> Mic
     config.manifest = settings.manifest();
     config.memory_bytes = settings.sandbox_memory();
     config.acceleration = match settings.acceleration {
-        Accelerating::Auto => Acceleration::Auto,
-        Accelerating::Kvm => Acceleration::Kvm,
-        Accelerating::Tcg => Acceleration::Tcg,
+        AccelerationMode::Auto => Acceleration::Auto,
+        AccelerationMode::Kvm => Acceleration::Kvm,
+        AccelerationMode::Tcg => Acceleration::Tcg,
     };
     config.time_factor = (settings.time_factor > 0.0).then_some(settings.time_factor);
     config.first_uid = first_uid(kind);
@@ -167,7 +167,7 @@ pub(crate) fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> Mic
     config
 }
 
-fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<Standing> {
+fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<StartedBackend> {
     let mut config = machines(kind, settings, cache);
     let read = |path: &Path| {
         std::fs::read_to_string(path).with_context(|| {
@@ -183,10 +183,10 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
     let origin = ContentHash::of(read(&config.manifest)?.as_bytes()).to_string();
     let host = Host::of_listing(&listing, &origin);
     config.root = RootPlan::of_image(&host);
-    let wall = MicroVmWall::new(&config)
+    let backend = MicroVmBackend::new(&config)
         .context("failed to start the microvm sandbox backend; run gavel doctor for details")?;
-    Ok(Standing {
-        wall: Arc::new(wall),
+    Ok(StartedBackend {
+        backend: Arc::new(backend),
         host,
         origin,
         shown: Vec::new(),
@@ -199,13 +199,13 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
 /// # Errors
 /// Fails if a backend cannot start or would expose answers to contestants. The message names the
 /// line to change.
-pub(crate) fn walls(
+pub(crate) fn backends(
     config: &Config,
     catalogue: &Catalogue,
     launch: &Launch,
-) -> anyhow::Result<Vec<Standing>> {
+) -> anyhow::Result<Vec<StartedBackend>> {
     let stand = |(kind, settings): (PoolKind, &Settings)| {
-        let standing = wall(kind, settings, catalogue, &launch.cache, &launch.compiled);
+        let standing = backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
         standing.map_err(|error| {
             let to_change = config.places.to_change(kind, &format!("{error:#}"));
             error.context(format!(
@@ -214,17 +214,17 @@ pub(crate) fn walls(
             ))
         })
     };
-    let walls: Vec<Standing> = config
+    let backends: Vec<StartedBackend> = config
         .pools
         .on()
         .map(stand)
         .collect::<anyhow::Result<_>>()?;
     // Skip the check for one-off commands, whose user knows where the programs come from.
     if launch.in_background {
-        let shown: Vec<PathBuf> = walls.iter().flat_map(|wall| wall.shown.clone()).collect();
+        let shown: Vec<PathBuf> = backends.iter().flat_map(|backend| backend.shown.clone()).collect();
         exposed::answers(config, &shown)?;
     }
-    Ok(walls)
+    Ok(backends)
 }
 
 /// Starts every enabled pool with its backend.
@@ -233,7 +233,7 @@ pub(crate) fn walls(
 /// Fails if no pool is enabled.
 pub(super) fn start(
     config: &Config,
-    walls: Vec<Standing>,
+    backends: Vec<StartedBackend>,
     catalogue: &Catalogue,
     cache: &Path,
     clock: &Arc<dyn Clock>,
@@ -242,7 +242,7 @@ pub(super) fn start(
     let machine =
         Machine::new(machine::Machine::this().for_programs() - config.workspaces.memory.0);
     let mut pools = Vec::new();
-    for ((kind, settings), standing) in config.pools.on().zip(walls) {
+    for ((kind, settings), standing) in config.pools.on().zip(backends) {
         pools.push(start_one(
             kind,
             settings,
@@ -272,7 +272,7 @@ pub(super) fn start(
 fn start_one(
     kind: PoolKind,
     settings: &Settings,
-    standing: Standing,
+    standing: StartedBackend,
     config: &Config,
     machine: &Machine,
     catalogue: &Catalogue,
@@ -281,9 +281,9 @@ fn start_one(
     supervision: &Supervision,
 ) -> PoolHandle {
     let slots = slots(kind, &config.cluster.name, &config.workspaces.own_cpus());
-    let at_once = at_once(settings, slots.len());
-    say_slots(kind, settings, at_once);
-    let remembered = Remembered::new(
+    let max_leases = max_leases(settings, slots.len());
+    log_slot_limit(kind, settings, max_leases);
+    let remembered = SelfTestCache::new(
         cache.join("languages").join(kind.name()),
         &format!("{} {}", standing.wall.name(), standing.origin),
     );
@@ -292,7 +292,7 @@ fn start_one(
         prepared: standing.prepared,
     };
     let toolchains = Toolchains::remembering(catalogue.clone(), standing.host, kept);
-    let most = u32::try_from(at_once).unwrap_or(u32::MAX);
+    let most = u32::try_from(max_leases).unwrap_or(u32::MAX);
     let min = match config.pools.autoscale.mode {
         AutoscaleMode::Local => settings.least(most),
         AutoscaleMode::External | AutoscaleMode::Off => most,
@@ -300,7 +300,7 @@ fn start_one(
     let pool = PoolConfig {
         kind,
         slots,
-        at_once,
+        max_leases,
         bounds: bounds(settings, machine),
         breaker: config.admission.breaker,
         host: machine.clone(),
@@ -312,7 +312,7 @@ fn start_one(
         health_check: config.pools.health_check.0,
         toolchains,
         origin: standing.origin,
-        sandbox_bytes: (settings.wall == WallKind::Microvm).then(|| settings.whole_sandbox()),
+        sandbox_bytes: (settings.wall == BackendKind::Microvm).then(|| settings.whole_sandbox()),
     };
     Pool::start(pool, standing.wall, Arc::clone(clock), supervision)
 }
@@ -329,7 +329,7 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
         max_cpu: settings.max_run_cpu.0,
         max_compile_memory_bytes: settings.max_compile_memory.0.min(budget),
         max_program_bytes: match settings.wall {
-            WallKind::Native => NATIVE_PROGRAM_BYTES,
+            BackendKind::Native => NATIVE_PROGRAM_BYTES,
             _ => CompileBounds::default().output_bytes,
         },
     }
@@ -383,7 +383,7 @@ fn slots(kind: PoolKind, name: &str, of_workspaces: &[u32]) -> Vec<Slot> {
 }
 
 /// Returns the number of concurrent programs on `cpus` CPUs.
-fn at_once(settings: &Settings, cpus: usize) -> usize {
+fn max_leases(settings: &Settings, cpus: usize) -> usize {
     let most = match settings.cpu_budget {
         0 => settings.max_concurrent,
         budget => settings.max_concurrent.min(budget),
@@ -392,12 +392,12 @@ fn at_once(settings: &Settings, cpus: usize) -> usize {
 }
 
 /// Logs a message if fewer programs can run concurrently than the configuration allows.
-fn say_slots(kind: PoolKind, settings: &Settings, at_once: usize) {
-    if (at_once as u64) < u64::from(settings.max_concurrent) {
+fn log_slot_limit(kind: PoolKind, settings: &Settings, max_leases: usize) {
+    if (max_leases as u64) < u64::from(settings.max_concurrent) {
         tracing::info!(
             name: "routine",
             pool = kind.name(),
-            slots = at_once,
+            slots = max_leases,
             max_concurrent = settings.max_concurrent,
             "fewer programs run concurrently than pools.{}.max_concurrent allows: each program needs its own CPU for accurate timing",
             kind.name()

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use actors::compile_cache::CompileCache;
 use actors::problems::ProblemLibrary;
-use actors::supervision::{Deadly, Escalation, Faults, Supervision};
+use actors::supervision::{KillSwitch, Escalation, Faults, Supervision};
 use anyhow::Context;
 use judging::drafts::Bounds;
-use judging::packages::{Leniency, MOST_HANDED_IN};
-use judging::snippets::Ceilings;
+use judging::packages::{Leniency, MAX_SUBMISSION_BYTES};
+use judging::snippets::MaxLimits;
 use sandboxes::languages::Catalogue;
 use tokio::sync::Notify;
 
@@ -29,9 +29,9 @@ pub(super) fn data(config: &Config) -> anyhow::Result<()> {
 /// limits to 16 MiB.
 pub(super) fn http(config: &Config, in_cluster: bool) -> Http {
     let mut http = config.http.clone();
-    if in_cluster && http.max_source.0 > MOST_HANDED_IN {
-        http.max_source = Size(MOST_HANDED_IN);
-        let most = MOST_HANDED_IN >> 20;
+    if in_cluster && http.max_source.0 > MAX_SUBMISSION_BYTES {
+        http.max_source = Size(MAX_SUBMISSION_BYTES);
+        let most = MAX_SUBMISSION_BYTES >> 20;
         tracing::warn!("http.max_source is capped at {most} MiB: the broker rejects larger messages");
     }
     http
@@ -102,7 +102,7 @@ pub(crate) fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
 pub(crate) fn supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
     let faults = if config.debug.faults {
         tracing::warn!("fault injection is enabled: debug.faults is on");
-        Faults::with(Deadly {
+        Faults::with(KillSwitch {
             at: config.debug.die_at.clone(),
             poison: config.debug.poison.clone(),
         })
@@ -149,10 +149,10 @@ pub(super) fn testlib(config: &Config) -> Option<PathBuf> {
 
 /// Returns the configured maximum limits of runs. On a standalone server, the pools also cap the
 /// memory.
-pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> Ceilings {
+pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLimits {
     let pools = alone.iter().flat_map(|half| half.pools.all());
     let of_pools = pools.map(|pool| pool.bounds().max_memory_bytes).max();
-    Ceilings {
+    MaxLimits {
         time: config.runs.max_time.0,
         memory_bytes: config.runs.max_memory.0.min(of_pools.unwrap_or(u64::MAX)),
     }

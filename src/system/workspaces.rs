@@ -16,7 +16,7 @@ use crate::config::machine::Machine;
 use crate::config::model::Config;
 
 /// Timeout for stopping all workspaces and storing their final state.
-const ENDING: Duration = Duration::from_secs(8);
+const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 
 #[derive(Default)]
 pub(super) struct Workspaces {
@@ -44,7 +44,7 @@ impl System {
             .await?;
             self.workspaces.host = Some(Arc::clone(&host));
             if let Some(wire) = &self.wire {
-                let (gateways, proof) = (
+                let (gateways, credentials) = (
                     wire.members.gateways(),
                     crate::amqp::secret(config)?
                         .context("cluster.secret_file is not set")?
@@ -52,7 +52,7 @@ impl System {
                 );
                 let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
                 wire.part("tunnels", move || {
-                    tunnel::dial(host.clone(), gateways.clone(), path.clone(), proof.clone())
+                    tunnel::dial(host.clone(), gateways.clone(), path.clone(), credentials.clone())
                 })?;
             } else {
                 thread.spawn(self.service().directory().hear(host));
@@ -67,7 +67,7 @@ impl System {
             .map(|it| (Arc::clone(&it.wire.members), it.log.clone()));
         let may_live = move |host: &str| {
             cluster.as_ref().is_some_and(|(members, log)| {
-                let mut may = !members.are_known() || log.lag().is_none_or(|it| it > ENDING);
+                let mut may = !members.are_known() || log.lag().is_none_or(|it| it > STOP_TIMEOUT);
                 members.each(|it| may |= it.state.name == host && it.state.slots > 0);
                 may
             })
@@ -97,7 +97,7 @@ impl System {
             }
             self.service.as_ref()?.directory().store_all().await.ok()
         };
-        if tokio::time::timeout(ENDING, stopping).await.is_err() {
+        if tokio::time::timeout(STOP_TIMEOUT, stopping).await.is_err() {
             tracing::warn!("workspaces did not end in time");
         }
         self.workspaces.closing.close();

@@ -21,7 +21,7 @@ const TRIES: u32 = 20;
 
 /// The language of a submission.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Spoken {
+pub(crate) struct JuryLanguage {
     /// The language id.
     pub(crate) id: String,
     /// Time limits are multiplied by this.
@@ -30,7 +30,7 @@ pub(crate) struct Spoken {
     dialect: Option<String>,
 }
 
-impl Spoken {
+impl JuryLanguage {
     fn of(language: &Language) -> Self {
         Self {
             id: language.id.clone(),
@@ -71,7 +71,7 @@ pub(crate) fn language(
     package: &ProblemPackage,
     jury: &JurySubmission,
     files: &[SourceFile],
-) -> Result<Spoken, Skipped> {
+) -> Result<JuryLanguage, Skipped> {
     let catalogue = &system.catalogue;
     let named = jury.language.as_ref();
     // An unknown language name may come from another judge, so fall back to detection.
@@ -85,7 +85,7 @@ pub(crate) fn language(
         // A jury program may print the answers. Files in no known language are the answers
         // themselves, as contestants submit them.
         if package.kind.submit_answer {
-            return Ok(Spoken {
+            return Ok(JuryLanguage {
                 id: ANSWERS.to_owned(),
                 time_factor: 1.0,
                 dialect: None,
@@ -98,19 +98,19 @@ pub(crate) fn language(
     };
     match off(system, &language.id) {
         Some(skipped) => Err(skipped),
-        None => Ok(Spoken {
+        None => Ok(JuryLanguage {
             dialect: named.filter(|it| language.dialect(it).is_some()).cloned(),
-            ..Spoken::of(language)
+            ..JuryLanguage::of(language)
         }),
     }
 }
 
 /// Returns an alternative implementation of a language that the jury may have measured with, if
 /// this machine can run it.
-pub(crate) fn stand_in(system: &System, language: &str) -> Option<Spoken> {
+pub(crate) fn stand_in(system: &System, language: &str) -> Option<JuryLanguage> {
     let catalogue = &system.catalogue;
     let other = catalogue.get(catalogue.get(language)?.stand_in.as_ref()?)?;
-    off(system, &other.id).is_none().then(|| Spoken::of(other))
+    off(system, &other.id).is_none().then(|| JuryLanguage::of(other))
 }
 
 /// Returns why a language is disabled on this machine, or `None` if it is not known to be disabled.
@@ -137,7 +137,7 @@ fn unknown(files: &[SourceFile]) -> String {
 pub(crate) fn draft(
     package: &ProblemPackage,
     jury: &JurySubmission,
-    language: &Spoken,
+    language: &JuryLanguage,
     files: Vec<SourceFile>,
 ) -> Draft {
     Draft::new(Body {

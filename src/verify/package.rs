@@ -12,7 +12,7 @@ use actors::judge::measure::PROVISIONAL;
 use actors::judge::{JudgingOptions, Transcripts};
 use anyhow::Context;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use judging::expectations::{Expectation, Kept};
+use judging::expectations::{Expectation, Fulfilment};
 use judging::judgements::VerdictReport;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
 use judging::submissions::SourceFile;
@@ -20,7 +20,7 @@ use judging::verdicts::Verdict;
 use tokio::sync::Semaphore;
 
 use super::inputs::{self, Inputs};
-use super::jury::{self, Skipped, Spoken};
+use super::jury::{self, Skipped, JuryLanguage};
 use super::ledger::{Ledger, millis};
 use super::limits::{self, Margins, Measured};
 use super::outcome::{Counts, Line, SKIPPED, Verified};
@@ -48,7 +48,7 @@ pub(crate) const AHEAD: usize = 2;
 const REASON_LINES: usize = 12;
 
 /// The verification of one package.
-pub(crate) struct OnBench<'a> {
+pub(crate) struct PackageVerifier<'a> {
     bench: &'a Bench<'a>,
     package: Arc<ProblemPackage>,
     shown: String,
@@ -63,17 +63,17 @@ enum Done {
     Judged(Box<Judged>),
     Skipped(Skipped),
     /// The submission's language was not selected.
-    NotWished,
+    NotSelected,
 }
 
 /// A judged jury submission.
 struct Judged {
     report: VerdictReport,
-    language: Spoken,
-    kept: Kept,
+    language: JuryLanguage,
+    kept: Fulfilment,
 }
 
-impl<'a> OnBench<'a> {
+impl<'a> PackageVerifier<'a> {
     /// Creates a verification. `package` must be in the system's library. `shown` is the problem id
     /// used in result lines.
     pub(crate) fn new(
@@ -124,14 +124,14 @@ impl<'a> OnBench<'a> {
                 .context("failed to store a time limit")?;
             for (jury, done) in judged {
                 match within(done, limit).filter(|_| !must_be_slow(jury)) {
-                    Some(done) => self.tell(jury, done),
+                    Some(done) => self.report_result(jury, done),
                     None => rest.push(jury),
                 }
             }
         }
         let mut running: FuturesUnordered<_> = rest
             .into_iter()
-            .filter(|jury| self.is_wished(jury))
+            .filter(|jury| self.is_selected(jury))
             .map(|jury| self.one(jury))
             .collect();
         while let Some(done) = running.next().await {
@@ -169,7 +169,7 @@ impl<'a> OnBench<'a> {
         self.bench.system.problems.time_limit(&self.package)
     }
 
-    fn is_wished(&self, jury: &JurySubmission) -> bool {
+    fn is_selected(&self, jury: &JurySubmission) -> bool {
         self.bench.wishes.includes(&jury.name)
     }
 
@@ -209,7 +209,7 @@ impl<'a> OnBench<'a> {
             transcripts: Some(Transcripts::Off),
         };
         let done = self.judge(jury, options).await?;
-        self.tell(jury, done);
+        self.report_result(jury, done);
         Ok(())
     }
 
@@ -238,7 +238,7 @@ impl<'a> OnBench<'a> {
             Err(skipped) => return Ok(Done::Skipped(skipped)),
         };
         if !wishes.languages.is_empty() && !wishes.languages.contains(&language.id) {
-            return Ok(Done::NotWished);
+            return Ok(Done::NotSelected);
         }
         let testlib = actors::judge::misses_testlib(system.testlib.as_deref(), &self.package);
         if let Some(reason) = testlib.or_else(|| self.misses_language()) {
@@ -262,7 +262,7 @@ impl<'a> OnBench<'a> {
     async fn run(
         &self,
         jury: &JurySubmission,
-        language: Spoken,
+        language: JuryLanguage,
         files: Vec<SourceFile>,
         mut options: JudgingOptions,
     ) -> anyhow::Result<Done> {
@@ -292,14 +292,14 @@ impl<'a> OnBench<'a> {
                 return Ok(broken.unwrap_or(Done::Skipped(skipped)));
             }
             let kept = match &jury.expectation {
-                None => Kept::Yes,
+                None => Fulfilment::Yes,
                 Some(promised) if is_measuring => {
                     promised.while_measuring().judge(&self.package, &report)
                 }
                 Some(promised) => promised.judge(&self.package, &report),
             };
-            let is_broken = matches!(kept, Kept::No(_));
-            if matches!(kept, Kept::Open(_)) && !options.all_testcases {
+            let is_broken = matches!(kept, Fulfilment::No(_));
+            if matches!(kept, Fulfilment::Open(_)) && !options.all_testcases {
                 options.all_testcases = true;
                 continue;
             }
@@ -319,12 +319,12 @@ impl<'a> OnBench<'a> {
     }
 
     /// Emits the result line of a submission and records its margin.
-    fn tell(&self, jury: &JurySubmission, done: Done) {
-        if !self.is_wished(jury) {
+    fn report_result(&self, jury: &JurySubmission, done: Done) {
+        if !self.is_selected(jury) {
             return;
         }
         let line = match done {
-            Done::NotWished => return,
+            Done::NotSelected => return,
             Done::Skipped(skipped) => self.skipped(jury, skipped),
             Done::Judged(judged) => {
                 self.note_margin(jury, &judged);
@@ -339,9 +339,9 @@ impl<'a> OnBench<'a> {
     fn note_doubt(&self, jury: &JurySubmission, judged: &Judged) {
         let promised = jury.expectation.as_ref();
         let report = &judged.report;
-        let doubt = promised.and_then(|promised| promised.doubt(&self.package, report));
+        let score_warning = promised.and_then(|promised| promised.score_warning(&self.package, report));
         let mut warnings = self.warnings.borrow_mut();
-        warnings.extend(doubt.map(|doubt| format!("{} {doubt}", jury.name)));
+        warnings.extend(score_warning.map(|score_warning| format!("{} {score_warning}", jury.name)));
         let Some(reason) = &report.staff_message else {
             return;
         };
@@ -391,8 +391,8 @@ impl<'a> OnBench<'a> {
         } = judged;
         let runs = &report.runs;
         let reason = match &kept {
-            Kept::No(reason) | Kept::Open(reason) => reason.clone(),
-            Kept::Yes => report
+            Fulfilment::No(reason) | Fulfilment::Open(reason) => reason.clone(),
+            Fulfilment::Yes => report
                 .staff_message
                 .as_ref()
                 .unwrap_or(&report.message)
@@ -401,7 +401,7 @@ impl<'a> OnBench<'a> {
         Line {
             verdict: report.verdict.code(),
             score: report.score,
-            ok: kept == Kept::Yes,
+            ok: kept == Fulfilment::Yes,
             slowest_cpu_ms: runs.iter().map(|run| run.evidence.cpu).max().map(millis),
             // Submitted answers have no time limit.
             time_limit_ms: (!report.time_limit.is_zero()).then(|| millis(report.time_limit)),
@@ -468,7 +468,7 @@ fn slowest(jury: &JurySubmission, done: &Done) -> Option<Duration> {
     let (Done::Judged(judged), Some(promised)) = (done, &jury.expectation) else {
         return None;
     };
-    if judged.kept != Kept::Yes {
+    if judged.kept != Fulfilment::Yes {
         return None;
     }
     let runs = judged.report.runs.iter();

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 /// A statement takes about 40 ms, but mutually recursive macros never finish.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CONVERTER_TIMEOUT: Duration = Duration::from_secs(10);
 const MOST_OUTPUT: u64 = 8 << 20;
 
 #[derive(Debug, thiserror::Error)]
@@ -16,7 +16,7 @@ pub(crate) enum ConverterError {
     Missing,
     #[error("could not be run: {0}")]
     Run(io::Error),
-    #[error("timed out after {PATIENCE:?}")]
+    #[error("timed out after {CONVERTER_TIMEOUT:?}")]
     Endless,
     #[error("failed: {0}")]
     Failed(String),
@@ -54,15 +54,15 @@ pub(crate) fn convert(command: &mut Command, input: &[u8]) -> Result<String, Con
     } else {
         (&files[2], 300)
     };
-    let mut said = Vec::new();
+    let mut output = Vec::new();
     file.rewind()
-        .and_then(|()| file.take(most).read_to_end(&mut said))
+        .and_then(|()| file.take(most).read_to_end(&mut output))
         .map_err(ConverterError::Run)?;
-    let said = String::from_utf8_lossy(&said).into_owned();
+    let output = String::from_utf8_lossy(&output).into_owned();
     if succeeded {
-        Ok(said)
+        Ok(output)
     } else {
-        Err(ConverterError::Failed(said))
+        Err(ConverterError::Failed(output))
     }
 }
 
@@ -79,7 +79,7 @@ fn wait(mut child: Child) -> Result<bool, ConverterError> {
         );
     }
     let began = Instant::now();
-    while began.elapsed() < PATIENCE {
+    while began.elapsed() < CONVERTER_TIMEOUT {
         if let Some(status) = child.try_wait().map_err(ConverterError::Run)? {
             return Ok(status.success());
         }

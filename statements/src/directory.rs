@@ -56,7 +56,7 @@ pub(crate) struct Directory<'a> {
 
 impl Directory<'_> {
     /// Records one short line about content that is missing from the statement.
-    pub(crate) fn misses(&mut self, what: &str) {
+    pub(crate) fn record_missing(&mut self, what: &str) {
         let line = Vec::from_iter(what.split_whitespace()).join(" ");
         let line = line
             .chars()
@@ -103,14 +103,14 @@ impl Directory<'_> {
             None => Err("is not in the statement's directory".to_owned()),
         };
         attached
-            .map_err(|why| self.misses(&format!("the picture {name} {why}")))
+            .map_err(|why| self.record_missing(&format!("the picture {name} {why}")))
             .ok()
     }
 
     /// Attaches the PDF version of a statement and returns its URL.
     pub(crate) fn pdf(&mut self, path: &Path) -> Option<String> {
         self.attach(path, ("pdf", PDF), kept)
-            .map_err(|why| self.misses(&format!("the PDF {why}")))
+            .map_err(|why| self.record_missing(&format!("the PDF {why}")))
             .ok()
     }
 

@@ -82,7 +82,7 @@ pub(crate) fn convert(html: &str, directory: &mut Directory<'_>) -> String {
         {
             return cleaner.clean(&made.mathml).to_string();
         }
-        directory.misses(&format!("the formula {tex:.60} is shown as its source"));
+        directory.record_missing(&format!("the formula {tex:.60} is shown as its source"));
         format!("<code>{}</code>", &span[2])
     };
     spans.replace_all(html, replace).into_owned()

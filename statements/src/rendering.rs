@@ -93,7 +93,7 @@ impl Statements {
         let pdf = file("pdf").and_then(|path| directory.pdf(path));
         let text = source.and_then(|path| {
             directory::text(path)
-                .map_err(|error| directory.misses(&error.to_string()))
+                .map_err(|error| directory.record_missing(&error.to_string()))
                 .ok()
         });
         let html = text.as_ref().and_then(|text| match file("md") {
@@ -101,7 +101,7 @@ impl Statements {
                 &constants::substitute(text.as_bytes(), &package.constants),
             ))),
             None => tex::to_html(text, language, &package.constants, &mut directory)
-                .map_err(|error| directory.misses(&format!("pandoc {error}")))
+                .map_err(|error| directory.record_missing(&format!("pandoc {error}")))
                 .ok(),
         });
         let text = text.filter(|_| html.is_none() && pdf.is_none());

@@ -75,7 +75,7 @@ fn sample(name: String, files: &BTreeMap<&str, PathBuf>, is_interactive: bool) -
         )
         .ok()?;
         truncated |= bytes.len() > LONGEST;
-        Some(String::from_utf8_lossy(judging::text::without_mark(&bytes)).into_owned())
+        Some(String::from_utf8_lossy(judging::text::strip_bom(&bytes)).into_owned())
     };
     Sample {
         name,

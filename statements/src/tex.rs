@@ -73,10 +73,10 @@ pub(crate) fn to_html(
     for line in serde_json::from_slice::<Vec<Value>>(&log).unwrap_or_default() {
         match (line["type"].as_str(), line["contents"].as_str()) {
             (Some("SkippedContent"), Some(skipped)) if !is_layout(skipped) => {
-                directory.misses(&format!("{skipped:.40} is left out"))
+                directory.record_missing(&format!("{skipped:.40} is left out"))
             }
             (Some("CouldNotLoadIncludeFile"), _) if !line["path"].to_string().contains(".sty") => {
-                directory.misses(&format!("{} is not included", line["path"]))
+                directory.record_missing(&format!("{} is not included", line["path"]))
             }
             _ => {}
         }
@@ -114,7 +114,7 @@ fn include(source: &str, directory: &mut Directory<'_>, room: &mut usize) -> Str
             .and_then(|path| directory::text(&path).ok())
             .filter(|text| text.len() + 1024 <= *room);
         let Some(text) = text else {
-            directory.misses(&format!(
+            directory.record_missing(&format!(
                 "{name} is not in the statement's directory, or too long"
             ));
             return String::new();

@@ -15,10 +15,10 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
-use crate::stand::Stand;
-use crate::stand::client;
-use crate::stand::load::Submitted;
-use crate::stand::member::Member;
+use crate::fixture::Fixture;
+use crate::fixture::client;
+use crate::fixture::load::Submitted;
+use crate::fixture::member::Member;
 use crew::Crew;
 use crowd::Crowd;
 use faults::Chaos;
@@ -46,26 +46,26 @@ fn slow_chaos_loses_nothing_and_judges_nothing_twice() {
     let number: usize = wanted("CHAOS_FAULTS", 25);
     let rate: f64 = wanted("CHAOS_RATE", 14.0);
     eprintln!("chaos: seed {seed}, {number} faults, {rate} submissions per second");
-    let stand = Stand::with_broker("chaos", &["--nodes", "3"]);
-    let crew = Crew::start(&stand);
-    stand.broker.run("settle", &[]);
-    let watcher = Watcher::start(&stand.directory);
+    let fixture = Fixture::with_broker("chaos", &["--nodes", "3"]);
+    let crew = Crew::start(&fixture);
+    fixture.broker.run("settle", &[]);
+    let watcher = Watcher::start(&fixture.directory);
     let mut random = Random::new(seed);
-    let crowd = Crowd::start(&stand.directory, &mut random, rate, watcher.seen());
+    let crowd = Crowd::start(&fixture.directory, &mut random, rate, watcher.seen());
     let began = Instant::now();
-    let mut chaos = Chaos::new(&crew, &stand.broker);
+    let mut chaos = Chaos::new(&crew, &fixture.broker);
     chaos.run(&mut random, number);
     let lasted = began.elapsed();
     let crowd = crowd.stop();
     chaos.end();
     eprintln!("{} after {lasted:?}", chaos.table());
-    settle(&stand, &crew);
+    settle(&fixture, &crew);
     let restarts = crew.stop_starting();
     let gateways = crew.hold_gateways();
     let gateways: Vec<&Member> = gateways.iter().map(|gateway| &**gateway).collect();
     let observed = watcher.stop();
     crowd.report();
-    let replica = stand.nothing_lost(&gateways, &crowd.submitted);
+    let replica = fixture.nothing_lost(&gateways, &crowd.submitted);
     // Each submission has exactly one accepted and one judged event, so none got a second verdict.
     let all = replica.submissions.len() as u64;
     assert_eq!(replica.last_seq, 2 * all, "events that do not belong here");
@@ -88,7 +88,7 @@ fn slow_chaos_loses_nothing_and_judges_nothing_twice() {
 }
 
 /// Asserts that exactly the poison submissions end in a judge error.
-fn judge_errors(replica: &crate::stand::replica::Replica, submitted: &Submitted) {
+fn judge_errors(replica: &crate::fixture::replica::Replica, submitted: &Submitted) {
     let all = replica.submissions.iter();
     let errors = all.filter(|(_, whole)| whole["verdict"] == "JE");
     let errors: BTreeSet<&str> = errors.map(|(id, _)| id.as_str()).collect();
@@ -109,10 +109,10 @@ fn judge_errors(replica: &crate::stand::replica::Replica, submitted: &Submitted)
 }
 
 /// Waits until no submission is pending.
-fn settle(stand: &Stand, crew: &Crew) {
+fn settle(fixture: &Fixture, crew: &Crew) {
     let (began, mut told) = (Instant::now(), Instant::now());
     loop {
-        let pending = crew.pending(stand);
+        let pending = crew.pending(fixture);
         if pending == Some(0) {
             break;
         }

@@ -16,4 +16,4 @@ mod common;
 #[cfg(test)]
 mod members;
 #[cfg(test)]
-mod stand;
+mod fixture;

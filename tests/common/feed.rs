@@ -11,7 +11,7 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
 /// How long a test waits for one message.
-const PATIENCE: Duration = Duration::from_secs(60);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// One connection to `/ws`.
 pub(crate) struct Feed {
@@ -75,14 +75,14 @@ impl Feed {
 
     /// The next message, `None` when the server closed the connection.
     pub(crate) fn next(&mut self) -> Option<Value> {
-        self.next_within(PATIENCE)
-            .unwrap_or_else(|| panic!("no message within {PATIENCE:?}"))
+        self.next_within(MESSAGE_TIMEOUT)
+            .unwrap_or_else(|| panic!("no message within {MESSAGE_TIMEOUT:?}"))
     }
 
     /// Returns the next message. The outer `None` means a timeout, and the inner `None` a closed
     /// connection.
-    pub(crate) fn next_within(&mut self, patience: Duration) -> Option<Option<Value>> {
-        let deadline = Instant::now() + patience;
+    pub(crate) fn next_within(&mut self, max_wait: Duration) -> Option<Option<Value>> {
+        let deadline = Instant::now() + max_wait;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let next = async { tokio::time::timeout(left, self.socket.next()).await };

@@ -6,13 +6,13 @@ use serde_json::Value;
 
 /// An HTTP response.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct Response {
     pub(crate) status: u16,
     pub(crate) headers: Vec<(String, String)>,
     pub(crate) text: String,
 }
 
-impl Answer {
+impl Response {
     /// The body as JSON.
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.text).unwrap_or_else(|error| panic!("{error}: {self:?}"))
@@ -67,12 +67,12 @@ impl Client {
     }
 
     /// Reads `path`.
-    pub(crate) fn get(&self, path: &str) -> Answer {
+    pub(crate) fn get(&self, path: &str) -> Response {
         self.get_with(path, &[])
     }
 
     /// Reads `path` with more headers.
-    pub(crate) fn get_with(&self, path: &str, headers: &[(&str, &str)]) -> Answer {
+    pub(crate) fn get_with(&self, path: &str, headers: &[(&str, &str)]) -> Response {
         let mut request = self.agent.get(format!("{}{path}", self.base));
         for (name, value) in headers {
             request = request.header(*name, *value);
@@ -86,7 +86,7 @@ impl Client {
         path: &str,
         body: &Value,
         headers: &[(&str, &str)],
-    ) -> Option<Answer> {
+    ) -> Option<Response> {
         self.send(
             path,
             body.to_string().as_bytes(),
@@ -102,7 +102,7 @@ impl Client {
         body: &[u8],
         content_type: &str,
         headers: &[(&str, &str)],
-    ) -> Result<Answer, ureq::Error> {
+    ) -> Result<Response, ureq::Error> {
         let mut request = self
             .agent
             .post(format!("{}{path}", self.base))
@@ -115,7 +115,7 @@ impl Client {
 }
 
 /// Sends a request such as `GET /healthz`, with a JSON body unless `body` is null.
-pub(crate) fn ask(base: &str, line: &str, headers: &[(&str, &str)], body: &Value) -> Answer {
+pub(crate) fn ask(base: &str, line: &str, headers: &[(&str, &str)], body: &Value) -> Response {
     let (method, path) = line.split_once(' ').unwrap();
     let mut request = ureq::http::Request::builder()
         .method(method)
@@ -137,18 +137,18 @@ pub(crate) fn ask(base: &str, line: &str, headers: &[(&str, &str)], body: &Value
 }
 
 /// Deletes `path`.
-pub(crate) fn delete(base: &str, path: &str) -> Answer {
+pub(crate) fn delete(base: &str, path: &str) -> Response {
     let request = Client::new(base).agent.delete(format!("{base}{path}"));
     answer(request.call()).unwrap()
 }
 
 /// Reads `path`.
-pub(crate) fn get(base: &str, path: &str) -> Answer {
+pub(crate) fn get(base: &str, path: &str) -> Response {
     Client::new(base).get(path)
 }
 
 /// Posts `body` as JSON.
-pub(crate) fn post(base: &str, path: &str, body: &Value, headers: &[(&str, &str)]) -> Answer {
+pub(crate) fn post(base: &str, path: &str, body: &Value, headers: &[(&str, &str)]) -> Response {
     post_bytes(
         base,
         path,
@@ -165,7 +165,7 @@ pub(crate) fn post_bytes(
     body: &[u8],
     content_type: &str,
     headers: &[(&str, &str)],
-) -> Answer {
+) -> Response {
     Client::new(base)
         .send(path, body, content_type, headers)
         .unwrap()
@@ -173,9 +173,9 @@ pub(crate) fn post_bytes(
 
 fn answer(
     response: Result<ureq::http::Response<ureq::Body>, ureq::Error>,
-) -> Result<Answer, ureq::Error> {
+) -> Result<Response, ureq::Error> {
     let mut response = response?;
-    Ok(Answer {
+    Ok(Response {
         status: response.status().as_u16(),
         headers: response
             .headers()

@@ -10,7 +10,7 @@ use super::http::get;
 use super::server::{Options, Server};
 
 /// How long all self-tests and preparations may take.
-const PATIENCE: Duration = Duration::from_secs(500);
+const SELF_TEST_TIMEOUT: Duration = Duration::from_secs(500);
 
 /// The files and directories that define the languages, run their self-tests and prepare their
 /// toolchains. A change to any of them discards the cached results.
@@ -98,17 +98,17 @@ fn hash_tree(path: &Path, hasher: &mut blake3::Hasher) -> io::Result<()> {
 }
 
 fn wait_for_all(server: &Server) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + SELF_TEST_TIMEOUT;
     loop {
-        let answer = get(server.url(), "/api/v1/languages").json();
-        let languages = answer["languages"].as_array().unwrap();
+        let response = get(server.url(), "/api/v1/languages").json();
+        let languages = response["languages"].as_array().unwrap();
         let mut in_pools = languages
             .iter()
             .flat_map(|language| language["pools"].as_array().unwrap());
         if in_pools.all(|it| it["state"] != "testing" && it["preparing"] != true) {
             return;
         }
-        assert!(Instant::now() < deadline, "still at work: {answer}");
+        assert!(Instant::now() < deadline, "still at work: {response}");
         std::thread::sleep(Duration::from_millis(250));
     }
 }

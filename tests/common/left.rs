@@ -4,17 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use super::walls;
+use super::backends;
 
 /// The timeout for processes and resources to disappear.
-const PATIENCE: Duration = Duration::from_secs(20);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A process's id and start time. The start time is needed because ids are reused.
 type Process = (u32, u64);
 
 /// The resources that one test's servers have used.
 #[derive(Default)]
-pub(crate) struct Left {
+pub(crate) struct LeakCheck {
     /// Whether the servers use Docker containers.
     docker: bool,
     servers: BTreeSet<u32>,
@@ -80,7 +80,7 @@ pub(crate) struct Container {
 pub(crate) fn containers(server: u32) -> Vec<Container> {
     let format = "{{.ID}} {{.Label \"gavel.instance\"}}";
     let filter = "label=gavel.instance";
-    let listed = walls::docker(&[
+    let listed = backends::docker(&[
         "ps",
         "--all",
         "--no-trunc",
@@ -98,7 +98,7 @@ pub(crate) fn containers(server: u32) -> Vec<Container> {
     ids.map(|line| {
         let id = line.split(' ').next().unwrap_or_default();
         // The container may be disappearing.
-        let pid = walls::try_docker(&["inspect", "--format", "{{.State.Pid}}", id]);
+        let pid = backends::try_docker(&["inspect", "--format", "{{.State.Pid}}", id]);
         let first = pid.and_then(|pid| pid.parse().ok()).unwrap_or(0);
         let shim = stat(first).map_or(0, |(parent, _)| parent);
         Container { first, shim }
@@ -108,7 +108,7 @@ pub(crate) fn containers(server: u32) -> Vec<Container> {
 
 /// Mounts that the daemon made.
 fn mounts() -> BTreeSet<String> {
-    let root = walls::docker(&["info", "--format", "{{.DockerRootDir}}"]);
+    let root = backends::docker(&["info", "--format", "{{.DockerRootDir}}"]);
     let table = std::fs::read_to_string("/proc/self/mountinfo").unwrap();
     let place = |line: &str| line.split(' ').nth(4).unwrap_or_default().to_owned();
     table
@@ -118,10 +118,10 @@ fn mounts() -> BTreeSet<String> {
         .collect()
 }
 
-impl Left {
+impl LeakCheck {
     /// Starts tracking. Call it before the first server starts.
-    pub(crate) fn begin(wall: &str) -> Self {
-        let docker = wall.starts_with("docker/");
+    pub(crate) fn begin(backend: &str) -> Self {
+        let docker = backend.starts_with("docker/");
         Self {
             docker,
             mounts: if docker { mounts() } else { BTreeSet::new() },
@@ -164,7 +164,7 @@ impl Left {
 
     /// Waits until every recorded process has exited.
     pub(crate) fn no_process(&self, what: &str) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + CLEANUP_TIMEOUT;
         loop {
             let alive = self.alive();
             if alive.is_empty() {
@@ -179,7 +179,7 @@ impl Left {
     pub(crate) fn nothing(&self, what: &str) {
         assert!(!self.processes.is_empty(), "{what}: nothing was noted");
         self.no_process(what);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + CLEANUP_TIMEOUT;
         loop {
             let left = self.servers.iter().flat_map(|server| self.of(*server));
             let left: Vec<String> = left.chain(self.new_mounts()).collect();
@@ -222,7 +222,7 @@ impl Left {
         if self.docker {
             left.extend(containers(server).iter().map(|one| format!("{one:?}")));
             let format = "{{.Name}} {{.Label \"gavel.instance\"}}";
-            let volumes = walls::docker(&["volume", "ls", "--format", format]);
+            let volumes = backends::docker(&["volume", "ls", "--format", format]);
             let of_server = |line: &&str| line.contains(&format!(" {server}-"));
             left.extend(volumes.lines().filter(of_server).map(str::to_owned));
         }

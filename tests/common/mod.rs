@@ -10,5 +10,5 @@ pub(crate) mod people;
 pub(crate) mod random;
 pub(crate) mod receiver;
 pub(crate) mod server;
-pub(crate) mod walls;
+pub(crate) mod backends;
 pub(crate) mod workspaces;

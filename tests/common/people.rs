@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use super::feed::Feed;
-use super::http::{Answer, ask};
+use super::http::{Response, ask};
 use super::server::GAVEL;
 
 /// Builds a `gavel` command from the words of `line`, without the tests' environment variables.
@@ -36,9 +36,9 @@ pub(crate) fn admin(data: &Path, line: &str) -> Value {
 
 /// A caller, identified by the headers that it sends.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Who(pub(crate) Vec<(&'static str, String)>);
+pub(crate) struct Caller(pub(crate) Vec<(&'static str, String)>);
 
-impl Who {
+impl Caller {
     /// Returns a caller with the API key or account that `gavel admin` created.
     pub(crate) fn of(made: &Value) -> Self {
         match ["token", "login", "password"].map(|field| made[field].as_str()) {
@@ -59,9 +59,9 @@ impl Who {
     /// Signs in and returns a caller with the session cookie, and the header that set the cookie.
     pub(crate) fn signed_in(base: &str, made: &Value) -> (Self, String) {
         let login = json!({"name": made["login"], "password": made["password"]});
-        let answer = Self::default().send(base, "POST /api/v1/session", &login);
-        assert_eq!(answer.status, 200, "{answer:?}");
-        let line = answer.header("set-cookie").unwrap();
+        let response = Self::default().send(base, "POST /api/v1/session", &login);
+        assert_eq!(response.status, 200, "{response:?}");
+        let line = response.header("set-cookie").unwrap();
         let cookies = format!("other=1; {}", line.split(';').next().unwrap());
         (Self::default().with("cookie", &cookies), line.to_owned())
     }
@@ -77,27 +77,27 @@ impl Who {
             .collect()
     }
 
-    pub(crate) fn send(&self, base: &str, line: &str, body: &Value) -> Answer {
+    pub(crate) fn send(&self, base: &str, line: &str, body: &Value) -> Response {
         ask(base, line, &self.headers(), body)
     }
 
     /// Sends a GET for a path below `/api/v1/`.
-    pub(crate) fn get(&self, base: &str, path: &str) -> Answer {
+    pub(crate) fn get(&self, base: &str, path: &str) -> Response {
         self.send(base, &format!("GET /api/v1/{path}"), &Value::Null)
     }
 
     /// Returns the caller's role, or the error code if it is refused.
     pub(crate) fn role(&self, base: &str) -> String {
-        let answer = self.get(base, "whoami").json();
-        answer["role"]
+        let response = self.get(base, "whoami").json();
+        response["role"]
             .as_str()
-            .or(answer["code"].as_str())
+            .or(response["code"].as_str())
             .unwrap()
             .to_owned()
     }
 
     /// Submits a wrong program for `sum`. Fields in `more` override the defaults.
-    pub(crate) fn offer(&self, base: &str, more: &Value) -> Answer {
+    pub(crate) fn offer(&self, base: &str, more: &Value) -> Response {
         let mut body = json!({"problem": "sum", "language": "bash", "source": "echo 0"});
         body.as_object_mut()
             .unwrap()
@@ -107,9 +107,9 @@ impl Who {
 
     /// Like `offer`, but expects acceptance and returns the id.
     pub(crate) fn submit(&self, base: &str, more: &Value) -> String {
-        let answer = self.offer(base, more);
-        assert_eq!(answer.status, 202, "{answer:?}");
-        answer.json()["id"].as_str().unwrap().to_owned()
+        let response = self.offer(base, more);
+        assert_eq!(response.status, 202, "{response:?}");
+        response.json()["id"].as_str().unwrap().to_owned()
     }
 
     pub(crate) fn feed(&self, base: &str) -> Option<Feed> {
@@ -125,7 +125,7 @@ impl Who {
 }
 
 /// Asserts that the server closes a connection because its credentials are no longer valid.
-pub(crate) fn is_thrown_out(mut feed: Feed) {
+pub(crate) fn assert_disconnected(mut feed: Feed) {
     assert_eq!(
         feed.until("error").pop().unwrap()["payload"]["code"],
         "unauthorized"

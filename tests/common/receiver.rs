@@ -17,7 +17,7 @@ pub(crate) const HANGS: &str = "";
 
 /// A received request and the response to it.
 #[derive(Clone, Debug)]
-pub(crate) struct Heard {
+pub(crate) struct ReceivedRequest {
     pub(crate) line: String,
     pub(crate) headers: HashMap<String, String>,
     pub(crate) body: Value,
@@ -27,7 +27,7 @@ pub(crate) struct Heard {
 #[derive(Default)]
 struct State {
     answer: Option<&'static str>,
-    heard: Vec<Heard>,
+    heard: Vec<ReceivedRequest>,
 }
 
 pub(crate) struct Receiver {
@@ -78,7 +78,7 @@ impl Receiver {
     }
 
     /// Waits until `count` requests have received the given response, and returns them.
-    pub(crate) fn heard(&self, answer: &str, count: usize) -> Vec<Heard> {
+    pub(crate) fn heard(&self, answer: &str, count: usize) -> Vec<ReceivedRequest> {
         let began = Instant::now();
         loop {
             let all = Vec::from_iter(
@@ -117,7 +117,7 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> Option<()> {
         .map_or(0, |it| it.parse().unwrap());
     let body = serde_json::from_reader(reader.by_ref().take(length)).unwrap_or_default();
     let answer = state.lock().answer?;
-    state.lock().heard.push(Heard {
+    state.lock().heard.push(ReceivedRequest {
         line,
         headers,
         body,

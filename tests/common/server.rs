@@ -114,8 +114,8 @@ impl Server {
     }
 
     /// Waits for the process to exit.
-    pub(crate) fn wait(&mut self, patience: Duration) -> ExitStatus {
-        let deadline = Instant::now() + patience;
+    pub(crate) fn wait(&mut self, max_wait: Duration) -> ExitStatus {
+        let deadline = Instant::now() + max_wait;
         loop {
             if let Some(status) = self.child.try_wait().unwrap() {
                 return status;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::feed::Feed;
-use super::http::{Answer, ask, get, post};
+use super::http::{Response, ask, get, post};
 
 pub(crate) const ALL: &str = "/api/v1/workspaces";
 
@@ -33,7 +33,7 @@ pub(crate) fn when(base: &str, id: &str, state: &str) -> Value {
 }
 
 /// Sends a request to a workspace's app, like a browser that resolves `*.localhost`.
-pub(crate) fn visit(view: &Value, line: &str, headers: &[(&str, &str)], body: &Value) -> Answer {
+pub(crate) fn visit(view: &Value, line: &str, headers: &[(&str, &str)], body: &Value) -> Response {
     let host = view["url"].as_str().unwrap().split('/').nth(2).unwrap();
     ask(
         &format!("http://127.0.0.1:{}", host.split_once(':').unwrap().1),
@@ -44,12 +44,12 @@ pub(crate) fn visit(view: &Value, line: &str, headers: &[(&str, &str)], body: &V
 }
 
 /// A client of a workspace's terminal.
-pub(crate) struct Seat {
+pub(crate) struct TerminalClient {
     pub(crate) feed: Feed,
     pub(crate) id: String,
 }
 
-impl Seat {
+impl TerminalClient {
     pub(crate) fn at(base: &str, id: &str) -> Self {
         let mut feed = Feed::connect(base);
         feed.send(&json!({"type": "subscribe", "payload": {"workspaceId": id}}));

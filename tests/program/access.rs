@@ -3,7 +3,7 @@
 mod limits;
 mod managing;
 mod opening;
-mod proofs;
+mod authentication;
 mod routes;
 mod runs;
 mod tenants;
@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 
 use crate::common::packages::{self, Package};
-use crate::common::people::{Who, admin};
+use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
 
 struct Site {
@@ -87,8 +87,8 @@ impl Site {
     }
 
     /// Creates the API key or account that `line` describes, and returns its caller.
-    fn who(&self, line: &str) -> Who {
-        Who::of(&self.admin(line))
+    fn who(&self, line: &str) -> Caller {
+        Caller::of(&self.admin(line))
     }
 
     fn file(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {

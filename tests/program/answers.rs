@@ -132,12 +132,12 @@ fn a_package_may_allow_more_than_is_usual() {
     refused(&program("short", 900 << 10), "source_too_large");
     refused(&program("long", 1100 << 10), "source_too_large");
     refused(&program("long", 4 << 20), "body_too_large");
-    let answer = |bytes: usize| {
+    let response = |bytes: usize| {
         let long = [b" ".repeat(bytes), b"42".to_vec()].concat();
         json!({"problem": "sums", "files": files(&[("01.out", &long), ("02.out", b"3")])})
     };
-    assert_eq!(judged(&server, &answer(1 << 20))["verdict"], "AC");
-    refused(&answer(2 << 20), "source_too_large");
+    assert_eq!(judged(&server, &response(1 << 20))["verdict"], "AC");
+    refused(&response(2 << 20), "source_too_large");
 }
 
 /// A program without a language is still refused.
@@ -153,6 +153,6 @@ fn a_program_still_needs_its_language() {
     };
     check(body("sum"), 400, "invalid_request");
     check(body("nowhere"), 422, "unknown_problem");
-    let answer = json!({"problem": "sum", "language": "answer", "source": "3"});
-    check(answer, 422, "unknown_language");
+    let response = json!({"problem": "sum", "language": "answer", "source": "3"});
+    check(response, 422, "unknown_language");
 }

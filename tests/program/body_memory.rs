@@ -9,7 +9,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
 
-use crate::common::http::{Answer, get, post, post_bytes};
+use crate::common::http::{Response, get, post, post_bytes};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
@@ -79,11 +79,11 @@ impl Measured {
         assert!(grown <= mib, "the peak grew by {grown} MiB");
     }
 
-    fn post(&self, path: &str, kind: &str, body: impl AsRef<[u8]>) -> Answer {
+    fn post(&self, path: &str, kind: &str, body: impl AsRef<[u8]>) -> Response {
         post_bytes(self.server.url(), path, body.as_ref(), kind, &[])
     }
 
-    fn post_gzip(&self, path: &str, body: &[u8]) -> Answer {
+    fn post_gzip(&self, path: &str, body: &[u8]) -> Response {
         let headers = [("content-encoding", "gzip")];
         post_bytes(self.server.url(), path, body, JSON, &headers)
     }
@@ -152,10 +152,10 @@ fn many_small_values_are_refused_on_every_route() {
         for shape in lists.iter().chain([&format!(r#"{{{keys}"":0}}"#)]) {
             let body = gzip(format!(r#"{{"items":[{{"files":{shape}}}]}}"#).as_bytes());
             for (path, status, field) in ROUTES {
-                let answer = server.post_gzip(path, &body);
-                assert_eq!(answer.status, status, "{path}: {answer:?}");
-                assert!(answer.json()[field].is_string(), "{path}: {answer:?}");
-                assert!(answer.text.contains("too many JSON values"), "{answer:?}");
+                let response = server.post_gzip(path, &body);
+                assert_eq!(response.status, status, "{path}: {response:?}");
+                assert!(response.json()[field].is_string(), "{path}: {response:?}");
+                assert!(response.text.contains("too many JSON values"), "{response:?}");
             }
         }
     });
@@ -168,9 +168,9 @@ fn compressed_bodies_are_inflated_only_up_to_the_limit() {
     let (small, large) = (gzip(&vec![b' '; 3 * MIB]), gzip(&vec![b' '; 100 * MIB]));
     server.within(30, || {
         for (path, status, _) in ROUTES {
-            let answer = server.post_gzip(path, &large);
-            assert_eq!(answer.status, status, "{path}: {answer:?}");
-            assert!(answer.text.contains("larger than"), "{answer:?}");
+            let response = server.post_gzip(path, &large);
+            assert_eq!(response.status, status, "{path}: {response:?}");
+            assert!(response.text.contains("larger than"), "{response:?}");
         }
         for path in ["/api/v1/session", "/api/v1/webhooks", "/api/jobs"] {
             for body in [&small, &large] {
@@ -197,9 +197,9 @@ fn forms_have_a_limited_number_of_fields() {
             ("multipart/form-data; boundary=b", parts),
             ("application/x-www-form-urlencoded", fields),
         ] {
-            let answer = server.post(JUDGE0, kind, body);
+            let response = server.post(JUDGE0, kind, body);
             assert_eq!(
-                answer.json(),
+                response.json(),
                 json!({"error": "a form has at most 1000 fields"})
             );
         }
@@ -218,9 +218,9 @@ fn long_strings_are_not_multiplied_by_splitting_or_quoting() {
             (JUDGE0, json!({"fields": long(",")}), 400),
             ("/sandboxfusion/run_code", code, 422),
         ] {
-            let answer = server.post(path, JSON, body.to_string());
-            assert_eq!(answer.status, status, "{path}: {:.200}", answer.text);
-            assert!(answer.text.len() < 4096, "{path}: {:.200}", answer.text);
+            let response = server.post(path, JSON, body.to_string());
+            assert_eq!(response.status, status, "{path}: {:.200}", response.text);
+            assert!(response.text.len() < 4096, "{path}: {:.200}", response.text);
         }
     });
 }
@@ -285,12 +285,12 @@ fn concurrent_bodies_share_a_budget() {
     let stalled = server.stall(16 * MIB, 3 * MIB);
     server.await_metric("gavel_http_body_bytes", 3 * MIB);
     let large = gzip(run_with(MIB).as_bytes());
-    for answer in [
+    for response in [
         server.post(RUNS, JSON, run_with(MIB)),
         server.post_gzip(RUNS, &large),
     ] {
-        answer.refused(503, "too_many_bodies");
-        assert_eq!(answer.header("retry-after"), Some("1"));
+        response.refused(503, "too_many_bodies");
+        assert_eq!(response.header("retry-after"), Some("1"));
     }
     for (path, status, field) in [
         (JUDGE0, 503, "error"),
@@ -298,12 +298,12 @@ fn concurrent_bodies_share_a_budget() {
         ("/sandboxfusion/run_code", 504, "detail"),
         ("/dify/v1/sandbox/run", 503, "message"),
     ] {
-        let answer = server.post_gzip(path, &large);
+        let response = server.post_gzip(path, &large);
         assert_eq!(
-            (answer.status, answer.header("retry-after")),
+            (response.status, response.header("retry-after")),
             (status, Some("1"))
         );
-        assert!(answer.json()[field].is_string(), "{answer:?}");
+        assert!(response.json()[field].is_string(), "{response:?}");
     }
     assert_eq!(server.post(RUNS, JSON, run_with(256 << 10)).status, 202);
 
@@ -360,19 +360,19 @@ fn the_largest_batches_are_accepted() {
     let item =
         json!({"problem": "sum", "language": "python3", "files": Value::from_iter(files(64))});
     let items = json!({"items": vec![item; 1000]});
-    let answer = post(
+    let response = post(
         server.server.url(),
         "/api/v1/submissions/batch",
         &items,
         &[],
     )
     .json();
-    let taken = answer["items"].as_array().unwrap().iter();
+    let taken = response["items"].as_array().unwrap().iter();
     assert_eq!(
         taken.filter(|it| it["id"].is_string()).count(),
         1000,
         "{:.300}",
-        answer.to_string()
+        response.to_string()
     );
 
     let run = json!({"language": "python3", "files": Value::from_iter(files(1000)), "args": vec![""; 7281]});
@@ -381,6 +381,6 @@ fn the_largest_batches_are_accepted() {
     let testcases = vec![json!({"stdin": "", "expected_output": ""}); 100];
     let one = json!({"language_id": 46, "source_code": "true", "test_cases": testcases});
     let batch = json!({"submissions": vec![one; 20]}).to_string();
-    let answer = server.post("/judge0/submissions/batch", JSON, batch);
-    assert_eq!(answer.text.matches("token").count(), 20, "{answer:?}");
+    let response = server.post("/judge0/submissions/batch", JSON, batch);
+    assert_eq!(response.text.matches("token").count(), 20, "{response:?}");
 }

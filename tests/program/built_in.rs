@@ -37,10 +37,10 @@ fn an_empty_directory_has_the_built_in_problems_and_their_contest() {
         assert_eq!(ids(&server, "problems"), BUILT_IN);
         assert_eq!(ids(&server, "contests"), ["demo"]);
         let body = json!({"problem": "hello", "language": "python3", "source": HELLO});
-        let answer = post(server.url(), "/api/v1/submissions", &body, &[]);
-        assert_eq!(answer.status, 202, "{answer:?}");
+        let response = post(server.url(), "/api/v1/submissions", &body, &[]);
+        assert_eq!(response.status, 202, "{response:?}");
         let mut feed = Feed::connect(server.url());
-        feed.follow_submission(answer.json()["id"].as_str().unwrap(), 0);
+        feed.follow_submission(response.json()["id"].as_str().unwrap(), 0);
         let events = feed.until("verdict");
         assert_eq!(events.last().unwrap()["payload"]["verdict"], "AC");
         assert!(server.terminate().success());

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::common::feed::{Feed, types};
-use crate::common::http::{Answer, get, post};
-use crate::common::left::{Left, descendants};
+use crate::common::http::{Response, get, post};
+use crate::common::left::{LeakCheck, descendants};
 use crate::common::packages::{self, Package};
 use crate::common::server::{GAVEL, Options, Server};
 
@@ -46,7 +46,7 @@ fn submit(server: &Server, body: &Value) -> String {
     taken.json()["id"].as_str().unwrap().to_owned()
 }
 
-fn cancel(server: &Server, id: &str) -> Answer {
+fn cancel(server: &Server, id: &str) -> Response {
     let path = format!("/api/v1/submissions/{id}/cancel");
     post(server.url(), &path, &json!({}), &[("x-gavel-user", "ada")])
 }
@@ -66,13 +66,13 @@ fn until(what: &str, seconds: u64, holds: impl Fn() -> bool) {
 }
 
 /// Asserts that the cancel response, a later read and the feed all show the same single verdict.
-fn has_one_verdict(server: &Server, id: &str, answer: &Answer) {
+fn has_one_verdict(server: &Server, id: &str, response: &Response) {
     let view = get(server.url(), &format!("/api/v1/submissions/{id}")).json();
-    if answer.status == 200 {
-        assert_eq!(view, answer.json());
+    if response.status == 200 {
+        assert_eq!(view, response.json());
         assert_eq!([&view["verdict"], &view["cancelled"]["by"]], ["JE", "ada"]);
     } else {
-        answer.refused(409, "already_judged");
+        response.refused(409, "already_judged");
         assert_eq!(
             (&view["verdict"], view.get("cancelled")),
             (&json!("AC"), None)
@@ -90,7 +90,7 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
     let seed = std::env::var("CANCEL_SEED").unwrap_or_else(|_| "1".to_owned());
     eprintln!("CANCEL_SEED={seed}");
     let dir = tempfile::tempdir().unwrap();
-    let (mut left, mut server) = (Left::begin("native"), start(dir.path(), true));
+    let (mut left, mut server) = (LeakCheck::begin("native"), start(dir.path(), true));
     let pid = server.pid();
     let runs = |mark: &str| descendants(pid).iter().any(|(_, line)| line.contains(mark));
     let mut answers = Vec::new();
@@ -130,8 +130,8 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
     }
     answers
         .iter()
-        .for_each(|(answer, id)| has_one_verdict(&server, id, answer));
-    assert!(answers.iter().any(|(answer, _)| answer.status == 409));
+        .for_each(|(response, id)| has_one_verdict(&server, id, response));
+    assert!(answers.iter().any(|(response, _)| response.status == 409));
     assert_eq!(
         get(server.url(), "/api/v1/system").json()["jobs"]["retried"],
         0

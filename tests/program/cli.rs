@@ -133,7 +133,7 @@ fn judge_json_is_one_object() {
 }
 
 #[test]
-fn judge_obeys_another_time_limit_and_another_wall() {
+fn judge_obeys_another_time_limit_and_another_backend() {
     let dir = workshop();
     let slow = "import time\nend = time.process_time() + 0.5\nwhile time.process_time() < end: pass\nprint(sum(map(int, input().split())))\n";
     std::fs::write(dir.path().join("slow.py"), slow).unwrap();
@@ -244,7 +244,7 @@ fn doctor_examines_this_machine() {
 }
 
 #[test]
-fn mistakes_in_the_configuration_are_all_named() {
+fn errors_in_the_configuration_are_all_named() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(
         dir.path().join("gavel.toml"),

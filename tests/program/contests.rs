@@ -52,10 +52,10 @@ fn ten_thousand_teams_submit_as_fast_as_they_can() {
             let team = (turn * CLIENTS + client) * 7 % TEAMS;
             let id = format!("t{team}");
             let body = json!({"problem": "sum", "language": "bash", "source": "x", "contest": "big", "team": id});
-            let answer = http
+            let response = http
                 .try_post("/api/v1/submissions", &body, &[("x-gavel-user", &id)])
                 .unwrap();
-            assert_eq!(answer.status, 202, "{answer:?}");
+            assert_eq!(response.status, 202, "{response:?}");
             *accepted.entry(team).or_default() += 1;
         }
         accepted

@@ -82,12 +82,12 @@ fn warm_up(server: &Server) {
 fn submit(client: &Client, user: usize) -> Option<String> {
     let source = "#include <cstdio>\nint main() { long a, b; scanf(\"%ld %ld\", &a, &b); printf(\"%ld\\n\", a + b); }\n";
     let body = json!({"problem": "sum", "language": "cpp", "source": source});
-    let answer = client.try_post(
+    let response = client.try_post(
         "/api/v1/submissions",
         &body,
         &[("x-gavel-user", &format!("user{user}"))],
     )?;
-    (answer.status == 202).then(|| answer.json()["id"].as_str().unwrap().to_owned())
+    (response.status == 202).then(|| response.json()["id"].as_str().unwrap().to_owned())
 }
 
 /// The event from which a kill is timed.

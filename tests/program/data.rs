@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::common::http::post_bytes;
 use crate::common::packages::{self, Package};
-use crate::common::people::{Who, admin};
+use crate::common::people::{Caller, admin};
 use crate::common::receiver::{OK, Receiver};
 use crate::common::server::{Options, Server};
 
@@ -22,8 +22,8 @@ const ADDS: &str = "read -r a b; echo $((a + b))\n";
 struct Site {
     server: Server,
     options: Options,
-    operator: Who,
-    revoked: Who,
+    operator: Caller,
+    revoked: Caller,
     ids: Vec<String>,
     dir: tempfile::TempDir,
 }
@@ -45,15 +45,15 @@ impl Site {
             .with("webhooks.allow=127.0.0.1");
         let server = Server::start(options.clone());
         let (url, data) = (server.url(), server.data());
-        for (version, answer) in ["4\n", "3\n"].into_iter().enumerate() {
+        for (version, response) in ["4\n", "3\n"].into_iter().enumerate() {
             let root = uploads.join(version.to_string());
-            Package::new(&root, "own", 64).testcase("secret/1", "1 2\n", answer);
+            Package::new(&root, "own", 64).testcase("secret/1", "1 2\n", response);
             let zip = packages::zipped(&root.join("own"), "");
             let uploaded = post_bytes(url, "/api/v1/problems?id=own", &zip, "application/zip", &[]);
             assert_eq!(uploaded.status, 201, "{uploaded:?}");
         }
         admin(&data, "init");
-        let operator = Who::of(&admin(&data, "key add --role operator"));
+        let operator = Caller::of(&admin(&data, "key add --role operator"));
         let revoked = admin(&data, "key add other --role operator");
         let receiver = Receiver::with(OK);
         let webhook = json!({"url": receiver.url(), "events": ["finished"]});
@@ -80,7 +80,7 @@ impl Site {
             server,
             options,
             operator,
-            revoked: Who::of(&revoked),
+            revoked: Caller::of(&revoked),
             ids,
             dir,
         }

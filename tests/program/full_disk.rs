@@ -7,34 +7,34 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::common::disk::Disk;
-use crate::common::http::{Answer, get, post};
+use crate::common::http::{Response, get, post};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
 const SUBMISSIONS: &str = "/api/v1/submissions";
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
-fn submit(server: &Server, source: &str) -> Answer {
+fn submit(server: &Server, source: &str) -> Response {
     let body = json!({"problem": "sum", "language": "python3", "source": source});
     post(server.url(), SUBMISSIONS, &body, &[])
 }
 
 fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while !holds() {
         assert!(Instant::now() < deadline, "not in time: {what}");
         std::thread::sleep(Duration::from_millis(100));
     }
 }
 
-fn judged(server: &Server, accepted: &Answer) {
+fn judged(server: &Server, accepted: &Response) {
     assert_eq!(accepted.status, 202, "{accepted:?}");
     let path = format!("{SUBMISSIONS}/{}", accepted.json()["id"].as_str().unwrap());
     let mut last = Value::Null;
     until("its verdict", || {
-        let answer = get(server.url(), &path);
-        last = if answer.status == 200 {
-            answer.json()["verdict"].clone()
+        let response = get(server.url(), &path);
+        last = if response.status == 200 {
+            response.json()["verdict"].clone()
         } else {
             Value::Null
         };

@@ -61,14 +61,14 @@ fn adder() -> (tempfile::TempDir, Server) {
 
 fn verdict(server: &Server, language: &str, source: &str) -> Value {
     let body = json!({"problem": "sum", "language": language, "source": source});
-    let answer = post(server.url(), "/api/v1/submissions", &body, &[]);
-    assert_eq!(answer.status, 202, "{answer:?}");
+    let response = post(server.url(), "/api/v1/submissions", &body, &[]);
+    assert_eq!(response.status, 202, "{response:?}");
     let path = format!(
         "/api/v1/submissions/{}",
-        answer.json()["id"].as_str().unwrap()
+        response.json()["id"].as_str().unwrap()
     );
-    let patience = Instant::now() + Duration::from_secs(120);
-    while Instant::now() < patience {
+    let max_wait = Instant::now() + Duration::from_secs(120);
+    while Instant::now() < max_wait {
         let submission = get(server.url(), &path).json();
         if submission["verdict"].is_string() || submission["judgement"]["verdict"].is_string() {
             return submission;
@@ -119,9 +119,9 @@ fn a_server_ends_at_once_while_it_tries_languages_out() {
     std::fs::write(dir.path().join("languages/endless.toml"), slow).unwrap();
     server.kill();
     server.start_again();
-    let patience = Instant::now() + Duration::from_secs(60);
+    let max_wait = Instant::now() + Duration::from_secs(60);
     while !is_running("while (1) {}") {
-        assert!(Instant::now() < patience, "{}", server.log());
+        assert!(Instant::now() < max_wait, "{}", server.log());
         std::thread::sleep(Duration::from_millis(20));
     }
     assert!(server.terminate().success(), "{}", server.log());
@@ -160,9 +160,9 @@ fn a_language_that_does_not_work_is_refused_where_it_is_handed_in() {
     server.kill();
     server.start_again();
     for (id, ..) in broken {
-        let patience = Instant::now() + Duration::from_secs(60);
+        let max_wait = Instant::now() + Duration::from_secs(60);
         while state(&server, id) != "off" {
-            assert!(Instant::now() < patience, "{id}: {}", server.log());
+            assert!(Instant::now() < max_wait, "{id}: {}", server.log());
             std::thread::sleep(Duration::from_millis(20));
         }
         let level = if id == "absent" { "INFO" } else { "WARN" };

@@ -30,7 +30,7 @@ mod crash;
 #[cfg(test)]
 mod data;
 #[cfg(test)]
-mod every_wall;
+mod every_backend;
 #[cfg(test)]
 mod full_disk;
 #[cfg(test)]
@@ -56,6 +56,6 @@ mod uploads;
 #[cfg(test)]
 mod verify;
 #[cfg(test)]
-mod walls;
+mod backends;
 #[cfg(test)]
 mod workspaces;

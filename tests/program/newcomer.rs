@@ -28,11 +28,11 @@ fn server(set: &str) -> (tempfile::TempDir, Server) {
 /// Submits and waits for the verdict; returns the submission as the server has it, and its events.
 fn judged(server: &Server, language: &str, source: &str) -> (Value, Vec<Value>) {
     let body = json!({"problem": "sum", "language": language, "source": source});
-    let answer = post(server.url(), SUBMISSIONS, &body, &[]);
-    assert_eq!(answer.status, 202, "{answer:?}");
-    let id = answer.json()["id"].as_str().unwrap().to_owned();
+    let response = post(server.url(), SUBMISSIONS, &body, &[]);
+    assert_eq!(response.status, 202, "{response:?}");
+    let id = response.json()["id"].as_str().unwrap().to_owned();
     assert_eq!(
-        answer.header("location"),
+        response.header("location"),
         Some(format!("{SUBMISSIONS}/{id}").as_str())
     );
     let mut feed = Feed::connect(server.url());
@@ -169,8 +169,8 @@ fn two_teams_move_the_board() {
     assert_eq!(first["payload"]["kind"], "snapshot", "{first:#}");
     let submit = |team: &str, source: &str| {
         let body = json!({"problem": "sum", "language": "python3", "source": source, "contest": "demo", "team": team});
-        let answer = post(server.url(), SUBMISSIONS, &body, &[("x-gavel-user", team)]);
-        assert_eq!(answer.status, 202, "{answer:?}");
+        let response = post(server.url(), SUBMISSIONS, &body, &[("x-gavel-user", team)]);
+        assert_eq!(response.status, 202, "{response:?}");
     };
     submit("1", "print(0)\n");
     until_row(&mut feed, "1", |row| row["problems"][0]["numJudged"] == 1);
@@ -206,7 +206,7 @@ fn a_flood_is_slowed_down_and_harms_nobody_else() {
     let submit = |user: &str| post(server.url(), SUBMISSIONS, &body, &[("x-gavel-user", user)]);
     let refusal = (0..40)
         .map(|_| submit("flood"))
-        .find(|answer| answer.status != 202)
+        .find(|response| response.status != 202)
         .unwrap();
     refusal.refused(429, "rate_limited");
     let wait: u64 = refusal.header("retry-after").unwrap().parse().unwrap();

@@ -26,9 +26,9 @@ fn server() -> (tempfile::TempDir, Server) {
 
 fn submit(server: &Server) -> String {
     let body = json!({"problem": "sum", "language": "python3", "source": PYTHON_RIGHT});
-    let answer = post(server.url(), "/api/v1/submissions", &body, &[]);
-    assert_eq!(answer.status, 202, "{answer:?}");
-    answer.json()["id"].as_str().unwrap().to_owned()
+    let response = post(server.url(), "/api/v1/submissions", &body, &[]);
+    assert_eq!(response.status, 202, "{response:?}");
+    response.json()["id"].as_str().unwrap().to_owned()
 }
 
 fn verdict(server: &Server, id: &str) -> String {

@@ -44,9 +44,9 @@ fn server(more: &[&str]) -> (tempfile::TempDir, Server) {
 fn submit(server: &Server, user: &str, problem: &str, language: &str, source: &str) -> String {
     let body = json!({"problem": problem, "language": language, "source": source});
     let headers = [("X-Gavel-User", user)];
-    let answer = post(server.url(), "/api/v1/submissions", &body, &headers);
-    assert_eq!(answer.status, 202, "{answer:?}");
-    answer.json()["id"].as_str().unwrap().to_owned()
+    let response = post(server.url(), "/api/v1/submissions", &body, &headers);
+    assert_eq!(response.status, 202, "{response:?}");
+    response.json()["id"].as_str().unwrap().to_owned()
 }
 
 fn judged(server: &Server, id: &str) -> Value {
@@ -89,8 +89,8 @@ fn pool(server: &Server, kind: &str) -> Value {
     found.unwrap().clone()
 }
 
-fn until(what: &str, patience: Duration, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + patience;
+fn until(what: &str, max_wait: Duration, mut holds: impl FnMut() -> bool) {
+    let deadline = Instant::now() + max_wait;
     while !holds() {
         assert!(Instant::now() < deadline, "{what} did not come");
         std::thread::sleep(Duration::from_millis(20));
@@ -150,12 +150,12 @@ fn every_submission_goes_where_the_rule_says_and_the_verdict_tells() {
 }
 
 #[test]
-fn work_of_a_broken_wall_goes_down_the_chain_until_a_probe_brings_it_back() {
+fn work_of_a_broken_backend_goes_down_the_chain_until_a_probe_brings_it_back() {
     let (_dir, server) = server(&["admission.breaker.open_seconds=2"]);
     let plant = |failures: u64| {
         let body = json!({"pool": "trusted", "failures": failures});
-        let answer = post(server.url(), "/api/v1/system/faults", &body, &[]);
-        assert_eq!(answer.json()["hit"], true, "{answer:?}");
+        let response = post(server.url(), "/api/v1/system/faults", &body, &[]);
+        assert_eq!(response.json()["hit"], true, "{response:?}");
     };
     assert_eq!(place(&server, "ada", "large", "python3")[1], "trusted");
     plant(1_000_000);
@@ -243,7 +243,7 @@ fn refused(dir: &std::path::Path, text: &str) -> String {
 }
 
 #[test]
-fn what_a_wall_refuses_names_the_line_to_change() {
+fn what_a_backend_refuses_names_the_line_to_change() {
     let dir = tempfile::tempdir().unwrap();
     let image = format!("sha256:{}", "0".repeat(64));
     let said = refused(

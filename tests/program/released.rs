@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::{Map, Value};
 
-use crate::common::people::{Who, admin};
+use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
 
 /// Whether `new` contains everything in `old`.
@@ -69,11 +69,11 @@ fn responds_as_noted(dir: &Path, data: &Path) {
         server.url(),
         serde_json::from_slice::<Value>(&noted).unwrap(),
     );
-    let mut who = Who::default();
+    let mut who = Caller::default();
     if noted["key"].is_object() {
-        who = Who::of(&noted["key"]);
-        assert_eq!(Who::of(&noted["account"]).role(url), "operator");
-        assert_eq!(Who::of(&noted["revoked"]).role(url), "unauthorized");
+        who = Caller::of(&noted["key"]);
+        assert_eq!(Caller::of(&noted["account"]).role(url), "operator");
+        assert_eq!(Caller::of(&noted["revoked"]).role(url), "unauthorized");
     }
     let answers: &Map<_, _> = noted["answers"].as_object().unwrap();
     assert!(answers.len() > 10);

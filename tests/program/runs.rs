@@ -12,7 +12,7 @@ mod webhooks;
 use base64::Engine;
 use serde_json::{Value, json};
 
-use crate::common::http::{Answer, ask};
+use crate::common::http::{Response, ask};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
@@ -37,11 +37,11 @@ impl Open {
         }
     }
 
-    fn post(&self, path: &str, body: &Value) -> Answer {
+    fn post(&self, path: &str, body: &Value) -> Response {
         ask(self.server.url(), &format!("POST {path}"), &[], body)
     }
 
-    fn ask(&self, line: &str) -> Answer {
+    fn ask(&self, line: &str) -> Response {
         ask(self.server.url(), line, &[], &Value::Null)
     }
 
@@ -52,13 +52,13 @@ impl Open {
     /// Submits a batch of `runs` or `submissions`, which must all be accepted, and returns their
     /// ids.
     fn batch(&self, kind: &str, items: impl IntoIterator<Item = Value>) -> Vec<String> {
-        let answer = self
+        let response = self
             .post(
                 &format!("/api/v1/{kind}/batch"),
                 &json!({"items": Value::from_iter(items)}),
             )
             .json();
-        answer["items"]
+        response["items"]
             .as_array()
             .unwrap()
             .iter()

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::common::feed::Feed;
-use crate::common::http::{Answer, get, post, post_bytes};
+use crate::common::http::{Response, get, post, post_bytes};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
@@ -28,9 +28,9 @@ fn body(source: &str) -> Value {
     json!({"problem": "sum", "language": "python3", "source": source})
 }
 
-fn id_of(answer: &Answer) -> String {
-    assert_eq!(answer.status, 202, "{answer:?}");
-    answer.json()["id"].as_str().unwrap().to_owned()
+fn id_of(response: &Response) -> String {
+    assert_eq!(response.status, 202, "{response:?}");
+    response.json()["id"].as_str().unwrap().to_owned()
 }
 
 #[test]
@@ -73,14 +73,14 @@ fn the_thread_of_the_store_has_precedence_and_no_other_nor_a_program() {
 fn unknown_paths_are_refused_in_the_one_form() {
     let server = Server::start(Options::default());
     get(server.url(), "/api/v1/nothing").refused(404, "not_found");
-    let answer = post_bytes(
+    let response = post_bytes(
         server.url(),
         "/healthz",
         b"x",
         "text/plain",
         &[("x-request-id", "mine-7")],
     );
-    assert_eq!(answer.json()["requestId"], "mine-7");
+    assert_eq!(response.json()["requestId"], "mine-7");
 }
 
 #[test]
@@ -196,10 +196,10 @@ fn methods_and_pages_get_what_http_promises_them() {
             .body(())
             .unwrap();
         let config = ureq::Agent::config_builder().http_status_as_error(false);
-        let answer = config.build().new_agent().run(request).unwrap();
-        let header = |name| Some(answer.headers().get(name)?.to_str().unwrap().to_owned());
+        let response = config.build().new_agent().run(request).unwrap();
+        let header = |name| Some(response.headers().get(name)?.to_str().unwrap().to_owned());
         (
-            answer.status().as_u16(),
+            response.status().as_u16(),
             header("allow"),
             header("access-control-allow-origin"),
         )
@@ -250,9 +250,9 @@ fn submissions_are_listed_newest_first_page_by_page() {
         json!([])
     );
     let found = |query: &str| {
-        let answer = get(server.url(), &format!("{SUBMISSIONS}?{query}"));
-        let page = answer.json();
-        (answer.status, page["submissions"].as_array().map(Vec::len))
+        let response = get(server.url(), &format!("{SUBMISSIONS}?{query}"));
+        let page = response.json();
+        (response.status, page["submissions"].as_array().map(Vec::len))
     };
     for (query, expected) in [
         ("language=PY&_=17", Some(5)),

@@ -31,9 +31,9 @@ fn ends_with(server: &Server, frame: Message) {
 
 fn refusal(feed: &mut Feed, message: &Value) -> String {
     feed.send(message);
-    let answer = feed.next().unwrap();
-    assert_eq!(answer["type"], "error", "{answer}");
-    answer["payload"]["code"].as_str().unwrap().to_owned()
+    let response = feed.next().unwrap();
+    assert_eq!(response["type"], "error", "{response}");
+    response["payload"]["code"].as_str().unwrap().to_owned()
 }
 
 #[test]

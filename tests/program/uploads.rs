@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::answers;
-use crate::common::http::{Answer, delete, get, post, post_bytes};
+use crate::common::http::{Response, delete, get, post, post_bytes};
 use crate::common::packages::{self, Package, zipped};
 use crate::common::server::{Options, Server};
 
@@ -21,7 +21,7 @@ fn sum(dir: &Path, answer: &str) -> Vec<u8> {
     zipped(&dir.join("sum"), "")
 }
 
-fn upload(server: &Server, query: &str, archive: &[u8]) -> Answer {
+fn upload(server: &Server, query: &str, archive: &[u8]) -> Response {
     post_bytes(
         server.url(),
         &format!("{PROBLEMS}{query}"),

@@ -19,11 +19,11 @@ const SLOW: &str = "while True: pass\n";
 const CRASHING: &str = "print(input().split()[7])\n";
 
 /// A directory with the package `sum` and a place for temporary files.
-struct Workshop {
+struct VerifyFixture {
     dir: tempfile::TempDir,
 }
 
-impl Workshop {
+impl VerifyFixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         for folder in ["tmp", "languages"] {
@@ -91,7 +91,7 @@ fn check(line: &Value, verdict: &str, ok: bool, reason: &str) {
 
 #[test]
 fn every_kept_promise_is_a_line_and_the_sums_come_last() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     shop.submit("wrong_answer/three.py", WRONG);
     shop.submit("time_limit_exceeded/endless.py", SLOW);
     shop.submit("run_time_error/index.py", CRASHING);
@@ -159,7 +159,7 @@ fn every_kept_promise_is_a_line_and_the_sums_come_last() {
 
 #[test]
 fn a_broken_promise_is_told_with_its_reason_and_exits_with_one() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     shop.submit("accepted/three.py", WRONG);
     shop.submit("wrong_answer/sum.py", RIGHT);
     shop.submit("time_limit_exceeded/three.py", WRONG);
@@ -191,7 +191,7 @@ fn a_broken_promise_is_told_with_its_reason_and_exits_with_one() {
 
 #[test]
 fn what_cannot_run_here_is_skipped_loudly_and_never_ok() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     shop.submit(
         "accepted/old.py2",
         "print sum(map(int, raw_input().split()))\n",
@@ -223,7 +223,7 @@ fn what_cannot_run_here_is_skipped_loudly_and_never_ok() {
 
 #[test]
 fn a_broken_package_is_one_message_and_the_others_go_on() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     for id in ["before", "after", "noanswer"] {
         let package = packages::Package::new(shop.path(), id, 64);
         package.testcase("secret/01", "20 22\n", "42\n");
@@ -244,7 +244,7 @@ fn a_broken_package_is_one_message_and_the_others_go_on() {
 
 #[test]
 fn two_packages_of_one_name_are_two() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     let other = shop.path().join("other");
     fs::create_dir(&other).unwrap();
     let package = packages::Package::new(&other, "sum", 64);
@@ -263,7 +263,7 @@ fn two_packages_of_one_name_are_two() {
 
 #[test]
 fn a_time_limit_that_is_left_open_is_found_first() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     fs::remove_file(shop.path().join("sum/.timelimit")).unwrap();
     let busy =
         |ms: u32| format!("import time\nwhile time.process_time() < {ms} / 1000: pass\n{RIGHT}");
@@ -286,7 +286,7 @@ fn a_time_limit_that_is_left_open_is_found_first() {
 
 #[test]
 fn time_factors_languages_and_globs_are_obeyed() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     shop.submit("wrong_answer/three.py", WRONG);
     shop.submit("accepted/sum.sh", "read a b\necho $((a + b))\n");
     let (code, lines, _) = shop.verify(&["sum", "--time-factor", "2.5", "--language", "bash"]);
@@ -306,7 +306,7 @@ fn time_factors_languages_and_globs_are_obeyed() {
 
 #[test]
 fn an_interrupt_ends_it_soon_and_leaves_nothing() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     fs::write(shop.path().join("sum/.timelimit"), "100\n").unwrap();
     shop.submit("time_limit_exceeded/endless.py", SLOW);
     let mut child = shop.command(&["sum", "--json"]).spawn().unwrap();
@@ -330,7 +330,7 @@ fn an_interrupt_ends_it_soon_and_leaves_nothing() {
 
 #[test]
 fn archives_are_packages_too_and_what_is_unpacked_goes_away() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     for (name, prefix) in [("flat.zip", ""), ("deep.kpp", "sum/")] {
         fs::write(
             shop.path().join(name),
@@ -358,7 +358,7 @@ fn archives_are_packages_too_and_what_is_unpacked_goes_away() {
 
 #[test]
 fn what_may_change_a_verdict_is_said_beside_it() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     let secret = shop.path().join("sum/data/secret");
     fs::write(secret.join("a b.in"), "1 2\n").unwrap();
     fs::write(secret.join("a b.ans"), "4\n").unwrap();
@@ -386,7 +386,7 @@ fn what_may_change_a_verdict_is_said_beside_it() {
 /// Judging no submissions must not exit with 0, which would look like a valid package.
 #[test]
 fn nothing_judged_is_no_success() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     let sum = shop.path().join("sum/submissions/accepted/sum.py");
     fs::rename(&sum, sum.with_extension("klingon")).unwrap();
     assert_eq!(shop.verify(&["sum"]).0, Some(2), "only skipped ones");
@@ -398,7 +398,7 @@ fn nothing_judged_is_no_success() {
 /// the first one is judged.
 #[test]
 fn a_missing_pypy_hides_no_broken_promise() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     let definition = r#"
 id = "pypy3"
 name = "Python 3 (PyPy)"
@@ -447,7 +447,7 @@ self_test.source = "print(sum(map(int, input().split())))"
 /// Contests keep shared files next to their problems.
 #[test]
 fn links_to_a_named_directory_are_followed() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     let shared = shop.path().join("shared");
     fs::create_dir(&shared).unwrap();
     fs::write(

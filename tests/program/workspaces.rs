@@ -5,23 +5,23 @@ mod command_line;
 mod hostile;
 mod races;
 mod terminals;
-mod way_out;
+mod egress_proxy;
 
 use std::process::Command;
 
 use serde_json::json;
 
 use crate::common::server::{Options, Server};
-use crate::common::workspaces::{Seat, make};
+use crate::common::workspaces::{TerminalClient, make};
 
 const SHELL: &str = "command = ['bash', '--norc']\n";
 
-struct Yard {
+struct WorkspaceFixture {
     server: Server,
     dir: tempfile::TempDir,
 }
 
-impl Yard {
+impl WorkspaceFixture {
     /// Starts a server whose directory of profiles and repositories contains `files`.
     fn with(files: &[(&str, &str)], set: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
@@ -65,8 +65,8 @@ impl Yard {
         self.dir.path().join("repo").display().to_string()
     }
 
-    fn shell(&self, profile: &str) -> Seat {
-        let mut seat = Seat::at(self.url(), &make(self.url(), &json!({"profile": profile})));
+    fn shell(&self, profile: &str) -> TerminalClient {
+        let mut seat = TerminalClient::at(self.url(), &make(self.url(), &json!({"profile": profile})));
         seat.sees("$");
         seat
     }

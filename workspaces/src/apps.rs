@@ -26,8 +26,8 @@ use tokio::task::JoinSet;
 
 pub use self::address::{Addresses, is_app};
 use crate::directory::Directory;
-use crate::http::{self, Answer, said};
-use crate::link::Door;
+use crate::http::{self, ProxyResponse, text_response};
+use crate::link::StreamTarget;
 use crate::state::{State, Workspace};
 
 /// The name of the query parameter, and later the cookie, that holds the token of a signed app.
@@ -36,7 +36,7 @@ const TOKEN: &str = "gavel_token";
 const CONNECTIONS: usize = 2048;
 const MOST_BODY: usize = 32 << 20;
 /// How long an app may take to send the response headers.
-const PATIENCE: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 const CLEAR_SITE_DATA: HeaderName = HeaderName::from_static("clear-site-data");
 const ORIGIN_AGENT_CLUSTER: HeaderName = HeaderName::from_static("origin-agent-cluster");
@@ -55,18 +55,18 @@ pub struct Apps {
 }
 
 /// One client connection.
-struct Visit {
+struct ClientConnection {
     apps: Arc<Apps>,
     /// The client's IP address.
     peer: HeaderValue,
     is_proxy: bool,
     /// The app that the previous request was for.
-    last: Mutex<Option<Asked>>,
+    last: Mutex<Option<AppConnection>>,
     upgraded: Mutex<Option<(OnUpgrade, OnUpgrade, watch::Receiver<Workspace>)>>,
 }
 
 /// An app and the reusable connection to it. A browser sends many requests in a row to one app.
-struct Asked {
+struct AppConnection {
     host: HeaderValue,
     state: watch::Receiver<Workspace>,
     kept: Option<SendRequest<Limited<Incoming>>>,
@@ -90,14 +90,14 @@ impl Apps {
     async fn visit(self: Arc<Self>, stream: TcpStream, peer: IpAddr) -> Option<()> {
         stream.set_nodelay(true).ok()?;
         rustix::net::sockopt::set_tcp_user_timeout(&stream, 60_000).ok()?;
-        let visit = Visit {
+        let visit = ClientConnection {
             peer: peer.to_string().parse().ok()?,
             is_proxy: (self.is_proxy)(peer),
             apps: self,
             last: Mutex::default(),
             upgraded: Mutex::default(),
         };
-        http::serve(stream, |request| visit.answer(request)).await;
+        http::serve(stream, |request| visit.response(request)).await;
         let (visitor, app, mut state) = visit.upgraded.into_inner()?;
         let (mut visitor, mut app) = (
             TokioIo::new(visitor.await.ok()?),
@@ -107,8 +107,8 @@ impl Apps {
     }
 }
 
-impl Visit {
-    async fn answer(&self, request: Request<Incoming>) -> Answer {
+impl ClientConnection {
+    async fn response(&self, request: Request<Incoming>) -> ProxyResponse {
         let Some(mut asked) = self.asked(&request) else {
             return notice(
                 StatusCode::NOT_FOUND,
@@ -116,13 +116,13 @@ impl Visit {
                 "Its address may be mistyped.",
             );
         };
-        if let Some(answer) = self.instead(&request, &asked.state.borrow()) {
-            return answer;
+        if let Some(response) = self.instead(&request, &asked.state.borrow()) {
+            return response;
         }
-        let passed = tokio::time::timeout(PATIENCE, self.pass(request, &mut asked)).await;
+        let passed = tokio::time::timeout(RESPONSE_TIMEOUT, self.pass(request, &mut asked)).await;
         *self.last.lock() = Some(asked);
         match passed {
-            Ok(Ok(answer)) => answer,
+            Ok(Ok(response)) => response,
             Ok(Err(error)) => notice(
                 StatusCode::BAD_GATEWAY,
                 "This app is not responding",
@@ -137,7 +137,7 @@ impl Visit {
     }
 
     /// Looks up the app that a request is for.
-    fn asked(&self, request: &Request<Incoming>) -> Option<Asked> {
+    fn asked(&self, request: &Request<Incoming>) -> Option<AppConnection> {
         let host = request.headers().get(header::HOST);
         let host = host.filter(|_| request.method() != Method::CONNECT)?;
         let last = self.last.lock().take();
@@ -147,7 +147,7 @@ impl Visit {
             .or_else(|| {
                 let id = self.apps.addresses.app(host.to_str().ok()?)?;
                 let state = self.apps.directory.watch(id);
-                Some(Asked {
+                Some(AppConnection {
                     // Copy the value, so that it does not keep the connection's read buffer alive.
                     host: HeaderValue::from_bytes(host.as_bytes()).ok()?,
                     state: state.filter(|it| it.borrow().head.is_app)?,
@@ -161,7 +161,7 @@ impl Visit {
         &self,
         request: &Request<Incoming>,
         Workspace { head, status }: &Workspace,
-    ) -> Option<Answer> {
+    ) -> Option<ProxyResponse> {
         if let Some(at) = status.ended_at {
             let text = format!(
                 "00:00:00 left. It ended at {}: {:?}.",
@@ -186,7 +186,7 @@ impl Visit {
             ));
         }
         if request.body().size_hint().lower() > MOST_BODY as u64 {
-            return Some(said(
+            return Some(text_response(
                 StatusCode::PAYLOAD_TOO_LARGE,
                 "the request body exceeds the limit of 32 MiB\n",
             ));
@@ -202,7 +202,7 @@ impl Visit {
                 ""
             };
             return Some(with(
-                with(said(StatusCode::SEE_OTHER, ""), "location", "/"),
+                with(text_response(StatusCode::SEE_OTHER, ""), "location", "/"),
                 "set-cookie",
                 &format!("{pair}; Path=/; HttpOnly; SameSite=Lax{secure}"),
             ));
@@ -221,44 +221,44 @@ impl Visit {
         })
     }
 
-    async fn pass(&self, mut request: Request<Incoming>, asked: &mut Asked) -> io::Result<Answer> {
+    async fn pass(&self, mut request: Request<Incoming>, asked: &mut AppConnection) -> io::Result<ProxyResponse> {
         let wants_socket = request
             .headers()
             .get(header::UPGRADE)
             .is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"websocket"));
         let visitor = wants_socket.then(|| hyper::upgrade::on(&mut request));
         self.forward(request.headers_mut(), &asked.host, wants_socket);
-        let mut answer = self
+        let mut response = self
             .send(asked, request.map(|body| Limited::new(body, MOST_BODY)))
             .await?;
         // An app may set cookies only for its own host, and must not clear those of other hosts.
-        without(answer.headers_mut(), header::SET_COOKIE, |at, name| {
+        without(response.headers_mut(), header::SET_COOKIE, |at, name| {
             at > 0 && name.eq_ignore_ascii_case(b"domain")
         });
-        answer.headers_mut().remove(CLEAR_SITE_DATA);
-        answer.headers_mut().insert(
+        response.headers_mut().remove(CLEAR_SITE_DATA);
+        response.headers_mut().insert(
             ORIGIN_AGENT_CLUSTER,
             const { HeaderValue::from_static("?1") },
         );
         // The URL is what grants access to the app, so it must not leak through `Referer`.
-        answer
+        response
             .headers_mut()
             .entry(header::REFERRER_POLICY)
             .or_insert(const { HeaderValue::from_static("same-origin") });
-        if answer.status() != StatusCode::SWITCHING_PROTOCOLS {
-            return Ok(http::passed_on(answer));
+        if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+            return Ok(http::passed_on(response));
         }
         *self.upgraded.lock() = Some((
             visitor.ok_or(io::ErrorKind::InvalidData)?,
-            hyper::upgrade::on(&mut answer),
+            hyper::upgrade::on(&mut response),
             asked.state.clone(),
         ));
-        Ok(answer.map(http_body_util::Either::Left))
+        Ok(response.map(http_body_util::Either::Left))
     }
 
     async fn send(
         &self,
-        asked: &mut Asked,
+        asked: &mut AppConnection,
         mut request: Request<Limited<Incoming>>,
     ) -> io::Result<hyper::Response<Incoming>> {
         loop {
@@ -274,14 +274,14 @@ impl Visit {
                 None => {
                     let head = asked.state.borrow().head.clone();
                     // This future is large and rarely needed, so it is boxed.
-                    let door = Box::pin(self.apps.directory.open_door(&head, Door::Port));
-                    Box::pin(http::client(door.await?)).await?
+                    let stream_target = Box::pin(self.apps.directory.open_stream(&head, StreamTarget::Port));
+                    Box::pin(http::client(stream_target.await?)).await?
                 }
             };
             match app.try_send_request(request).await {
-                Ok(answer) => {
+                Ok(response) => {
                     asked.kept = Some(app);
-                    return Ok(answer);
+                    return Ok(response);
                 }
                 // hyper returns the request only if none of it was sent, so a retry is safe.
                 Err(mut error) => {
@@ -295,7 +295,7 @@ impl Visit {
     }
 
     fn forward(&self, headers: &mut HeaderMap, host: &HeaderValue, wants_socket: bool) {
-        http::for_next_hop(headers);
+        http::remove_hop_by_hop_headers(headers);
         headers.remove(header::FORWARDED);
         without(headers, header::COOKIE, |_, name| {
             name == TOKEN.as_bytes() || name.ends_with(b"gavel_session")
@@ -333,13 +333,13 @@ fn without(headers: &mut HeaderMap, header: HeaderName, goes: impl Fn(usize, &[u
     }
 }
 
-fn notice(status: StatusCode, title: &str, text: &str) -> Answer {
+fn notice(status: StatusCode, title: &str, text: &str) -> ProxyResponse {
     let page = include_str!("apps/notice.html")
         .replace("TITLE", title)
         .replace("TEXT", &text.replace('<', "&lt;"));
     with(
         with(
-            said(status, page),
+            text_response(status, page),
             "content-type",
             "text/html; charset=utf-8",
         ),
@@ -348,9 +348,9 @@ fn notice(status: StatusCode, title: &str, text: &str) -> Answer {
     )
 }
 
-fn with(mut answer: Answer, name: &'static str, value: &str) -> Answer {
-    answer
+fn with(mut response: ProxyResponse, name: &'static str, value: &str) -> ProxyResponse {
+    response
         .headers_mut()
         .insert(name, value.parse().expect("callers pass only ASCII"));
-    answer
+    response
 }

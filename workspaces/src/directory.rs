@@ -23,7 +23,7 @@ use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
 pub use self::following::News;
-use crate::link::{Door, Greeting, HostOrder, Io, Link, Refused, Wish};
+use crate::link::{StreamTarget, Greeting, HostOrder, Io, Link, Refused, StartOptions};
 use crate::profiles::Offer;
 use crate::state::{Head, Status, Workspace};
 
@@ -74,9 +74,9 @@ impl Directory {
         self.changed.notify_one();
         async move {
             let mut changes = link.changes();
-            while let Some(told) = changes.next().await {
-                let id = told.head.id;
-                if told.head.host == name && this.learn(told, true) {
+            while let Some(update) = changes.next().await {
+                let id = update.head.id;
+                if update.head.host == name && this.learn(update, true) {
                     // The workspace was marked as failed while its host was disconnected.
                     drop(link.order(HostOrder::Cancel(id)).await);
                 }
@@ -99,19 +99,19 @@ impl Directory {
     }
 
     /// Applies an update. Returns whether the workspace still runs although it was marked as lost.
-    fn learn(&self, told: Workspace, is_from_host: bool) -> bool {
+    fn learn(&self, update: Workspace, is_from_host: bool) -> bool {
         let mut entries = self.entries.lock();
         let entry = entries
-            .entry(told.head.id)
-            .or_insert_with(|| Entry::new(told.head.clone()));
-        let (mut is_stray, lives) = (false, !told.status.has_ended());
+            .entry(update.head.id)
+            .or_insert_with(|| Entry::new(update.head.clone()));
+        let (mut is_stray, lives) = (false, !update.status.has_ended());
         entry.now.send_if_modified(|known| {
-            if known.head != told.head {
+            if known.head != update.head {
                 return false;
             }
             entry.unheard.take_if(|_| is_from_host);
-            is_stray = lives && known.status.revision == keeping::GIVEN_UP;
-            let (old, new) = (&known.status, &told.status);
+            is_stray = lives && known.status.revision == keeping::LOST_REVISION;
+            let (old, new) = (&known.status, &update.status);
             if new.revision <= old.revision {
                 return false;
             }
@@ -124,7 +124,7 @@ impl Directory {
                 entry.is_stored = false;
                 self.changed.notify_one();
             }
-            known.status = told.status;
+            known.status = update.status;
             true
         });
         is_stray
@@ -203,7 +203,7 @@ impl Directory {
     pub fn start(
         self: &Arc<Self>,
         heads: Vec<Head>,
-        wish: Wish,
+        wish: StartOptions,
     ) -> tokio::task::JoinHandle<Result<(), OrderError>> {
         self.entries
             .lock()
@@ -251,10 +251,10 @@ impl Directory {
     }
 
     /// Connects to an app or opens a recording.
-    pub async fn open_door(&self, head: &Head, door: Door) -> io::Result<Box<dyn Io>> {
+    pub async fn open_stream(&self, head: &Head, stream_target: StreamTarget) -> io::Result<Box<dyn Io>> {
         self.link(head)
             .ok_or(io::ErrorKind::HostUnreachable)?
-            .open(head.id, door)
+            .open(head.id, stream_target)
             .await
     }
 

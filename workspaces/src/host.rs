@@ -33,7 +33,7 @@ use uuid::Uuid;
 use self::actor::{StartWorkspaces, Workspaces};
 use self::running::Running;
 use crate::config::HostConfig;
-use crate::link::{Attachment, Door, Greeting, HostOrder, Io, Link, Refused};
+use crate::link::{Attachment, StreamTarget, Greeting, HostOrder, Io, Link, Refused};
 use crate::profiles::{self, CLONE, Profile, ProfileError};
 use crate::state::{Reason, Workspace};
 
@@ -146,21 +146,21 @@ impl Link for Host {
     fn changes(&self) -> BoxStream<'static, Workspace> {
         let mut changed = self.shared.changed.subscribe();
         changed.mark_changed();
-        let next = |(shared, mut changed, mut told): (
+        let next = |(shared, mut changed, mut sent_revisions): (
             Arc<Shared>,
             watch::Receiver<()>,
             HashMap<Uuid, u64>,
         )| async move {
             changed.changed().await.ok()?;
             let all = shared.all.lock();
-            told.retain(|id, _| all.contains_key(id));
+            sent_revisions.retain(|id, _| all.contains_key(id));
             let is_new = |it: &&Arc<Running>| {
                 let revision = it.status.borrow().revision;
-                told.insert(it.head.id, revision) != Some(revision)
+                sent_revisions.insert(it.head.id, revision) != Some(revision)
             };
             let news = Vec::from_iter(all.values().filter(is_new).map(|it| it.whole()));
             drop(all);
-            Some((stream::iter(news), (shared, changed, told)))
+            Some((stream::iter(news), (shared, changed, sent_revisions)))
         };
         stream::unfold((Arc::clone(&self.shared), changed, HashMap::new()), next)
             .flatten()
@@ -190,12 +190,12 @@ impl Link for Host {
         Some(self.find(id).ok()?.terminal.attach())
     }
 
-    fn open(&self, id: Uuid, door: Door) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+    fn open(&self, id: Uuid, stream_target: StreamTarget) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
         async move {
             let found = self.find(id).map_err(io::Error::other);
-            Ok(match door {
-                Door::Port => Box::new(found?.connect().await?) as Box<dyn Io>,
-                Door::Recording => {
+            Ok(match stream_target {
+                StreamTarget::Port => Box::new(found?.connect().await?) as Box<dyn Io>,
+                StreamTarget::Recording => {
                     found.iter().for_each(|it| it.terminal.flush());
                     Box::new(tokio::io::join(
                         tokio::fs::File::open(self.shared.recording(id)).await?,

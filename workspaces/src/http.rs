@@ -16,7 +16,7 @@ use crate::link::Io;
 /// The buffer size of a connection. It also limits the size of the headers.
 const BUFFER: usize = 64 << 10;
 
-static OF_ONE_HOP: [HeaderName; 6] = [
+static HOP_BY_HOP_HEADERS: [HeaderName; 6] = [
     CONNECTION,
     HeaderName::from_static("keep-alive"),
     header::PROXY_AUTHORIZATION,
@@ -25,25 +25,25 @@ static OF_ONE_HOP: [HeaderName; 6] = [
     header::UPGRADE,
 ];
 
-pub(crate) type Answer = Response<Either<Incoming, Full<Bytes>>>;
+pub(crate) type ProxyResponse = Response<Either<Incoming, Full<Bytes>>>;
 
-pub(crate) fn said(status: StatusCode, text: impl ToString) -> Answer {
-    let mut answer = Response::new(Either::Right(Full::from(text.to_string())));
-    *answer.status_mut() = status;
-    answer.headers_mut().insert(
+pub(crate) fn text_response(status: StatusCode, text: impl ToString) -> ProxyResponse {
+    let mut response = Response::new(Either::Right(Full::from(text.to_string())));
+    *response.status_mut() = status;
+    response.headers_mut().insert(
         CONTENT_TYPE,
         HeaderValue::from_static("text/plain; charset=utf-8"),
     );
-    answer
+    response
 }
 
 /// Serves requests on a connection until it is closed or upgraded.
-pub(crate) async fn serve<F: Future<Output = Answer>>(
+pub(crate) async fn serve<F: Future<Output = ProxyResponse>>(
     stream: impl Io + 'static,
-    answer: impl Fn(Request<Incoming>) -> F,
+    response: impl Fn(Request<Incoming>) -> F,
 ) {
     let service = hyper::service::service_fn(move |request| {
-        futures_util::FutureExt::map(answer(request), Ok::<_, Infallible>)
+        futures_util::FutureExt::map(response(request), Ok::<_, Infallible>)
     });
     let mut server = hyper::server::conn::http1::Builder::new();
     server
@@ -74,8 +74,8 @@ where
 }
 
 /// Removes hop-by-hop headers (RFC 9110, 7.6.1).
-pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
-    if !headers.keys().any(|name| OF_ONE_HOP.contains(name)) {
+pub(crate) fn remove_hop_by_hop_headers(headers: &mut HeaderMap) {
+    if !headers.keys().any(|name| HOP_BY_HOP_HEADERS.contains(name)) {
         return;
     }
     let named = headers.remove(CONNECTION);
@@ -85,14 +85,14 @@ pub(crate) fn for_next_hop(headers: &mut HeaderMap) {
         .unwrap_or_default()
         .split(',')
         .map(str::trim);
-    for name in named.chain(OF_ONE_HOP.iter().map(HeaderName::as_str)) {
+    for name in named.chain(HOP_BY_HOP_HEADERS.iter().map(HeaderName::as_str)) {
         headers.remove(name);
     }
 }
 
 /// Prepares an upstream response for forwarding to the client.
-pub(crate) fn passed_on(mut answer: Response<Incoming>) -> Answer {
-    for_next_hop(answer.headers_mut());
-    *answer.version_mut() = hyper::Version::HTTP_11;
-    answer.map(Either::Left)
+pub(crate) fn passed_on(mut response: Response<Incoming>) -> ProxyResponse {
+    remove_hop_by_hop_headers(response.headers_mut());
+    *response.version_mut() = hyper::Version::HTTP_11;
+    response.map(Either::Left)
 }

@@ -18,4 +18,4 @@ pub mod profiles;
 pub mod state;
 mod terminal;
 pub mod tunnel;
-mod way_out;
+mod egress_proxy;

@@ -23,7 +23,7 @@ pub trait Link: Send + Sync {
     /// Attaches to the terminal of a workspace.
     fn attach(&self, id: Uuid) -> Option<Attachment>;
     /// Connects to an app or opens a recording.
-    fn open(&self, id: Uuid, door: Door) -> BoxFuture<'_, io::Result<Box<dyn Io>>>;
+    fn open(&self, id: Uuid, stream_target: StreamTarget) -> BoxFuture<'_, io::Result<Box<dyn Io>>>;
 }
 
 /// A bidirectional byte stream.
@@ -45,7 +45,7 @@ pub struct Greeting {
 #[derive(Serialize, Deserialize)]
 pub enum HostOrder {
     /// Starts these workspaces together.
-    Start(Vec<Head>, Wish),
+    Start(Vec<Head>, StartOptions),
     /// Cancels a workspace and returns when it has ended.
     Cancel(Uuid),
     /// Extends a workspace's lifetime, up to its profile's maximum. The default extension is the
@@ -55,7 +55,7 @@ pub enum HostOrder {
 
 /// The options that the caller adds to a profile when starting a workspace.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub struct Wish {
+pub struct StartOptions {
     /// The prompt for the generator.
     pub prompt: Option<String>,
     /// The path and base64-encoded content of each file.
@@ -81,7 +81,7 @@ pub enum Refused {
 
 /// The byte streams that can be opened on a workspace.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-pub enum Door {
+pub enum StreamTarget {
     /// A connection to its app.
     Port,
     /// Its asciicast recording so far.

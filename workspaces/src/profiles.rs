@@ -151,7 +151,7 @@ impl Profile {
             (
                 profile
                     .port
-                    .is_none_or(|it| it >= 1024 && it != crate::way_out::PORT),
+                    .is_none_or(|it| it >= 1024 && it != crate::egress_proxy::PORT),
                 "port must be at least 1024 and must not be 3128",
             ),
             (

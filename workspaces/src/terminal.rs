@@ -96,7 +96,7 @@ impl Terminal {
             self.inner.lock(),
         );
         inner.master = Some(Arc::clone(&master));
-        inner.tell_size();
+        inner.apply_size();
         Ok(master)
     }
 
@@ -214,7 +214,7 @@ impl Inner {
             self.filter.feed(piece, &mut passed);
             self.screen.feed(&passed.text[known..]);
         }
-        self.answer(&passed);
+        self.reply(&passed);
         if !passed.text.is_empty() {
             self.seq += 1;
             self.send(Frame::Output {
@@ -232,18 +232,18 @@ impl Inner {
     }
 
     /// Replies to terminal queries. Programs wait for the replies even if no client is attached.
-    fn answer(&mut self, passed: &Passed) {
+    fn reply(&mut self, passed: &Passed) {
         let cursor = self.screen.cursor();
         let position = passed
             .asks_position
             .then(|| format!("\x1b[{};{}R", cursor.row + 1, cursor.col + 1));
-        for answer in position
+        for reply in position
             .as_deref()
             .into_iter()
             .chain(passed.asks_identity.then_some("\x1b[?1;2c"))
         {
             if self.typed.is_empty() {
-                self.typed.extend(answer.bytes());
+                self.typed.extend(reply.bytes());
                 self.pass_typed();
             }
         }
@@ -268,12 +268,12 @@ impl Inner {
         if std::mem::replace(&mut self.size, (cols, rows)) != (cols, rows) {
             self.screen.resize(cols.into(), rows.into());
             self.recording.note("r", &format!("{cols}x{rows}"));
-            self.tell_size();
+            self.apply_size();
             self.send(self.snapshot());
         }
     }
 
-    fn tell_size(&self) {
+    fn apply_size(&self) {
         let size = Winsize {
             ws_col: self.size.0,
             ws_row: self.size.1,

@@ -23,13 +23,13 @@ use uuid::Uuid;
 
 pub use self::gateway::accept;
 pub use self::host::dial;
-use crate::link::{Door, HostOrder, Io};
+use crate::link::{StreamTarget, HostOrder, Io};
 
 /// The maximum message size. An order with the largest allowed files fits.
 const LONGEST: u32 = 32 << 20;
 const PIECE: usize = 64 << 10;
 /// The heartbeat interval. The connection is closed after three intervals without a message.
-const BEAT: Duration = Duration::from_secs(4);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(4);
 /// The maximum number of streams between one host and one gateway.
 const STREAMS: usize = 2048;
 
@@ -42,7 +42,7 @@ enum Call {
     Changes,
     Order(HostOrder),
     Attach(Uuid),
-    Open(Uuid, Door),
+    Open(Uuid, StreamTarget),
 }
 
 async fn send(to: &mut (impl AsyncWrite + Unpin), message: &impl Serialize) -> io::Result<()> {
@@ -101,7 +101,7 @@ async fn carry(socket: WebSocketStream<impl Io>, bytes: DuplexStream) -> io::Res
     let sending = async {
         let mut piece = vec![0; PIECE];
         loop {
-            let message = match timeout(BEAT, reader.read(&mut piece))
+            let message = match timeout(HEARTBEAT_INTERVAL, reader.read(&mut piece))
                 .await
                 .ok()
                 .transpose()?
@@ -114,7 +114,7 @@ async fn carry(socket: WebSocketStream<impl Io>, bytes: DuplexStream) -> io::Res
         }
     };
     let receiving = async {
-        while let Some(message) = timeout(3 * BEAT, messages.next()).await? {
+        while let Some(message) = timeout(3 * HEARTBEAT_INTERVAL, messages.next()).await? {
             if let Message::Binary(bytes) = message.map_err(io::Error::other)? {
                 writer.write_all(&bytes).await?;
             }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use actix::prelude::*;
 
 use super::gate::AdmissionGate;
-use crate::answers_supervision;
-use crate::event_log::{EventLog, Piece, follow};
+use crate::impl_supervision_handlers;
+use crate::event_log::{EventLog, EventBatch, follow};
 
 /// How often idle clients are evicted and gauges are updated.
 const TICK: Duration = Duration::from_secs(1);
@@ -62,8 +62,8 @@ impl Supervised for Admission {
     }
 }
 
-impl StreamHandler<Piece> for Admission {
-    fn handle(&mut self, piece: Piece, _: &mut Self::Context) {
+impl StreamHandler<EventBatch> for Admission {
+    fn handle(&mut self, piece: EventBatch, _: &mut Self::Context) {
         self.seq = piece.through;
         self.gate.observe(&piece.events);
     }
@@ -73,4 +73,4 @@ impl StreamHandler<Piece> for Admission {
     }
 }
 
-answers_supervision!(Admission);
+impl_supervision_handlers!(Admission);

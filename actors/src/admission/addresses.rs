@@ -11,17 +11,17 @@ use parking_lot::Mutex;
 
 use super::marks::Mark;
 use super::refusal::Refusal;
-use super::standing::Standing;
+use super::limit_status::LimitStatus;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// The token buckets of all IP addresses.
-pub struct Addresses {
+pub struct AddressLimiter {
     limits: BucketLimits,
     began: Instant,
     buckets: Mutex<HashMap<u16, TokenBucket>>,
 }
 
-impl Addresses {
+impl AddressLimiter {
     /// Creates the buckets, all full.
     #[must_use]
     pub fn new(limits: BucketLimits) -> Self {
@@ -33,7 +33,7 @@ impl Addresses {
     }
 
     /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
-    pub fn take(&self, address: IpAddr) -> (Standing, Option<Refusal>) {
+    pub fn take(&self, address: IpAddr) -> (LimitStatus, Option<Refusal>) {
         let (place, now) = (Mark::of(network(address)).short(), self.began.elapsed());
         let mut buckets = self.buckets.lock();
         let bucket = buckets.entry(place).or_default();
@@ -41,11 +41,11 @@ impl Addresses {
         if wait.is_none() {
             bucket.take(&self.limits, now);
         }
-        let standing = bucket.standing("address", &self.limits, now);
+        let limit_status = bucket.limit_status("address", &self.limits, now);
         drop(buckets);
         let sentence = "Too many requests come from your address; sign in, or wait.";
         let refusal = wait.map(|wait| Refusal::too_many("rate_limited_address", sentence, wait));
-        (standing, refusal.inspect(|refusal| refusal.count("none")))
+        (limit_status, refusal.inspect(|refusal| refusal.count("none")))
     }
 }
 

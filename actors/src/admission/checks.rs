@@ -41,7 +41,7 @@ pub(super) struct Checks {
 }
 
 /// A submission to check, with everything that can be computed before taking the lock.
-pub(super) struct Asking<'a> {
+pub(super) struct AdmissionRequest<'a> {
     pub(super) submission: &'a Submission,
     pub(super) client: &'a Client,
     pub(super) limits: Limits,
@@ -52,9 +52,9 @@ impl Checks {
     pub(super) fn decide(
         &mut self,
         config: &AdmissionConfig,
-        asking: &Asking<'_>,
+        asking: &AdmissionRequest<'_>,
     ) -> Result<Admitted, Refusal> {
-        let Asking {
+        let AdmissionRequest {
             submission,
             client,
             limits,

@@ -14,14 +14,14 @@ use super::config::AdmissionConfig;
 use super::marks::{ByMark, Mark};
 use super::quota::{QuotaLimits, QuotaLog, QuotaWindow};
 use super::refusal::Refusal;
-use super::standing::Standing;
+use super::limit_status::LimitStatus;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// How long an idle client stays in the table.
-const KEPT: Duration = Duration::from_secs(60);
+const IDLE_TTL: Duration = Duration::from_secs(60);
 /// How long a client that made only one request stays while the table is filling up. This is longer
 /// than it takes to store a submission.
-const BRIEFLY: Duration = Duration::from_secs(1);
+const ONE_TIME_CLIENT_TTL: Duration = Duration::from_secs(1);
 
 /// One instant on both the monotonic clock and the wall clock.
 #[derive(Clone, Copy)]
@@ -189,27 +189,27 @@ impl Clients {
     }
 
     /// Refunds what [`Clients::take`] took.
-    pub(super) fn give_back(&mut self, limits: &Limits, id: SubmissionId) {
+    pub(super) fn refund(&mut self, limits: &Limits, id: SubmissionId) {
         if let Some((holder, limits)) = limits.bucket
             && let Some(known) = self.known.get_mut(&holder)
         {
-            known.bucket.give_back(&limits);
+            known.bucket.refund(&limits);
         }
         if let Some(counted) = limits.quota.and_then(|(user, _)| self.counted(user)) {
-            counted.log.give_back(id);
+            counted.log.refund(id);
         }
     }
 
     /// Returns how much of each limit remains.
-    pub(super) fn standings(&self, limits: &Limits, at: Moment) -> Vec<Standing> {
+    pub(super) fn limit_statuses(&self, limits: &Limits, at: Moment) -> Vec<LimitStatus> {
         let mut all = Vec::from_iter(limits.bucket.map(|(holder, limits)| {
             let bucket = self.known.get(&holder).map(|known| known.bucket);
-            bucket.unwrap_or_default().standing("rate", &limits, at.now)
+            bucket.unwrap_or_default().limit_status("rate", &limits, at.now)
         }));
         if let Some((user, limits)) = limits.quota
             && let Some(log) = self.log(user)
         {
-            all.extend(log.standings(&limits, at.wall).map(|(_, it)| it));
+            all.extend(log.limit_statuses(&limits, at.wall).map(|(_, it)| it));
         }
         all
     }
@@ -220,9 +220,9 @@ impl Clients {
         let is_scarce = self.len() >= most / 2;
         self.known.retain(|_, known| {
             let kept = if is_scarce && known.admitted < 2 {
-                BRIEFLY
+                ONE_TIME_CLIENT_TTL
             } else {
-                KEPT
+                IDLE_TTL
             };
             now < known.heard_at + kept || !known.bucket.is_full(now)
         });

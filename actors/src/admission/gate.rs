@@ -14,7 +14,7 @@ use judging::submissions::{Priority, Submission};
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::checks::{Admitted, Asking, Checks};
+use super::checks::{Admitted, AdmissionRequest, Checks};
 use super::client::Client;
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
@@ -22,16 +22,16 @@ use super::line::{self, Place};
 use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::Refusal;
-use super::standing::Standing;
+use super::limit_status::LimitStatus;
 use crate::breaker::{Breaker, BreakerState};
 use crate::clock::Clock;
 use crate::store::{PendingJudgement, Store};
 
 /// How long queue positions are cached, per waiting submission. This is a few hundred times the
 /// cost of computing them.
-const LINE_LASTS: Duration = Duration::from_micros(50);
+const POSITION_TTL_PER_SUBMISSION: Duration = Duration::from_micros(50);
 /// Up to this queue length, positions are recomputed for a newly arrived submission.
-const SHORT_LINE: usize = 4096;
+const SHORT_QUEUE: usize = 4096;
 
 /// Identifies an admitted submission, so that the gate can refund its token and quota.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,7 +124,7 @@ impl AdmissionGate {
         if let Some((user, quota)) = limits.quota {
             self.recall(submission, user, quota.depth(), at);
         }
-        let asking = Asking {
+        let asking = AdmissionRequest {
             submission,
             client,
             limits,
@@ -209,10 +209,10 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Returns how much of each of a user's limits remains.
     #[must_use]
-    pub fn standings(&self, tenant: &TenantId, user: &UserId, client: &Client) -> Vec<Standing> {
+    pub fn limit_statuses(&self, tenant: &TenantId, user: &UserId, client: &Client) -> Vec<LimitStatus> {
         let limits = Limits::of(&self.config, tenant, user, client);
         let at = self.moment(&limits);
-        self.checks.lock().clients.standings(&limits, at)
+        self.checks.lock().clients.limit_statuses(&limits, at)
     }
 
     /// Returns the queue position of a submission, or `None` if it is not waiting.
@@ -223,14 +223,14 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let checks = Some(self.checks.lock()).filter(|checks| checks.load.waits(id))?;
         let drain = *checks.load.drain();
         if now >= *until
-            || checks.load.total() <= SHORT_LINE && !positions.contains_key(&id.number())
+            || checks.load.total() <= SHORT_QUEUE && !positions.contains_key(&id.number())
         {
             let (waiting, fairness) = (checks.load.line(), self.config.fairness);
             let direct = checks
                 .has_broker
                 .then_some(fairness.alpha * fairness.buffer as f64);
             drop(checks);
-            *until = now + LINE_LASTS.mul_f64(waiting.len() as f64);
+            *until = now + POSITION_TTL_PER_SUBMISSION.mul_f64(waiting.len() as f64);
             *positions = line::positions(waiting, direct.unwrap_or(0.0) as usize);
         }
         let position = *positions.get(&id.number())?;
@@ -251,7 +251,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
         checks.load.remove(ticket.submission, now);
-        checks.clients.give_back(&limits, ticket.submission);
+        checks.clients.refund(&limits, ticket.submission);
     }
 
     /// Reports an outcome to the event log's circuit breaker, which guards the store or, in a
@@ -338,9 +338,9 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             )
         };
         let pending: Vec<_> = pending.iter().map(marked).collect();
-        let owed = pending.iter().map(|(id, ..)| id.number()).collect();
+        let queued = pending.iter().map(|(id, ..)| id.number()).collect();
         let load = &mut self.checks.lock().load;
-        load.keep_only(&owed, ON_ITS_WAY, now);
+        load.keep_only(&queued, ON_ITS_WAY, now);
         for (id, tenant, priority) in pending {
             load.add(id, tenant, priority, now);
         }

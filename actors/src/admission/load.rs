@@ -206,12 +206,12 @@ impl Load {
 
     /// Removes submissions that are not in `owed`, the store's pending set. Those younger than
     /// `patience` are kept, because they may not be stored yet or may be newer than the set.
-    pub(super) fn keep_only(&mut self, owed: &BTreeSet<u128>, patience: Duration, now: Duration) {
-        let young = |member: &Member| now.saturating_sub(member.added_at) < patience;
+    pub(super) fn keep_only(&mut self, queued: &BTreeSet<u128>, max_wait: Duration, now: Duration) {
+        let young = |member: &Member| now.saturating_sub(member.added_at) < max_wait;
         let gone = self
             .members
             .iter()
-            .filter(|(id, member)| !young(member) && !owed.contains(id));
+            .filter(|(id, member)| !young(member) && !queued.contains(id));
         for id in gone.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.remove(SubmissionId(uuid::Uuid::from_u128(id)), now);
         }

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 pub(super) struct Mark(u64);
 
 /// A map that uses its keys as hashes directly.
-pub(super) type ByMark<T> = HashMap<Mark, T, BuildHasherDefault<AsItIs>>;
+pub(super) type ByMark<T> = HashMap<Mark, T, BuildHasherDefault<IdentityHasher>>;
 
 impl Mark {
     pub(super) fn of(name: impl Hash) -> Self {
@@ -30,9 +30,9 @@ impl Mark {
 }
 
 #[derive(Default)]
-pub(super) struct AsItIs(u64);
+pub(super) struct IdentityHasher(u64);
 
-impl Hasher for AsItIs {
+impl Hasher for IdentityHasher {
     fn write(&mut self, bytes: &[u8]) {
         self.0 = bytes
             .iter()

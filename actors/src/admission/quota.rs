@@ -6,7 +6,7 @@ use std::time::Duration;
 use judging::ids::{SubmissionId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::standing::Standing;
+use super::limit_status::LimitStatus;
 
 const MINUTE_MS: i64 = 60_000;
 pub(super) const DAY_MS: i64 = 86_400_000;
@@ -66,24 +66,24 @@ impl QuotaLog {
     /// `None` if it allows one now.
     #[must_use]
     pub fn wait(&self, limits: &QuotaLimits, now: Timestamp) -> Option<(Duration, QuotaWindow)> {
-        let full = self.standings(limits, now).filter(|(_, it)| it.left == 0);
+        let full = self.limit_statuses(limits, now).filter(|(_, it)| it.left == 0);
         full.map(|(window, it)| (it.more_in, window))
             .max_by_key(|(wait, _)| *wait)
     }
 
     /// Returns how much remains in each window that has a limit.
-    pub fn standings(
+    pub fn limit_statuses(
         &self,
         limits: &QuotaLimits,
         now: Timestamp,
-    ) -> impl Iterator<Item = (QuotaWindow, Standing)> {
+    ) -> impl Iterator<Item = (QuotaWindow, LimitStatus)> {
         let millis = |ms: i64| Duration::from_millis(ms.unsigned_abs());
         limits.windows().map(move |(window, limit, length)| {
             let leaves_in = |at: Timestamp| at.0.saturating_add(length).saturating_sub(now.0);
             let outside = self.times.partition_point(|(at, _)| leaves_in(*at) <= 0);
             let used = (self.times.len() - outside).min(limit as usize);
             let first = self.times.get(self.times.len() - used);
-            let standing = Standing {
+            let limit_status = LimitStatus {
                 name: match window {
                     QuotaWindow::Minute => "minute",
                     QuotaWindow::Day => "day",
@@ -93,7 +93,7 @@ impl QuotaLog {
                 left: limit - used as u32,
                 more_in: millis(first.map_or(0, |(at, _)| leaves_in(*at))),
             };
-            (window, standing)
+            (window, limit_status)
         })
     }
 
@@ -106,7 +106,7 @@ impl QuotaLog {
     }
 
     /// Removes a submission, which refunds its quota.
-    pub fn give_back(&mut self, id: SubmissionId) {
+    pub fn refund(&mut self, id: SubmissionId) {
         self.times.retain(|(_, noted)| *noted != id);
     }
 }

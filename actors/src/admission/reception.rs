@@ -114,13 +114,13 @@ impl Reception {
         ticket: &Ticket,
         client: &Client,
     ) -> Result<u64, Refusal> {
-        let patience = Duration::from_secs(self.gate.config().store_timeout_seconds);
+        let max_wait = Duration::from_secs(self.gate.config().store_timeout_seconds);
         let appended = if admitted.deferred {
             self.log.append_deferred(submission)
         } else {
             self.log.append(vec![Event::SubmissionAccepted(submission)])
         };
-        match tokio::time::timeout(patience, appended).await {
+        match tokio::time::timeout(max_wait, appended).await {
             Ok(Ok(seq)) => {
                 self.gate.report(Outcome::Succeeded);
                 Ok(seq)

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::standing::Standing;
+use super::limit_status::LimitStatus;
 
 /// The size and refill rate of a token bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -64,11 +64,11 @@ impl TokenBucket {
 
     /// Returns how much of the limit remains.
     #[must_use]
-    pub fn standing(&self, name: &'static str, limits: &BucketLimits, now: Duration) -> Standing {
+    pub fn limit_status(&self, name: &'static str, limits: &BucketLimits, now: Duration) -> LimitStatus {
         let (interval, missing) = (limits.interval(), self.full_at.saturating_sub(now));
         let used = missing.as_nanos().div_ceil(interval.as_nanos().max(1));
         let used = u32::try_from(used).unwrap_or(u32::MAX).min(limits.burst);
-        Standing {
+        LimitStatus {
             name,
             limit: limits.burst,
             window: interval.saturating_mul(limits.burst),
@@ -78,7 +78,7 @@ impl TokenBucket {
     }
 
     /// Refunds a token.
-    pub fn give_back(&mut self, limits: &BucketLimits) {
+    pub fn refund(&mut self, limits: &BucketLimits) {
         self.full_at = self.full_at.saturating_sub(limits.interval());
     }
 

@@ -6,7 +6,7 @@
 //! slot at a time after a long period of low demand.
 //!
 //! **Invariants**: the result is between `min` and `max`, is never below the number of running
-//! jobs, and never falls twice within `LOOK`.
+//! jobs, and never falls twice within `SCALE_DOWN_DELAY`.
 
 use std::time::Duration;
 
@@ -17,9 +17,9 @@ const DRAIN: Duration = Duration::from_secs(30);
 /// The number of consecutive samples with excessive waits after which slots are added.
 const TOO_LONG: u32 = 2;
 /// How long demand must stay low before a slot is removed.
-const LOOK: Duration = Duration::from_secs(300);
+const SCALE_DOWN_DELAY: Duration = Duration::from_secs(300);
 /// Demand is low if it is below this fraction of the current slots.
-const LITTLE: f64 = 0.6;
+const LOW_DEMAND_RATIO: f64 = 0.6;
 
 /// One measurement of a pool.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -144,12 +144,12 @@ impl Need {
 
     /// Removes one slot if demand has been low for long enough.
     fn perhaps_fall(&mut self, now: Duration, wanted: usize, running: usize) {
-        if wanted as f64 >= LITTLE * self.current as f64 {
+        if wanted as f64 >= LOW_DEMAND_RATIO * self.current as f64 {
             self.little_since = None;
             return;
         }
         let since = *self.little_since.get_or_insert(now);
-        if now.saturating_sub(since) < LOOK {
+        if now.saturating_sub(since) < SCALE_DOWN_DELAY {
             return;
         }
         self.little_since = Some(now);
@@ -255,7 +255,7 @@ mod tests {
 
     proptest! {
         /// The result stays within the bounds, is never below the running jobs, and never falls
-        /// twice within `LOOK`.
+        /// twice within `SCALE_DOWN_DELAY`.
         #[test]
         fn holds_its_promises(
             min in 0usize..6, max in 1usize..12, spare in 0usize..3,
@@ -276,7 +276,7 @@ mod tests {
                 prop_assert!(advice.live >= running);
                 if advice.live < live {
                     prop_assert_eq!(advice.live, live - 1);
-                    prop_assert!(fell.is_none_or(|before| now - before >= LOOK));
+                    prop_assert!(fell.is_none_or(|before| now - before >= SCALE_DOWN_DELAY));
                     fell = Some(now);
                 }
                 prop_assert!(advice.live >= advice.needed.min(max) || advice.live >= live.saturating_sub(1));

@@ -10,7 +10,7 @@ use super::EventLog;
 
 /// A batch of consecutive events.
 #[derive(Clone, Debug)]
-pub struct Piece {
+pub struct EventBatch {
     /// The events; never empty.
     pub events: Vec<Arc<Sequenced>>,
     /// The sequence number up to which the log has been read.
@@ -25,7 +25,7 @@ pub fn follow(
     log: Arc<dyn EventLog>,
     since: u64,
     limit: usize,
-) -> impl Stream<Item = Piece> + use<> {
+) -> impl Stream<Item = EventBatch> + use<> {
     let reader = Reader {
         watch: log.watch(),
         log,
@@ -52,7 +52,7 @@ struct Reader {
 }
 
 impl Reader {
-    fn next(&mut self) -> Option<Piece> {
+    fn next(&mut self) -> Option<EventBatch> {
         let newest = self.log.last_seq();
         if self.seq >= newest {
             return None;
@@ -67,7 +67,7 @@ impl Reader {
         // An empty result means that the unread events have been deleted.
         self.seq = events.last().map_or(newest, |last| last.seq);
         let through = self.seq;
-        (!events.is_empty()).then_some(Piece { events, through })
+        (!events.is_empty()).then_some(EventBatch { events, through })
     }
 }
 

@@ -55,10 +55,10 @@ impl EmbeddedJobSource {
             attempts: one.attempts.saturating_sub(store.excused(one.judgement)),
             ..one
         });
-        let (owed, spent): (Vec<_>, Vec<_>) = pending.partition(|one| one.attempts < MAX_ATTEMPTS);
+        let (queued, spent): (Vec<_>, Vec<_>) = pending.partition(|one| one.attempts < MAX_ATTEMPTS);
         let mut queue = Queue::new(weights, cursor);
         let (fresh, suspect): (Vec<_>, Vec<_>) =
-            owed.into_iter().partition(|one| one.attempts == 0);
+            queued.into_iter().partition(|one| one.attempts == 0);
         for one in fresh.iter().chain(&suspect) {
             // An unreadable submission is reported when it is taken.
             let submission = store.submission(one.judgement.submission).ok().flatten();
@@ -197,7 +197,7 @@ impl JobSource for EmbeddedJobSource {
         self.queue.lock().forget(judgement);
     }
 
-    fn give_back(&self, job: Job) {
+    fn requeue_job(&self, job: Job) {
         self.queue.lock().push_front(job.judgement, job.attempt);
         self.wake.notify_one();
     }
@@ -273,7 +273,7 @@ mod tests {
             (job.judgement, job.attempt, job.submission.as_ref()),
             (first(1), 1, &submission(1, "user"))
         );
-        source.give_back(Job { attempt: 2, ..job });
+        source.requeue_job(Job { attempt: 2, ..job });
         assert_eq!(
             taken(&source),
             [(first(1), 2), (first(2), 1), (first(3), 1)]
@@ -353,7 +353,7 @@ mod tests {
         assert_eq!(source.depth().total(), 1);
         assert_eq!(taken(&source), [(first(2), 1)]);
         source.settle(first(2));
-        source.give_back(Job {
+        source.requeue_job(Job {
             judgement: first(2),
             submission: Arc::new(submission(2, "user")),
             package: None,

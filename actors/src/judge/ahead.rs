@@ -9,7 +9,7 @@ use crate::pool::SlotLease;
 
 /// Never returns. A judgement that needs the programs waits for them in the compile cache.
 pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &SlotLease) -> ! {
-    let made = &env.made_ahead.0;
+    let made = &env.precompiled_packages.0;
     // Compiling in another pool releases the slot. It might not be reacquired while other
     // judgements wait for these programs.
     let compiles_here = env.pools.compiler_for(lease.pool().kind()).is_none();

@@ -8,7 +8,7 @@
 //! testcase without an answer is judged wrong.
 
 use judging::answers;
-use judging::packages::{MOST_HANDED_IN, ProblemPackage};
+use judging::packages::{MAX_SUBMISSION_BYTES, ProblemPackage};
 use judging::submissions::SourceFile;
 use sandboxes::outcome::Captured;
 
@@ -30,7 +30,7 @@ impl Answers {
         // If there are more answers than a submission may have files, they arrive packed into one.
         let unpacked = match files {
             [file] if answers::is_packed(&file.content) => {
-                answers::unpack(package, &file.content, MOST_HANDED_IN).ok()
+                answers::unpack(package, &file.content, MAX_SUBMISSION_BYTES).ok()
             }
             _ => None,
         };

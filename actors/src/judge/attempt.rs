@@ -18,7 +18,7 @@ use sandboxes::sandbox::Limits;
 use super::answers::{ANSWERS, Answers};
 use super::compile::{self, Compiled};
 use super::environment::Environment;
-use super::errors::Trouble;
+use super::errors::JudgingFailure;
 use super::evidence::{enforced_limits, limits_of};
 use super::judgement_runs::JudgementRuns;
 use super::jury;
@@ -53,8 +53,8 @@ impl<'a> Attempt<'a> {
     pub(super) async fn judge(
         &self,
         reporter: &mut Reporter<'_>,
-        time_limit: impl AsyncFnOnce(&str) -> Result<Duration, Trouble>,
-    ) -> Result<Ending, Trouble> {
+        time_limit: impl AsyncFnOnce(&str) -> Result<Duration, JudgingFailure>,
+    ) -> Result<Ending, JudgingFailure> {
         let Self {
             env,
             package,
@@ -113,7 +113,7 @@ impl<'a> Attempt<'a> {
     }
 
     /// Judges an output-only submission, which is neither compiled nor run.
-    async fn judge_answers(&self, reporter: &mut Reporter<'_>) -> Result<Ending, Trouble> {
+    async fn judge_answers(&self, reporter: &mut Reporter<'_>) -> Result<Ending, JudgingFailure> {
         let limits = RunLimits {
             cpu: Duration::ZERO,
             memory_bytes: 0,
@@ -130,7 +130,7 @@ impl<'a> Attempt<'a> {
         time_limit: Duration,
         toolchain: &Toolchain,
         artifact: &Artifact,
-    ) -> Result<Prepared<'a>, Trouble> {
+    ) -> Result<Prepared<'a>, JudgingFailure> {
         let Self {
             env,
             package,
@@ -173,7 +173,7 @@ impl<'a> Attempt<'a> {
         &self,
         submitted: Submitted,
         limits: RunLimits,
-    ) -> Result<Prepared<'a>, Trouble> {
+    ) -> Result<Prepared<'a>, JudgingFailure> {
         let Self {
             env,
             package,
@@ -199,7 +199,7 @@ impl<'a> Attempt<'a> {
 
     /// Runs the testcases that the grading rules require on the leased slot. Also uses idle slots
     /// if runs are long and no other job is waiting.
-    async fn run(&self, prepared: &Prepared<'_>) -> Result<Ending, Trouble> {
+    async fn run(&self, prepared: &Prepared<'_>) -> Result<Ending, JudgingFailure> {
         let all_testcases = self.options.all_testcases;
         let runs = JudgementRuns::new(
             self.job.judgement,

@@ -102,11 +102,11 @@ pub(super) async fn build_on(
     loop {
         match env.cache.build(toolchain, sources, &bounds, lease).await {
             Ok(build) => return Ok(build),
-            Err(BuildError::Wall(error)) if tries < TRIES => {
+            Err(BuildError::Backend(error)) if tries < TRIES => {
                 tracing::warn!(%error, tries, "the sandbox failed during compilation; retrying in a fresh one");
                 tries += 1;
             }
-            Err(BuildError::Wall(error)) => return Err(AttemptError::Wall(error)),
+            Err(BuildError::Backend(error)) => return Err(AttemptError::Backend(error)),
             Err(error) => return Err(AttemptError::Build(error)),
         }
     }

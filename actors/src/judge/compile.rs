@@ -15,7 +15,7 @@ use sandboxes::sandbox::{Content, PlacedFile};
 
 use super::build::build;
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::jury;
 use super::refused::is_also;
 use crate::compile_cache::Build;
@@ -41,7 +41,7 @@ pub(super) async fn compile(
     submission: &Submission,
     toolchain: Arc<Toolchain>,
     lease: &SlotLease,
-) -> Result<Compiled, Trouble> {
+) -> Result<Compiled, JudgingFailure> {
     let sources = included(env, package, sources_of(submission), &toolchain)?;
     let bounds = compile_bounds(package, lease.pool().bounds());
     match build(env, &toolchain, &sources, &bounds, lease).await? {
@@ -111,7 +111,7 @@ pub(super) async fn jury_submission(
     package: &ProblemPackage,
     submission: &JurySubmission,
     lease: &SlotLease,
-) -> Result<(Arc<Toolchain>, Sources), Trouble> {
+) -> Result<(Arc<Toolchain>, Sources), JudgingFailure> {
     let mut sources = jury::read(package, &submission.program).map_err(AttemptError::Package)?;
     sources.entry_point.clone_from(&submission.entry_point);
     let catalogue = env.pools.catalogue();
@@ -121,7 +121,7 @@ pub(super) async fn jury_submission(
     let language = named.or_else(|| catalogue.detect_submission(&sources.files));
     let Some(language) = language else {
         let reason = format!("cannot detect the language of {}", submission.name);
-        return Err(Trouble::Hopeless(reason));
+        return Err(JudgingFailure::Permanent(reason));
     };
     Ok((lease.toolchain(&language.id).await?, sources))
 }

@@ -8,7 +8,7 @@ use judging::judgements::VerdictReport;
 use super::ahead;
 use super::attempt::Attempt;
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::measure;
 use super::placing::{self, Seat};
 use super::progress::{Progress, during};
@@ -32,8 +32,8 @@ pub(super) async fn conduct(
     let judging = place_and_judge(env, job, lease, seat, progress, &mut reporter);
     match during(progress, judging).await {
         Ok(ending) => Ok(reporter.report(ending)),
-        Err(Trouble::Hopeless(reason)) => Ok(reporter.report(Ending::JudgeError(reason))),
-        Err(Trouble::Attempt(error)) => Err(error),
+        Err(JudgingFailure::Permanent(reason)) => Ok(reporter.report(Ending::JudgeError(reason))),
+        Err(JudgingFailure::Attempt(error)) => Err(error),
     }
 }
 
@@ -44,7 +44,7 @@ async fn place_and_judge(
     seat: &Seat,
     progress: &RefCell<Progress>,
     reporter: &mut Reporter<'_>,
-) -> Result<Ending, Trouble> {
+) -> Result<Ending, JudgingFailure> {
     let submission = &job.submission;
     if submission.is_snippet() {
         return Box::pin(super::snippet::judge(
@@ -53,11 +53,11 @@ async fn place_and_judge(
         .await;
     }
     let package = job.package_in(&env.library);
-    let gone = || Trouble::Hopeless(format!("problem {} no longer exists", submission.problem));
+    let gone = || JudgingFailure::Permanent(format!("problem {} no longer exists", submission.problem));
     let package = package.ok_or_else(gone)?;
     reporter.package(&package);
     if let Some(missing) = package.unsupported().first() {
-        return Err(Trouble::Hopeless(missing.to_string()));
+        return Err(JudgingFailure::Permanent(missing.to_string()));
     }
     progress.borrow_mut().add(Event::JudgingStarted {
         judgement: job.judgement,

@@ -17,7 +17,7 @@ use crate::problems::ProblemLibrary;
 
 /// The packages whose programs have been precompiled since this process started.
 #[derive(Debug, Default)]
-pub struct MadeAhead(pub(super) Mutex<HashSet<ContentHash>>);
+pub struct PrecompiledPackages(pub(super) Mutex<HashSet<ContentHash>>);
 
 /// Everything a judge needs besides its job.
 pub struct Environment {
@@ -40,7 +40,7 @@ pub struct Environment {
     /// Time limits being measured.
     pub measuring: Measuring,
     /// Packages whose programs have already been precompiled.
-    pub made_ahead: MadeAhead,
+    pub precompiled_packages: PrecompiledPackages,
     /// Judging options for individual submissions.
     pub options: OptionsBySubmission,
     /// Which dialogues of interactive problems are recorded.

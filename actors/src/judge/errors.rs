@@ -2,7 +2,7 @@
 
 use std::io;
 
-use sandboxes::sandbox::{WallError, in_full};
+use sandboxes::sandbox::{BackendError, in_full};
 
 use crate::compile_cache::BuildError;
 use crate::toolchains::NoToolchain;
@@ -12,7 +12,7 @@ use crate::toolchains::NoToolchain;
 pub(crate) enum AttemptError {
     /// Three sandboxes in a row failed.
     #[error("the sandbox failed: {}", in_full(.0))]
-    Wall(WallError),
+    Backend(BackendError),
     /// A compiled program could not be stored.
     #[error("{}", in_full(.0))]
     Build(BuildError),
@@ -32,24 +32,24 @@ pub(crate) enum AttemptError {
 
 /// A failure to reach a verdict, classified by whether a retry can help.
 #[derive(Debug)]
-pub(crate) enum Trouble {
+pub(crate) enum JudgingFailure {
     /// Another attempt may succeed.
     Attempt(AttemptError),
     /// A retry cannot help. The judgement ends as JE, with this reason for staff.
-    Hopeless(String),
+    Permanent(String),
 }
 
-impl From<AttemptError> for Trouble {
+impl From<AttemptError> for JudgingFailure {
     fn from(error: AttemptError) -> Self {
         Self::Attempt(error)
     }
 }
 
-impl From<NoToolchain> for Trouble {
+impl From<NoToolchain> for JudgingFailure {
     fn from(none: NoToolchain) -> Self {
         match none {
             NoToolchain::Untried { .. } => Self::Attempt(AttemptError::Untried(none)),
-            NoToolchain::Unknown(_) | NoToolchain::Off { .. } => Self::Hopeless(none.to_string()),
+            NoToolchain::Unknown(_) | NoToolchain::Off { .. } => Self::Permanent(none.to_string()),
         }
     }
 }
@@ -57,13 +57,13 @@ impl From<NoToolchain> for Trouble {
 /// Why running testcases on a slot stopped.
 pub(super) enum RunError {
     /// The sandbox failed: the testcases are run again in a fresh one.
-    Wall(WallError),
+    Backend(BackendError),
     /// A fresh sandbox would not help: the attempt has failed.
     Attempt(AttemptError),
 }
 
-impl From<WallError> for RunError {
-    fn from(error: WallError) -> Self {
-        Self::Wall(error)
+impl From<BackendError> for RunError {
+    fn from(error: BackendError) -> Self {
+        Self::Backend(error)
     }
 }

@@ -8,10 +8,10 @@ use judging::evidence::{Evidence, Exit};
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validators::ACCEPT_CODE;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{Sandbox, WallError, in_full};
+use sandboxes::sandbox::{Sandbox, BackendError, in_full};
 
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::evidence;
 use super::jury::{self, JuryProgram};
 use super::prepared::input_files;
@@ -19,7 +19,7 @@ use crate::pool::{SlotLease, Urgency};
 use crate::sandbox::SandboxHandle;
 
 /// How much of a validator's output is kept.
-const SAID_BYTES: u64 = 4 << 10;
+const OUTPUT_BYTES: u64 = 4 << 10;
 
 /// An input that an input validator does not accept.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,8 +76,8 @@ pub async fn check_inputs(
         };
         match checked {
             Ok(()) => {}
-            Err(Trouble::Attempt(error)) => return Err(error.to_string()),
-            Err(Trouble::Hopeless(reason)) => report.not_run.push(NotRun {
+            Err(JudgingFailure::Attempt(error)) => return Err(error.to_string()),
+            Err(JudgingFailure::Permanent(reason)) => report.not_run.push(NotRun {
                 validator: source.name.clone(),
                 reason,
             }),
@@ -92,16 +92,16 @@ async fn check_with(
     validator: &JuryProgram,
     lease: &SlotLease,
     found: &mut Vec<BadInput>,
-) -> Result<(), Trouble> {
-    let wall = |error| Trouble::Attempt(AttemptError::Wall(error));
+) -> Result<(), JudgingFailure> {
+    let backend = |error| JudgingFailure::Attempt(AttemptError::Backend(error));
     let memory = lease
         .pool()
         .memory_of(&[validator.limits.memory_bytes], false);
     let _memory = lease.memory(memory).await;
-    let mut sandbox = lease.sandbox().await.map_err(wall)?;
+    let mut sandbox = lease.sandbox().await.map_err(backend)?;
     let files = validator.program.files();
     if !files.is_empty() {
-        sandbox.place(files).await.map_err(wall)?;
+        sandbox.place(files).await.map_err(backend)?;
     }
     for (index, testcase) in package.testcases.iter().enumerate() {
         if testcase.static_validation.is_some() {
@@ -111,7 +111,7 @@ async fn check_with(
         let opened = opened.map_err(AttemptError::Package)?;
         let input = Arc::clone(&opened.input);
         let outcome = run(&mut sandbox, validator, testcase, input).await;
-        if let Some(reason) = refusal(validator, outcome).map_err(wall)? {
+        if let Some(reason) = refusal(validator, outcome).map_err(backend)? {
             found.push(BadInput {
                 testcase: testcase.name.clone(),
                 validator: validator.name.clone(),
@@ -129,11 +129,11 @@ async fn run(
     validator: &JuryProgram,
     testcase: &Testcase,
     input: Arc<std::fs::File>,
-) -> Result<Outcome, WallError> {
+) -> Result<Outcome, BackendError> {
     let own = testcase.input_validator_args.of(&validator.name);
     let args: Vec<String> = own.iter().chain(&testcase.args).cloned().collect();
     if !testcase.files.is_empty() {
-        let files = input_files(testcase).map_err(|source| WallError::Step {
+        let files = input_files(testcase).map_err(|source| BackendError::Step {
             step: "open the files of a testcase",
             source,
         })?;
@@ -148,15 +148,15 @@ async fn run(
 /// with exit code 0, all others with 42.
 fn refusal(
     validator: &JuryProgram,
-    outcome: Result<Outcome, WallError>,
-) -> Result<Option<String>, WallError> {
+    outcome: Result<Outcome, BackendError>,
+) -> Result<Option<String>, BackendError> {
     let outcome = match outcome {
         Ok(outcome) => outcome,
-        Err(error @ WallError::NotExecutable { .. }) => return Ok(Some(in_full(&error))),
+        Err(error @ BackendError::NotExecutable { .. }) => return Ok(Some(in_full(&error))),
         Err(error) => return Err(error),
     };
     let Some(evidence) = evidence(&outcome) else {
-        return Err(WallError::Lost(
+        return Err(BackendError::Lost(
             "an input validator was cancelled".to_owned(),
         ));
     };
@@ -169,9 +169,9 @@ fn refusal(
         return Ok(None);
     }
     let mut said = outcome.stderr;
-    said.truncate(SAID_BYTES as usize);
+    said.truncate(OUTPUT_BYTES as usize);
     if said.is_empty() {
-        said = outcome.stdout.start(SAID_BYTES).unwrap_or_default();
+        said = outcome.stdout.start(OUTPUT_BYTES).unwrap_or_default();
     }
     let said = String::from_utf8_lossy(&said);
     let reason = ended(&evidence, accepts);

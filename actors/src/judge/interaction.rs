@@ -19,7 +19,7 @@ use judging::checkers::TestlibRole;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Limits, Run, WallError};
+use sandboxes::sandbox::{Limits, Run, BackendError};
 
 use self::conditions::Conditions;
 use self::decision::{Decides, who_decides};
@@ -40,7 +40,7 @@ const TRANSCRIPT_BYTES: usize = 64 << 10;
 /// runaway validators.
 const VALIDATOR_TALK: u64 = 16;
 /// The minimum total time that a submission may wait for a validator that sleeps before responding.
-const ANSWERS_WAIT: Duration = Duration::from_secs(10);
+const MIN_RESPONSE_WAIT: Duration = Duration::from_secs(10);
 
 /// The exit codes by which a validator accepts and rejects.
 struct Codes {
@@ -183,13 +183,13 @@ impl SlotRuns<'_> {
         conditions: &mut Conditions,
     ) -> Result<Pass, RunError> {
         let Some(validators) = &mut self.validators else {
-            return Err(WallError::Lost("no validator".to_owned()).into());
+            return Err(BackendError::Lost("no validator".to_owned()).into());
         };
         let prepared = self.prepared;
         let limits = &prepared.enforced;
         let ours = prepared
             .run_of(turn)
-            .ok_or_else(|| WallError::Lost("an interactive problem needs a submitted program".to_owned()))?;
+            .ok_or_else(|| BackendError::Lost("an interactive problem needs a submitted program".to_owned()))?;
         prepared.furnish(sandbox, turn.testcase).await?;
         let codes = Codes::of(validators.convention(validator).testlib_role());
         let (validators_sandbox, mut theirs) = validators.prepare(validator, turn).await?;
@@ -197,7 +197,7 @@ impl SlotRuns<'_> {
             accepts: codes.accept,
             idle: prepared.limits.cpu,
             wall: limits.wall * conditions.wall_factor,
-            answers: ANSWERS_WAIT.max(prepared.limits.cpu * 4),
+            answers: MIN_RESPONSE_WAIT.max(prepared.limits.cpu * 4),
             validator: theirs.limits.wall,
         };
         // `talk` enforces the real limits. These are a fallback in case it fails.
@@ -235,7 +235,7 @@ impl SlotRuns<'_> {
         let submission = match talked.submission {
             Ok(outcome) => outcome,
             // `talk` returns every other error itself.
-            Err(WallError::NotExecutable { cause }) => {
+            Err(BackendError::NotExecutable { cause }) => {
                 return Ok(unexecutable(&cause.to_string()));
             }
             Err(error) => return Err(error.into()),
@@ -260,7 +260,7 @@ impl SlotRuns<'_> {
     ) -> Result<Pass, RunError> {
         let Some(mut evidence) = evidence(&submission) else {
             let reason = "a run was cancelled unexpectedly".to_owned();
-            return Err(WallError::Lost(reason).into());
+            return Err(BackendError::Lost(reason).into());
         };
         let limit = self.prepared.limits.cpu;
         let failed = self.prepared.run_verdict(&evidence, &submission);

@@ -90,8 +90,8 @@ impl<'a> JudgementRuns<'a> {
     }
 
     /// Requeues a testcase that was started but not judged.
-    pub(super) fn give_back(&self, testcase: usize) {
-        self.grading.borrow_mut().give_back(testcase);
+    pub(super) fn requeue(&self, testcase: usize) {
+        self.grading.borrow_mut().requeue(testcase);
         self.begun.set(self.begun.get().saturating_sub(1));
         self.changed.notify_waiters();
     }

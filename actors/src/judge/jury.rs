@@ -16,7 +16,7 @@ use sandboxes::sandbox::Limits;
 
 use super::build::build;
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::validator_limits;
 use super::program::Program;
 use crate::compile_cache::Build;
@@ -47,8 +47,8 @@ pub(super) async fn program(
     what: &str,
     source: &ProgramSource,
     lease: &SlotLease,
-) -> Result<JuryProgram, Trouble> {
-    let hopeless = |why: &str| Trouble::Hopeless(format!("{what} {} {why}", source.name));
+) -> Result<JuryProgram, JudgingFailure> {
+    let hopeless = |why: &str| JudgingFailure::Permanent(format!("{what} {} {why}", source.name));
     let mut sources = read(package, source).map_err(AttemptError::Package)?;
     if source.includes_testlib {
         add_testlib(env.testlib.as_deref(), &mut sources).map_err(|why| hopeless(&why))?;
@@ -58,7 +58,7 @@ pub(super) async fn program(
         None => return Err(hopeless("is in an unknown language")),
     };
     let toolchain: Arc<Toolchain> = toolchain.map_err(|none| match none {
-        NoToolchain::Untried { .. } => Trouble::from(none),
+        NoToolchain::Untried { .. } => JudgingFailure::from(none),
         none => hopeless(&format!("cannot be compiled: {none}")),
     })?;
     let bounds = lease.pool().bounds();
@@ -93,12 +93,12 @@ pub(super) async fn output_validators(
     env: &Environment,
     package: &ProblemPackage,
     lease: &SlotLease,
-) -> Result<Option<Vec<JuryProgram>>, Trouble> {
+) -> Result<Option<Vec<JuryProgram>>, JudgingFailure> {
     let Validation::Custom { validators, .. } = &package.validation else {
         return Ok(None);
     };
-    if let Some(reason) = package.unfit_validators() {
-        return Err(Trouble::Hopeless(reason.to_owned()));
+    if let Some(reason) = package.validator_mismatch() {
+        return Err(JudgingFailure::Permanent(reason.to_owned()));
     }
     let mut programs = Vec::with_capacity(validators.len());
     for source in validators {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
-use judging::expectations::{Expectation, Kept};
+use judging::expectations::{Expectation, Fulfilment};
 use judging::ids::{JudgementId, LanguageId, SubmissionId, TenantId, UserId};
 use judging::packages::time_limits::infer;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
@@ -23,12 +23,12 @@ use uuid::Uuid;
 use super::attempt::Attempt;
 use super::compile::jury_submission;
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::options::{JudgingOptions, Transcripts};
 use super::progress::Progress;
 use super::report::Reporter;
 use crate::job_source::Job;
-use crate::language_tester::LeaveOff;
+use crate::language_tester::StopBackgroundWork;
 use crate::pool::{SlotLease, Urgency};
 use crate::supervision::Supervision;
 
@@ -42,7 +42,7 @@ pub(super) async fn time_limits(
     env: &Environment,
     package: &Arc<ProblemPackage>,
     lease: &SlotLease,
-) -> Result<MeasuredLimits, Trouble> {
+) -> Result<MeasuredLimits, JudgingFailure> {
     if let Some(limits) = env.library.time_limits(package) {
         return Ok(limits);
     }
@@ -61,7 +61,7 @@ pub(super) async fn time_limits(
     }
     let TimeLimit::Infer(inference) = package.time_limit else {
         let reason = format!("problem {} has no time limit", package.id);
-        return Err(Trouble::Hopeless(reason));
+        return Err(JudgingFailure::Permanent(reason));
     };
     let slowest = slowest_accepted(env, package, lease).await?;
     let limit = infer(inference, slowest.all);
@@ -92,7 +92,7 @@ async fn slowest_accepted(
     env: &Environment,
     package: &Arc<ProblemPackage>,
     lease: &SlotLease,
-) -> Result<Slowest, Trouble> {
+) -> Result<Slowest, JudgingFailure> {
     let mut slowest = Slowest::default();
     let mut is_measured = false;
     let mut reasons = Vec::new();
@@ -107,8 +107,8 @@ async fn slowest_accepted(
                 is_measured |= times.all.is_some();
                 slowest.all = slowest.all.max(times.all.unwrap_or_default());
             }
-            Err(Trouble::Attempt(error)) => return Err(error.into()),
-            Err(Trouble::Hopeless(reason)) => {
+            Err(JudgingFailure::Attempt(error)) => return Err(error.into()),
+            Err(JudgingFailure::Permanent(reason)) => {
                 tracing::warn!(problem = %package.id, submission = submission.name, reason, "skipped a jury submission while measuring the time limit");
                 reasons.push(format!("{}: {reason}", submission.name));
             }
@@ -126,7 +126,7 @@ async fn slowest_accepted(
         "problem {} leaves its time limit to be inferred, but no accepted submission of the jury could be measured: {reasons}",
         package.id
     );
-    Err(Trouble::Hopeless(reason))
+    Err(JudgingFailure::Permanent(reason))
 }
 
 /// Checks that a time limit can be measured, by judging accepted submissions until one gets its
@@ -141,8 +141,8 @@ pub(super) async fn why_unmeasurable(
         match measure(env, package, submission, promised, lease).await {
             Ok(Times { all: Some(_), .. }) => return Ok(None),
             Ok(_) => reasons.push(format!("{}: none of its runs bounds the time limit", submission.name)),
-            Err(Trouble::Hopeless(why)) => reasons.push(format!("{}: {why}", submission.name)),
-            Err(Trouble::Attempt(error)) => return Err(error),
+            Err(JudgingFailure::Permanent(why)) => reasons.push(format!("{}: {why}", submission.name)),
+            Err(JudgingFailure::Attempt(error)) => return Err(error),
         }
     }
     Ok(Some(reasons.join("; ")))
@@ -174,7 +174,7 @@ async fn measure(
     jury: &JurySubmission,
     promised: &Expectation,
     lease: &SlotLease,
-) -> Result<Times, Trouble> {
+) -> Result<Times, JudgingFailure> {
     let (toolchain, sources) = jury_submission(env, package, jury, lease).await?;
     let own = toolchain.language();
     let time = async |toolchain: &Toolchain| {
@@ -196,13 +196,13 @@ async fn measure(
             Ok(all) => {
                 let own = match time(&toolchain).await {
                     Ok(time) => time.map(|time| (own.id.clone(), time)),
-                    Err(Trouble::Hopeless(_)) => None,
+                    Err(JudgingFailure::Permanent(_)) => None,
                     Err(error) => return Err(error),
                 };
                 return Ok(Times { all, own });
             }
             // The faster implementation may lack a library.
-            Err(Trouble::Hopeless(_)) => {}
+            Err(JudgingFailure::Permanent(_)) => {}
             Err(error) => return Err(error),
         }
     }
@@ -219,7 +219,7 @@ async fn judged(
     job: &Job,
     toolchain: &Toolchain,
     lease: &SlotLease,
-) -> Result<Option<Duration>, Trouble> {
+) -> Result<Option<Duration>, JudgingFailure> {
     let options = JudgingOptions {
         time_limit: Some(PROVISIONAL),
         is_jurys: true,
@@ -241,8 +241,8 @@ async fn judged(
         .await?;
     let report = reporter.report(ending);
     let kept = promised.while_measuring().judge(package, &report);
-    if let Kept::No(reason) | Kept::Open(reason) = kept {
-        return Err(Trouble::Hopeless(reason));
+    if let Fulfilment::No(reason) | Fulfilment::Open(reason) = kept {
+        return Err(JudgingFailure::Permanent(reason));
     }
     let runs = report.runs.iter();
     let bounding = runs.filter(|run| promised.bounds(&run.testcase).lower);
@@ -304,14 +304,14 @@ impl LimitMeasurer {
         supervision.supervise("measurer", MAILBOX, |_| measurer)
     }
 
-    fn leave_off(&mut self, ctx: &mut Context<Self>) {
+    fn stop_background_work(&mut self, ctx: &mut Context<Self>) {
         if let Some(running) = self.sweep.take() {
             ctx.cancel_future(running);
         }
     }
 
     fn sweep(&mut self, ctx: &mut Context<Self>) {
-        self.leave_off(ctx);
+        self.stop_background_work(ctx);
         let work = sweep(Arc::clone(&self.env));
         self.sweep = Some(ctx.spawn(work.into_actor(self)));
     }
@@ -328,8 +328,8 @@ async fn sweep(env: Arc<Environment>) {
         };
         match time_limits(&env, &package, &lease).await {
             Ok(_) => {}
-            Err(Trouble::Hopeless(reason)) => tracing::warn!("{reason}"),
-            Err(Trouble::Attempt(error)) => {
+            Err(JudgingFailure::Permanent(reason)) => tracing::warn!("{reason}"),
+            Err(JudgingFailure::Attempt(error)) => {
                 tracing::warn!(problem = %package.id, %error, "failed to measure a time limit");
             }
         }
@@ -358,12 +358,12 @@ impl Handler<MeasureLimits> for LimitMeasurer {
     }
 }
 
-impl Handler<LeaveOff> for LimitMeasurer {
+impl Handler<StopBackgroundWork> for LimitMeasurer {
     type Result = ();
 
-    fn handle(&mut self, _: LeaveOff, ctx: &mut Self::Context) {
-        self.leave_off(ctx);
+    fn handle(&mut self, _: StopBackgroundWork, ctx: &mut Self::Context) {
+        self.stop_background_work(ctx);
     }
 }
 
-crate::answers_supervision!(LimitMeasurer);
+crate::impl_supervision_handlers!(LimitMeasurer);

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use judging::packages::ProblemPackage;
 
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use crate::job_source::Job;
 use crate::pool::{PoolHandle, PoolKind, SlotLease, Urgency};
 use crate::toolchains::NoToolchain;
@@ -40,7 +40,7 @@ pub(super) async fn place(
     package: Option<&ProblemPackage>,
     mut lease: Option<SlotLease>,
     seat: &Seat,
-) -> Result<Placed, Trouble> {
+) -> Result<Placed, JudgingFailure> {
     let submission = &job.submission;
     let asked = submission.memory_asked(package);
     let wanted = env
@@ -79,7 +79,7 @@ pub(super) async fn place(
             Err(reason) => reasons.push(reason),
         }
     }
-    Err(Trouble::Hopeless(format!(
+    Err(JudgingFailure::Permanent(format!(
         "no pool may run it: {}",
         reasons.join("; ")
     )))
@@ -97,7 +97,7 @@ async fn slot_in(
     job: &Job,
     package: Option<&ProblemPackage>,
     in_hand: &mut Option<SlotLease>,
-) -> Result<Result<SlotLease, String>, Trouble> {
+) -> Result<Result<SlotLease, String>, JudgingFailure> {
     let held = in_hand
         .take()
         .filter(|lease| lease.pool().kind() == pool.kind());

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use judging::packages::{ProblemPackage, TimeLimit};
 
 use super::environment::Environment;
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::{jury, measure};
 use crate::pool::Urgency;
 
@@ -26,7 +26,7 @@ pub struct Unjudgeable {
 /// # Errors
 /// The reason if no machine could judge with the package.
 pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
-    if let Some(rule) = package.unfit_validators() {
+    if let Some(rule) = package.validator_mismatch() {
         return Err(unjudgeable(package, "package_rule", rule));
     }
     if package.lacks_time_limit() {
@@ -63,13 +63,13 @@ pub async fn try_out(
     for source in jury::sources(package) {
         match jury::program(env, package, "its program", source, &lease).await {
             Ok(_) => {}
-            Err(Trouble::Attempt(error)) => return not_checked(error),
-            Err(Trouble::Hopeless(why)) if jury::may_work_elsewhere(env, package, source) => {
+            Err(JudgingFailure::Attempt(error)) => return not_checked(error),
+            Err(JudgingFailure::Permanent(why)) if jury::may_work_elsewhere(env, package, source) => {
                 return Ok(Some(format!(
                     "this machine cannot judge with it yet: {why}"
                 )));
             }
-            Err(Trouble::Hopeless(why)) => {
+            Err(JudgingFailure::Permanent(why)) => {
                 return Err(unjudgeable(package, "package_program", &why));
             }
         }

@@ -51,7 +51,7 @@ pub(super) struct Reporter<'a> {
     time_limit: Duration,
     memory_limit_bytes: u64,
     pool: &'static str,
-    wall: &'static str,
+    backend: &'static str,
     fallback: Option<String>,
     time_factor: f64,
     language_version: String,
@@ -69,7 +69,7 @@ impl<'a> Reporter<'a> {
             time_limit: Duration::ZERO,
             memory_limit_bytes: 0,
             pool: "",
-            wall: "",
+            backend: "",
             fallback: None,
             time_factor: 1.0,
             language_version: String::new(),
@@ -91,7 +91,7 @@ impl<'a> Reporter<'a> {
 
     pub(super) fn pool(&mut self, pool: &PoolHandle) {
         self.pool = pool.kind().name();
-        self.wall = pool.wall();
+        self.backend = pool.backend();
         self.time_factor = pool.time_factor();
     }
 
@@ -165,7 +165,7 @@ impl<'a> Reporter<'a> {
             provenance: self.package.map(|(package, validator)| Provenance {
                 judgehost: self.env.judgehost.clone(),
                 pool: self.pool.to_owned(),
-                wall: self.wall.to_owned(),
+                wall: self.backend.to_owned(),
                 fallback: self.fallback,
                 time_factor: self.time_factor,
                 language_version: self.language_version,
@@ -192,7 +192,7 @@ fn sentence(runs: &[RunReport], grade: &Grade) -> String {
 }
 
 /// Builds the report for a judgement whose attempts have all failed.
-pub(crate) fn gave_up_trying(env: &Environment, job: &Job, reason: String) -> VerdictReport {
+pub(crate) fn attempts_exhausted_report(env: &Environment, job: &Job, reason: String) -> VerdictReport {
     let mut reporter = Reporter::new(env, job);
     if let Some(package) = job.package_in(&env.library) {
         reporter.testcase_count = u32::try_from(package.testcases.len()).unwrap_or(u32::MAX);

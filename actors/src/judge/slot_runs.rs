@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use judging::verdicts::Verdict;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{Sandbox, WallError};
+use sandboxes::sandbox::{Sandbox, BackendError};
 
 pub(super) use self::judged::{never_executed, unexecutable};
 use super::errors::{AttemptError, RunError};
@@ -26,7 +26,7 @@ use crate::problems::OpenTestcase;
 use crate::sandbox::SandboxHandle;
 
 /// How many times a failed sandbox is replaced before the attempt fails.
-const WALL_RETRIES: u32 = 2;
+const BACKEND_RETRIES: u32 = 2;
 
 /// A run that is repeated because its verdict was doubtful may take this many times the usual wall
 /// time.
@@ -82,18 +82,18 @@ impl<'a> SlotRuns<'a> {
         loop {
             let ended = self.serve().await;
             for testcase in self.queue.drain(..) {
-                self.shared.give_back(testcase);
+                self.shared.requeue(testcase);
             }
             match ended {
                 Ok(()) => return Ok(()),
-                Err(RunError::Wall(error)) if failures < WALL_RETRIES => {
+                Err(RunError::Backend(error)) if failures < BACKEND_RETRIES => {
                     failures += 1;
                     tracing::warn!(%error, failures, "the sandbox failed; rerunning in a fresh one");
                     if let Some(validators) = &mut self.validators {
                         validators.reset();
                     }
                 }
-                Err(RunError::Wall(error)) => return Err(AttemptError::Wall(error)),
+                Err(RunError::Backend(error)) => return Err(AttemptError::Backend(error)),
                 Err(RunError::Attempt(error)) => return Err(error),
             }
         }
@@ -168,7 +168,7 @@ impl<'a> SlotRuns<'a> {
         };
         match outcome {
             Ok(outcome) => Ok(Ahead::Ended(outcome)),
-            Err(WallError::NotExecutable { cause }) => Ok(Ahead::NotExecutable(cause)),
+            Err(BackendError::NotExecutable { cause }) => Ok(Ahead::NotExecutable(cause)),
             Err(error) => Err(error.into()),
         }
     }
@@ -191,7 +191,7 @@ impl<'a> SlotRuns<'a> {
             return Ok(());
         }
         while sandbox.has_room() && (self.validators.is_none() || self.queue.is_empty()) {
-            if self.helper && self.lease.pool().somebody_waits() {
+            if self.helper && self.lease.pool().has_waiters() {
                 return Ok(());
             }
             let Some(testcase) = self.shared.next() else {
@@ -227,7 +227,7 @@ impl<'a> SlotRuns<'a> {
     async fn clear(&mut self, sandbox: &mut SandboxHandle, keep: usize) -> Result<(), RunError> {
         sandbox.clear().await?;
         for testcase in self.queue.drain(keep.min(self.queue.len())..) {
-            self.shared.give_back(testcase);
+            self.shared.requeue(testcase);
         }
         Ok(())
     }

@@ -19,7 +19,7 @@ use sandboxes::languages::{CompileBounds, Sources, Toolchain};
 use self::running::Running;
 use super::Environment;
 use super::build::{build, build_on};
-use super::errors::{AttemptError, Trouble};
+use super::errors::{AttemptError, JudgingFailure};
 use super::placing::{self, Seat};
 use super::program::Program;
 use super::progress::Progress;
@@ -35,7 +35,7 @@ pub(super) async fn judge(
     seat: &Seat,
     progress: &RefCell<Progress>,
     reporter: &mut Reporter<'_>,
-) -> Result<Ending, Trouble> {
+) -> Result<Ending, JudgingFailure> {
     let judgement = job.judgement;
     let snippet = match opened(job).await? {
         Ok(snippet) => snippet,
@@ -105,8 +105,8 @@ pub(super) async fn judge(
 }
 
 /// Unpacks the snippet and extracts its archive. The inner error reports an invalid archive.
-async fn opened(job: &Job) -> Result<Result<Snippet, CompileReport>, Trouble> {
-    let unreadable = || Trouble::Hopeless("the run cannot be read".to_owned());
+async fn opened(job: &Job) -> Result<Result<Snippet, CompileReport>, JudgingFailure> {
+    let unreadable = || JudgingFailure::Permanent("the run cannot be read".to_owned());
     let mut snippet = Snippet::unpack(&job.submission.files).ok_or_else(unreadable)?;
     if snippet.archive.is_empty() {
         return Ok(Ok(snippet));

@@ -4,7 +4,7 @@
 use judging::checkers::Convention;
 use judging::validators::Decision;
 use sandboxes::languages::Sources;
-use sandboxes::sandbox::{Content, PlacedFile, Sandbox, WORK_DIR, WallError};
+use sandboxes::sandbox::{Content, PlacedFile, Sandbox, WORK_DIR, BackendError};
 
 use super::feedback::Feedback;
 use super::jury::JuryProgram;
@@ -29,7 +29,7 @@ impl SourcesCheck {
         &self,
         lease: &SlotLease,
         args: &[String],
-    ) -> Result<(Decision, Feedback), WallError> {
+    ) -> Result<(Decision, Feedback), BackendError> {
         let JuryProgram {
             name,
             program,

@@ -235,7 +235,7 @@ async fn a_limit_nobody_can_measure_is_a_judge_error() {
 }
 
 #[actix::test]
-async fn a_wall_that_fails_twice_costs_two_sandboxes_and_nothing_else() {
+async fn a_backend_that_fails_twice_costs_two_sandboxes_and_nothing_else() {
     let world = World::new(1, &[Package::echo("echo", 3)]);
     *world.script.breaks.lock() = 2;
     let id = world.submit("echo", "sum\n2? break");

@@ -11,7 +11,7 @@ use judging::packages::Testcase;
 use judging::validators::{self, Decision};
 use sandboxes::outcome::{Captured, Outcome};
 use sandboxes::sandbox::{
-    BOX_DIR, Content, Limits, PlacedFile, Run, Sandbox, WORK_DIR, WallError, WantedFile, in_full,
+    BOX_DIR, Content, Limits, PlacedFile, Run, Sandbox, WORK_DIR, BackendError, WantedFile, in_full,
 };
 
 use super::evidence::evidence;
@@ -96,8 +96,8 @@ impl<'a> Validators<'a> {
         &mut self,
         turn: &Turn<'_>,
         output: &Captured,
-    ) -> Result<(Decision, Feedback), WallError> {
-        let output = output.file().map_err(|source| WallError::Step {
+    ) -> Result<(Decision, Feedback), BackendError> {
+        let output = output.file().map_err(|source| BackendError::Step {
             step: "make a file of an output",
             source,
         })?;
@@ -138,7 +138,7 @@ impl<'a> Validators<'a> {
         index: usize,
         turn: &Turn<'_>,
         output: Content,
-    ) -> Result<(Decision, Feedback), WallError> {
+    ) -> Result<(Decision, Feedback), BackendError> {
         let (sandbox, run) = self.prepare(index, turn).await?;
         sandbox.place(vec![placed(OUTPUT, output)]).await?;
         let outcome = sandbox.run(run).await;
@@ -146,7 +146,7 @@ impl<'a> Validators<'a> {
     }
 
     /// Returns what the last interactor wrote for a checker, which is empty if it wrote nothing.
-    pub(super) async fn left_for_checker(&mut self) -> Result<Content, WallError> {
+    pub(super) async fn left_for_checker(&mut self) -> Result<Content, BackendError> {
         let most_bytes = self
             .programs
             .iter()
@@ -168,7 +168,7 @@ impl<'a> Validators<'a> {
                     Content::File(Arc::new(file.file))
                 })),
             // A link or other special file counts as empty.
-            Err(WallError::Refused(_)) => Ok(Content::Bytes(Vec::new())),
+            Err(BackendError::Refused(_)) => Ok(Content::Bytes(Vec::new())),
             Err(error) => Err(error),
         }
     }
@@ -180,7 +180,7 @@ impl<'a> Validators<'a> {
         &mut self,
         index: usize,
         turn: &Turn<'_>,
-    ) -> Result<(&mut SandboxHandle, Run), WallError> {
+    ) -> Result<(&mut SandboxHandle, Run), BackendError> {
         let JuryProgram {
             program,
             limits,
@@ -223,8 +223,8 @@ impl<'a> Validators<'a> {
 
     fn sandbox(
         current: &mut Option<(Occupant, SandboxHandle)>,
-    ) -> Result<&mut SandboxHandle, WallError> {
-        let gone = || WallError::Lost("a validator's sandbox is gone".to_owned());
+    ) -> Result<&mut SandboxHandle, BackendError> {
+        let gone = || BackendError::Lost("a validator's sandbox is gone".to_owned());
         current
             .as_mut()
             .map(|(_, sandbox)| sandbox)
@@ -236,8 +236,8 @@ impl<'a> Validators<'a> {
     pub(super) async fn conclude(
         &mut self,
         index: usize,
-        outcome: Result<Outcome, WallError>,
-    ) -> Result<(Decision, Feedback), WallError> {
+        outcome: Result<Outcome, BackendError>,
+    ) -> Result<(Decision, Feedback), BackendError> {
         let JuryProgram {
             name,
             limits,
@@ -259,8 +259,8 @@ pub(super) async fn conclude(
     sandbox: &mut SandboxHandle,
     who: &Who<'_>,
     limits: &Limits,
-    outcome: Result<Outcome, WallError>,
-) -> Result<(Decision, Feedback), WallError> {
+    outcome: Result<Outcome, BackendError>,
+) -> Result<(Decision, Feedback), BackendError> {
     let called = format!("{} {}", who.title, who.name);
     let failed = |what: String| {
         let reason = format!("the {called} {what}");
@@ -268,13 +268,13 @@ pub(super) async fn conclude(
     };
     let outcome = match outcome {
         Ok(outcome) => outcome,
-        Err(error @ WallError::NotExecutable { .. }) => {
+        Err(error @ BackendError::NotExecutable { .. }) => {
             return failed(format!("cannot be executed: {}", in_full(&error)));
         }
         Err(error) => return Err(error),
     };
     let Some(evidence) = evidence(&outcome) else {
-        return Err(WallError::Lost("a validator was cancelled".to_owned()));
+        return Err(BackendError::Lost("a validator was cancelled".to_owned()));
     };
     let wanted = wanted(limits.file_bytes);
     let taken = sandbox
@@ -282,13 +282,13 @@ pub(super) async fn conclude(
         .await;
     let mut feedback = match taken {
         Ok(files) => Feedback::read(files),
-        Err(WallError::Refused(what)) => {
+        Err(BackendError::Refused(what)) => {
             return failed(format!("left {what} in its feedback directory"));
         }
         Err(error) => return Err(error),
     };
     let stdout = outcome.stdout.start(MESSAGE_BYTES as u64);
-    let stdout = stdout.map_err(|source| WallError::Step {
+    let stdout = stdout.map_err(|source| BackendError::Step {
         step: "read the output of a validator",
         source,
     })?;

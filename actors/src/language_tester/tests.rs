@@ -5,7 +5,7 @@ use judging::verdicts::Verdict;
 use super::*;
 use crate::supervision::PanicPlace;
 use crate::testing::{Package, World};
-use crate::toolchains::BROKEN_MOST;
+use crate::toolchains::MAX_SANDBOX_FAILURES;
 
 fn world(slots: u32) -> World {
     World::new(slots, &[Package::echo("echo", 1)])
@@ -62,7 +62,7 @@ async fn a_panic_of_the_tester_is_made_good() {
 }
 
 #[actix::test]
-async fn a_wall_that_fails_is_not_the_languages_fault() {
+async fn a_backend_that_fails_is_not_the_languages_fault() {
     let world = world(1);
     *world.script.unprepared.lock() = 2;
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
@@ -71,7 +71,7 @@ async fn a_wall_that_fails_is_not_the_languages_fault() {
 }
 
 #[actix::test]
-async fn a_submission_waits_for_a_wall_that_fails_during_the_self_test() {
+async fn a_submission_waits_for_a_backend_that_fails_during_the_self_test() {
     let world = world(1);
     // More failures than a self-test has attempts, and enough to open the circuit breaker.
     *world.script.unprepared.lock() = 8;
@@ -82,7 +82,7 @@ async fn a_submission_waits_for_a_wall_that_fails_during_the_self_test() {
 }
 
 #[actix::test]
-async fn a_self_test_that_the_wall_broke_is_done_again() {
+async fn a_self_test_that_the_backend_broke_is_done_again() {
     let world = world(1);
     *world.script.brittle.lock() = TRIES;
     tokio::time::pause();
@@ -95,9 +95,9 @@ async fn a_self_test_that_the_wall_broke_is_done_again() {
 }
 
 #[actix::test]
-async fn a_language_that_always_breaks_the_wall_is_off_until_it_does_not() {
+async fn a_language_that_always_breaks_the_backend_is_off_until_it_does_not() {
     let world = world(1);
-    *world.script.brittle.lock() = TRIES * BROKEN_MOST;
+    *world.script.brittle.lock() = TRIES * MAX_SANDBOX_FAILURES;
     tokio::time::pause();
     LanguageTester::start(vec![world.pool.clone()], &world.supervision);
     let reason = loop {

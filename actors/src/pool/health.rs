@@ -5,12 +5,12 @@
 use std::time::Duration;
 
 use actix::prelude::*;
-use sandboxes::sandbox::{SANDBOXES_PER_SLOT, WallError};
+use sandboxes::sandbox::{SANDBOXES_PER_SLOT, BackendError};
 
 use super::Pool;
 use super::ping::ping;
 use crate::breaker::BreakerState;
-use crate::sandbox::{SandboxHandle, WallHealth};
+use crate::sandbox::{SandboxHandle, BackendHealth};
 
 impl Pool {
     /// Checks the spare sandbox of every idle slot. One that does not work is destroyed and
@@ -49,7 +49,7 @@ impl Pool {
         &mut self,
         slot: usize,
         spare: SandboxHandle,
-        answer: Result<(), WallError>,
+        answer: Result<(), BackendError>,
         ctx: &mut Context<Self>,
     ) {
         match answer {
@@ -112,7 +112,7 @@ impl Pool {
                         pool.ask_probe(slot, sandbox, ctx);
                     }
                     Err(error) => {
-                        pool.handle.wall_failed(&error);
+                        pool.handle.backend_failed(&error);
                         pool.watch_breaker(ctx);
                     }
                 }),

@@ -78,7 +78,7 @@ impl Host {
         self.shared.tickets.fetch_add(1, Ordering::Relaxed)
     }
 
-    pub(super) fn wall_changed(&self) {
+    pub(super) fn backend_changed(&self) {
         self.shared.changed.notify_one();
     }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use actix::Addr;
 use parking_lot::Mutex;
-use sandboxes::sandbox::{Slot, Wall, WallError};
+use sandboxes::sandbox::{Slot, Backend, BackendError};
 use tokio::sync::oneshot;
 
 use super::host::{Host, Member};
@@ -21,13 +21,13 @@ use super::slots::{SlotTable, Urgency};
 use super::{Pool, PoolBounds, PoolConfig, PoolReport, RetryGrant, SetLive, ShutPool, WarmTarget};
 use crate::breaker::{Breaker, BreakerState};
 use crate::clock::Clock;
-use crate::sandbox::WallHealth;
+use crate::sandbox::BackendHealth;
 use crate::toolchains::Toolchains;
 
 /// What the pool's actor and all handles share.
 struct Shared {
     config: PoolConfig,
-    wall: Arc<dyn Wall>,
+    backend: Arc<dyn Backend>,
     /// This pool's account in the host's ledger.
     account: usize,
     clock: Arc<dyn Clock>,
@@ -65,16 +65,16 @@ pub struct SlotLease {
 pub struct PoolClosed;
 
 impl PoolHandle {
-    pub(super) fn new(config: PoolConfig, wall: Arc<dyn Wall>, clock: Arc<dyn Clock>) -> Self {
+    pub(super) fn new(config: PoolConfig, backend: Arc<dyn Backend>, clock: Arc<dyn Clock>) -> Self {
         let cpus = config.slots.iter().map(|slot| slot.cpu);
         let account = config
             .host
             .ledger(|ledger| ledger.open(config.memory_bytes, cpus));
-        let mut table = SlotTable::new(config.slots.len(), config.at_once);
+        let mut table = SlotTable::new(config.slots.len(), config.max_leases);
         table.set_live(config.target.min);
         let breaker = Breaker::new(config.breaker);
         let shared = Arc::new(Shared {
-            wall,
+            backend,
             account,
             clock,
             addr: OnceLock::new(),
@@ -103,7 +103,7 @@ impl PoolHandle {
 
     /// The name of its sandbox backend.
     #[must_use]
-    pub fn wall(&self) -> &'static str {
+    pub fn backend(&self) -> &'static str {
         self.shared.wall.name()
     }
 
@@ -160,7 +160,7 @@ impl PoolHandle {
 
     /// The maximum number of slots leased concurrently.
     #[must_use]
-    pub fn at_once(&self) -> usize {
+    pub fn max_leases(&self) -> usize {
         self.shared.state.lock().table.most()
     }
 
@@ -262,13 +262,13 @@ impl PoolHandle {
 
     /// Whether submissions wait for a slot.
     #[must_use]
-    pub fn somebody_waits(&self) -> bool {
+    pub fn has_waiters(&self) -> bool {
         self.shared.state.lock().table.waiting() > 0
     }
 
     /// The number of sandbox backend failures so far.
     #[must_use]
-    pub fn wall_failures(&self) -> u64 {
+    pub fn backend_failures(&self) -> u64 {
         self.shared.failures.load(Ordering::Relaxed)
     }
 
@@ -282,7 +282,7 @@ impl PoolHandle {
         let state = self.shared.state.lock();
         PoolReport {
             kind: self.kind(),
-            wall: self.wall(),
+            wall: self.backend(),
             slots: state.table.most(),
             live: state.table.live(),
             spares: self.shared.spares.load(Ordering::Relaxed),
@@ -331,7 +331,7 @@ impl PoolHandle {
         }
         let after = state.breaker.wait(now).unwrap_or_default();
         drop(state);
-        self.probe_wall(after);
+        self.probe_backend(after);
         None
     }
 
@@ -365,7 +365,7 @@ impl PoolHandle {
         }
     }
 
-    fn probe_wall(&self, after: Duration) {
+    fn probe_backend(&self, after: Duration) {
         if let Some(addr) = self.shared.addr.get() {
             // If the mailbox is full, it holds other messages after which slots are granted.
             let _ = addr.try_send(RetryGrant { after });
@@ -381,7 +381,7 @@ impl PoolHandle {
 
     /// Makes the creation of the next `failures` sandboxes fail, replacing any earlier count. For
     /// tests.
-    pub fn plant_failures(&self, failures: u64) {
+    pub fn inject_failures(&self, failures: u64) {
         self.shared.planted.store(failures, Ordering::Relaxed);
     }
 
@@ -396,7 +396,7 @@ impl PoolHandle {
 
     /// Records how long it took to create a sandbox.
     pub(super) fn started_cold(&self, took: Duration) {
-        metrics::histogram!("gavel_cold_start_seconds", "pool" => self.kind().name(), "wall" => self.wall())
+        metrics::histogram!("gavel_cold_start_seconds", "pool" => self.kind().name(), "wall" => self.backend())
             .record(took.as_secs_f64());
         self.load(|load| load.started_cold(took));
     }
@@ -435,8 +435,8 @@ impl Member for Shared {
     }
 }
 
-impl WallHealth for PoolHandle {
-    fn wall_worked(&self) {
+impl BackendHealth for PoolHandle {
+    fn backend_worked(&self) {
         let now = self.shared.clock.monotonic();
         let mut state = self.shared.state.lock();
         let before = state.breaker.state(now);
@@ -445,26 +445,26 @@ impl WallHealth for PoolHandle {
         drop(state);
         if before != after {
             tracing::info!(
-                wall = self.wall(),
+                backend = self.backend(),
                 pool = self.kind().name(),
                 "the sandbox backend has recovered"
             );
-            self.host().wall_changed();
+            self.host().backend_changed();
             self.host().settle();
         }
     }
 
-    fn wall_failed(&self, error: &WallError) {
+    fn backend_failed(&self, error: &BackendError) {
         if matches!(
             error,
-            WallError::Refused(_) | WallError::NotExecutable { .. }
+            BackendError::Refused(_) | BackendError::NotExecutable { .. }
         ) {
             return;
         }
         self.shared.failures.fetch_add(1, Ordering::Relaxed);
-        metrics::counter!("gavel_wall_failures_total", "wall" => self.wall(), "pool" => self.kind().name())
+        metrics::counter!("gavel_wall_failures_total", "wall" => self.backend(), "pool" => self.kind().name())
             .increment(1);
-        tracing::warn!(wall = self.wall(), pool = self.kind().name(), %error, "the sandbox failed");
+        tracing::warn!(backend = self.backend(), pool = self.kind().name(), %error, "the sandbox failed");
         let now = self.shared.clock.monotonic();
         let mut state = self.shared.state.lock();
         let was_closed = state.breaker.state(now) == BreakerState::Closed;
@@ -473,12 +473,12 @@ impl WallHealth for PoolHandle {
         drop(state);
         if let Some(wait) = wait {
             tracing::error!(
-                wall = self.wall(),
+                backend = self.backend(),
                 pool = self.kind().name(),
                 "the sandbox backend failed too often in a row; its jobs use another pool or wait"
             );
-            self.host().wall_changed();
-            self.probe_wall(wait);
+            self.host().backend_changed();
+            self.probe_backend(wait);
         }
     }
 }

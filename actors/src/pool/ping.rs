@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sandboxes::outcome::Exit;
-use sandboxes::sandbox::{Executable, Limits, Run, WallError};
+use sandboxes::sandbox::{Executable, Limits, Run, BackendError};
 use tokio::time::timeout;
 
 use crate::sandbox::SandboxHandle;
 
 /// The timeout of a health check. A virtual machine without hardware acceleration needs a few
 /// milliseconds, and a busy host needs more.
-const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The address at which the program is loaded.
 const BASE: u64 = 0x40_0000;
@@ -56,9 +56,9 @@ fn file() -> io::Result<File> {
 /// Runs the health check program.
 ///
 /// # Errors
-/// [`WallError`] if the sandbox fails, times out or reports an unexpected outcome.
-pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), WallError> {
-    let program = file().map_err(|source| WallError::Step {
+/// [`BackendError`] if the sandbox fails, times out or reports an unexpected outcome.
+pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), BackendError> {
+    let program = file().map_err(|source| BackendError::Step {
         step: "create the program of a health check",
         source,
     })?;
@@ -82,8 +82,8 @@ pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), WallError> {
         starts_in_box: false,
         manner: Default::default(),
     };
-    let lost = |why: String| WallError::Lost(format!("a health check {why}"));
-    let outcome = timeout(ANSWER_WITHIN, sandbox.run(run)).await;
+    let lost = |why: String| BackendError::Lost(format!("a health check {why}"));
+    let outcome = timeout(PING_TIMEOUT, sandbox.run(run)).await;
     let outcome = outcome.map_err(|_| lost("timed out".to_owned()))??;
     if outcome.exit == Exit::Code(0) && outcome.stop.is_none() {
         Ok(())

@@ -16,7 +16,7 @@ use crate::sandbox::SandboxHandle;
 
 /// How long a used sandbox is kept. This is enough for the next queued job, or for a nearby client
 /// to send its next test.
-const KEPT: Duration = Duration::from_millis(100);
+const REUSE_WINDOW: Duration = Duration::from_millis(100);
 
 /// Returns a used sandbox to the pool. `program` is the hash of its user and all its files.
 #[derive(Message)]
@@ -48,7 +48,7 @@ impl Handler<KeepSandbox> for Pool {
 
     fn handle(&mut self, kept: KeepSandbox, ctx: &mut Self::Context) {
         let slot = kept.slot;
-        let expiry = ctx.run_later(KEPT, move |pool, _| pool.sandboxes[slot].used = None);
+        let expiry = ctx.run_later(REUSE_WINDOW, move |pool, _| pool.sandboxes[slot].used = None);
         self.sandboxes[slot].used = Some(Used { kept, expiry });
     }
 }

@@ -211,7 +211,7 @@ impl Pools {
     /// The maximum number of concurrently leased slots, summed over all pools.
     #[must_use]
     pub fn slots(&self) -> usize {
-        self.all().iter().map(PoolHandle::at_once).sum()
+        self.all().iter().map(PoolHandle::max_leases).sum()
     }
 
     /// Returns a snapshot of each pool's state.

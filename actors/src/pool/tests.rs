@@ -106,7 +106,7 @@ async fn a_spare_that_does_not_answer_is_replaced() {
 }
 
 #[actix::test]
-async fn a_broken_wall_is_tried_by_the_pool_and_by_no_submission() {
+async fn a_broken_backend_is_tried_by_the_pool_and_by_no_submission() {
     let world = world(1);
     assert_eq!(world.judge("echo", "sum").await.runs.len(), 1);
     *world.script.unprepared.lock() = 8;
@@ -249,7 +249,7 @@ async fn slots_that_are_not_kept_ready_have_no_spares() {
 }
 
 #[actix::test]
-async fn a_health_check_is_answered_behind_the_native_wall() {
+async fn a_health_check_is_answered_behind_the_native_backend() {
     let world = World::real(&[Package::echo("echo", 1)]);
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
     let mut sandbox = lease.sandbox().await.unwrap();

@@ -19,7 +19,7 @@ pub(super) const MAX_DELETIONS: usize = 10_000;
 /// The last operation on a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Fate {
+pub enum VersionState {
     /// It was deleted.
     Deleted,
     /// It was uploaded. This wins over a simultaneous deletion at another gateway, so nothing is
@@ -38,7 +38,7 @@ pub struct Mark {
     #[serde(default)]
     pub number: u64,
     /// The operation.
-    pub fate: Fate,
+    pub fate: VersionState,
 }
 
 /// One version.
@@ -95,7 +95,7 @@ impl Inventory {
     #[must_use]
     pub fn has(&self, problem: &ProblemId, hash: ContentHash) -> bool {
         let mark = self.mark(problem, hash);
-        mark.is_some_and(|mark| mark.fate == Fate::Uploaded)
+        mark.is_some_and(|mark| mark.fate == VersionState::Uploaded)
     }
 
     /// Returns the undeleted versions of a problem, newest first. The newest is the active one.
@@ -103,7 +103,7 @@ impl Inventory {
     pub fn versions(&self, problem: &ProblemId) -> Vec<ContentHash> {
         let all = self.marks.get(problem).into_iter().flatten();
         let mut uploaded: Vec<_> = all
-            .filter(|(_, mark)| mark.fate == Fate::Uploaded)
+            .filter(|(_, mark)| mark.fate == VersionState::Uploaded)
             .map(|(hash, mark)| (*mark, *hash))
             .collect();
         uploaded.sort_unstable_by_key(|version| Reverse(*version));
@@ -135,7 +135,7 @@ impl Inventory {
     /// The deletions.
     pub(super) fn deletions(&self) -> impl Iterator<Item = Entry> {
         self.entries()
-            .filter(|entry| entry.mark.fate == Fate::Deleted)
+            .filter(|entry| entry.mark.fate == VersionState::Deleted)
     }
 
     /// Forgets all deletions but the latest `most`.
@@ -166,7 +166,7 @@ impl Inventory {
                 hasher.update(&hash.0);
                 hasher.update(&mark.at.0.to_le_bytes());
                 hasher.update(&mark.number.to_le_bytes());
-                hasher.update(&[u8::from(mark.fate == Fate::Uploaded)]);
+                hasher.update(&[u8::from(mark.fate == VersionState::Uploaded)]);
             }
         }
         let mut digest = hasher.finalize().to_hex().to_string();

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn entry(problem: u8, version: u8, at: i64, fate: Fate) -> Entry {
+fn entry(problem: u8, version: u8, at: i64, fate: VersionState) -> Entry {
     Entry {
         problem: ProblemId(format!("p{problem}")),
         hash: ContentHash([version; 32]),
@@ -30,7 +30,7 @@ fn heard(own: &Inventory, other: &Inventory) -> Inventory {
 
 #[test]
 fn the_latest_upload_is_judged_with_until_it_is_deleted() {
-    use Fate::{Deleted, Uploaded};
+    use VersionState::{Deleted, Uploaded};
     let check = |entries: &[Entry], expected: &[u8]| {
         let versions = inventory(entries).versions(&"p0".into());
         let expected: Vec<_> = expected
@@ -55,18 +55,18 @@ fn the_latest_upload_is_judged_with_until_it_is_deleted() {
 #[test]
 fn the_latest_deletions_are_remembered_and_every_upload() {
     let mut known = inventory(&[
-        entry(0, 1, 5, Fate::Deleted),
-        entry(0, 2, 1, Fate::Uploaded),
-        entry(1, 1, 4, Fate::Deleted),
-        entry(2, 1, 6, Fate::Deleted),
+        entry(0, 1, 5, VersionState::Deleted),
+        entry(0, 2, 1, VersionState::Uploaded),
+        entry(1, 1, 4, VersionState::Deleted),
+        entry(2, 1, 6, VersionState::Deleted),
     ]);
     known.forget_deletions(3);
     assert_eq!(known.entries().count(), 4);
     known.forget_deletions(2);
     let left = inventory(&[
-        entry(0, 1, 5, Fate::Deleted),
-        entry(0, 2, 1, Fate::Uploaded),
-        entry(2, 1, 6, Fate::Deleted),
+        entry(0, 1, 5, VersionState::Deleted),
+        entry(0, 2, 1, VersionState::Uploaded),
+        entry(2, 1, 6, VersionState::Deleted),
     ]);
     assert_eq!(known, left);
 }
@@ -74,8 +74,8 @@ fn the_latest_deletions_are_remembered_and_every_upload() {
 #[test]
 fn an_inventory_travels_as_a_list() {
     let known = inventory(&[
-        entry(0, 1, 5, Fate::Deleted),
-        entry(1, 2, 7, Fate::Uploaded),
+        entry(0, 1, 5, VersionState::Deleted),
+        entry(1, 2, 7, VersionState::Uploaded),
     ]);
     let text = serde_json::to_string(&known).unwrap();
     let first = format!(
@@ -88,7 +88,7 @@ fn an_inventory_travels_as_a_list() {
 
 /// Uses few problems, versions and times, so that they collide.
 fn anything() -> impl Strategy<Value = Inventory> {
-    let fate = prop_oneof![Just(Fate::Uploaded), Just(Fate::Deleted)];
+    let fate = prop_oneof![Just(VersionState::Uploaded), Just(VersionState::Deleted)];
     let entry = (0..3u8, 0..3u8, 0..6i64, 0..2u64, fate).prop_map(
         |(problem, version, at, number, fate)| {
             let mut entry = entry(problem, version, at, fate);

@@ -11,7 +11,7 @@ use judging::ids::ProblemId;
 use judging::packages::Leniency;
 use tokio::sync::watch;
 
-use super::inventory::{Entry, Fate, Inventory};
+use super::inventory::{Entry, VersionState, Inventory};
 use super::uploads::staged;
 use super::{BrokenPackage, Incoming, ProblemLibrary, UploadError};
 
@@ -35,7 +35,7 @@ impl ProblemLibrary {
         let mut changes = uploads.changes.lock();
         let ours = uploads.inventory();
         let is_missing = |entry: &Entry| {
-            entry.mark.fate == Fate::Uploaded && !ours.has(&entry.problem, entry.hash)
+            entry.mark.fate == VersionState::Uploaded && !ours.has(&entry.problem, entry.hash)
         };
         let (missing, known): (Vec<_>, Vec<_>) = theirs.beyond(&ours).partition(is_missing);
         let mut wanted = uploads.wanted.lock();
@@ -80,7 +80,7 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// [`UploadError`], after which the version is still wanted.
-    pub fn take_in(&self, incoming: &Incoming, entry: &Entry) -> Result<bool, UploadError> {
+    pub fn add_fetched(&self, incoming: &Incoming, entry: &Entry) -> Result<bool, UploadError> {
         let uploads = self.uploads()?;
         let (id, hash) = (&entry.problem, entry.hash);
         let staged = staged(incoming, id, &Leniency::kept())?;

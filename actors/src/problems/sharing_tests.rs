@@ -70,7 +70,7 @@ impl Gateway {
         let answer = fs::read_to_string(package.root.join("data/secret/1.ans")).unwrap();
         let incoming = self.library.incoming().unwrap();
         write(&incoming.path().join(entry.problem.as_str()), &answer);
-        self.library.take_in(&incoming, entry)
+        self.library.add_fetched(&incoming, entry)
     }
 }
 
@@ -177,7 +177,7 @@ fn what_was_fetched_is_checked() {
     let incoming = other.library.incoming().unwrap();
     write(&incoming.path().join("sum"), "4\n");
     let wanted = other.library.wanted(Duration::ZERO);
-    let refused = other.library.take_in(&incoming, &wanted[0]).unwrap_err();
+    let refused = other.library.add_fetched(&incoming, &wanted[0]).unwrap_err();
     assert!(refused.to_string().contains(&hash.to_string()), "{refused}");
     assert_eq!(other.active("sum"), None);
     assert_eq!(other.library.wanted(Duration::ZERO), wanted);

@@ -11,12 +11,12 @@ use std::{fs, io};
 
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::packages::{
-    self, Leniency, MOST_HANDED_IN, PackageError, PackageWarning, ProblemPackage,
+    self, Leniency, MAX_SUBMISSION_BYTES, PackageError, PackageWarning, ProblemPackage,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::inventory::{Entry, Fate, Inventory, MAX_DELETIONS, Mark};
+use super::inventory::{Entry, VersionState, Inventory, MAX_DELETIONS, Mark};
 use super::versions::{Incoming, Version, Versions};
 use super::wanted::Wanted;
 use super::{BrokenPackage, ProblemLibrary, broken};
@@ -145,7 +145,7 @@ impl ProblemLibrary {
     ) -> Result<Uploaded, UploadError> {
         let uploads = self.uploads()?;
         let mut changes = uploads.changes.lock();
-        let mark = uploads.mark(&staged.package.id, now, Fate::Uploaded);
+        let mark = uploads.mark(&staged.package.id, now, VersionState::Uploaded);
         let uploaded = self.place(uploads, &mut changes, incoming, &staged.package, mark)?;
         Ok(Uploaded {
             warnings: staged.warnings,
@@ -234,7 +234,7 @@ impl ProblemLibrary {
             // Also delete the versions that are still to be fetched from other gateways.
             hashes.extend(uploads.wanted.lock().hashes(id));
         }
-        let mark = uploads.mark(id, now, Fate::Deleted);
+        let mark = uploads.mark(id, now, VersionState::Deleted);
         let entries = hashes.into_iter().map(|hash| entry(id, hash, mark));
         self.apply(uploads, &mut changes, entries.collect())?;
         Ok(gone)
@@ -250,8 +250,8 @@ impl ProblemLibrary {
     ) -> Result<(), UploadError> {
         entries.retain(|entry| {
             let renewed = match entry.mark.fate {
-                Fate::Uploaded => uploads.versions.renew(entry),
-                Fate::Deleted => Ok(()),
+                VersionState::Uploaded => uploads.versions.renew(entry),
+                VersionState::Deleted => Ok(()),
             };
             if let Err(error) = &renewed {
                 tracing::error!(problem = %entry.problem, hash = %entry.hash, %error, "a version is damaged");
@@ -267,7 +267,7 @@ impl ProblemLibrary {
         kept.map_err(UploadError::Disk)?;
         uploads.wanted.lock().forget_old(&inventory);
         for entry in &entries {
-            if entry.mark.fate == Fate::Deleted && before.has(&entry.problem, entry.hash) {
+            if entry.mark.fate == VersionState::Deleted && before.has(&entry.problem, entry.hash) {
                 changes.deleted.push((entry.problem.clone(), entry.hash));
             }
         }
@@ -373,7 +373,7 @@ impl Uploads {
 
     /// Creates a mark that is later than all known marks of the problem, even if clocks differ
     /// between gateways.
-    fn mark(&self, id: &ProblemId, now: Timestamp, fate: Fate) -> Mark {
+    fn mark(&self, id: &ProblemId, now: Timestamp, fate: VersionState) -> Mark {
         let latest = self.inventory().latest(id);
         let latest = latest.max(self.wanted.lock().latest(id));
         let next = latest.map(|Timestamp(latest)| Timestamp(latest.saturating_add(1)));
@@ -441,14 +441,14 @@ fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
         false if limits.code_given => ("code", limits.code_bytes),
         false => return Ok(()),
     };
-    if bytes <= MOST_HANDED_IN {
+    if bytes <= MAX_SUBMISSION_BYTES {
         return Ok(());
     }
     Err(UploadError::Package(BrokenPackage {
         root: package.root.clone(),
         code: "package_limits",
         message: format!(
-            "{}/problem.yaml: limits.{key} asks for {bytes} bytes, and at most {MOST_HANDED_IN} can be submitted",
+            "{}/problem.yaml: limits.{key} asks for {bytes} bytes, and at most {MAX_SUBMISSION_BYTES} can be submitted",
             package.id
         ),
     }))

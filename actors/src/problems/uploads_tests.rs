@@ -15,12 +15,12 @@ fn write(dir: &Path, answer: &str) {
     fs::write(root.join("data/secret/1.ans"), answer).unwrap();
 }
 
-struct Stand {
+struct Fixture {
     dir: tempfile::TempDir,
     id: ProblemId,
 }
 
-impl Stand {
+impl Fixture {
     fn new() -> Self {
         Self {
             dir: tempfile::tempdir().unwrap(),
@@ -63,14 +63,14 @@ impl Stand {
 
 #[test]
 fn the_newest_version_counts_and_survives_a_restart() {
-    let stand = Stand::new();
-    let library = stand.open();
-    let first = stand.upload(&library, "3\n", 10);
-    let second = stand.upload(&library, "4\n", 20);
+    let fixture = Fixture::new();
+    let library = fixture.open();
+    let first = fixture.upload(&library, "3\n", 10);
+    let second = fixture.upload(&library, "4\n", 20);
     assert!(first.is_new && second.is_new);
-    assert_eq!(library.get(&stand.id).unwrap().hash, second.package.hash);
+    assert_eq!(library.get(&fixture.id).unwrap().hash, second.package.hash);
     let hashes = |library: &ProblemLibrary| {
-        let versions = library.versions(&stand.id).unwrap();
+        let versions = library.versions(&fixture.id).unwrap();
         versions
             .iter()
             .map(|version| version.hash)
@@ -78,60 +78,60 @@ fn the_newest_version_counts_and_survives_a_restart() {
     };
     assert_eq!(hashes(&library), [second.package.hash, first.package.hash]);
     // A known version becomes the newest again, also when the clock went back.
-    let again = stand.upload(&library, "3\n", 5);
+    let again = fixture.upload(&library, "3\n", 5);
     assert!(!again.is_new);
     assert_eq!(hashes(&library), [first.package.hash, second.package.hash]);
     drop(library);
-    let library = stand.open();
-    assert_eq!(library.get(&stand.id).unwrap().hash, first.package.hash);
+    let library = fixture.open();
+    assert_eq!(library.get(&fixture.id).unwrap().hash, first.package.hash);
     assert_eq!(hashes(&library), [first.package.hash, second.package.hash]);
-    assert_eq!(library.versions(&stand.id).unwrap()[0].format, "legacy");
+    assert_eq!(library.versions(&fixture.id).unwrap()[0].format, "legacy");
 }
 
 #[test]
 fn a_deleted_version_gives_way_and_its_files_stay_while_somebody_judges() {
-    let stand = Stand::new();
-    let library = stand.open();
-    let first = stand.upload(&library, "3\n", 10).package.hash;
-    let held = stand.upload(&library, "4\n", 20).package;
-    stand.delete(&library, Some(held.hash)).unwrap();
-    assert_eq!(library.get(&stand.id).unwrap().hash, first);
+    let fixture = Fixture::new();
+    let library = fixture.open();
+    let first = fixture.upload(&library, "3\n", 10).package.hash;
+    let held = fixture.upload(&library, "4\n", 20).package;
+    fixture.delete(&library, Some(held.hash)).unwrap();
+    assert_eq!(library.get(&fixture.id).unwrap().hash, first);
     assert!(held.testcases[0].answer.exists(), "somebody judges with it");
     drop(held);
-    stand.delete(&library, None).unwrap();
-    assert!(library.get(&stand.id).is_none());
-    assert_eq!(stand.on_disk(), 0);
+    fixture.delete(&library, None).unwrap();
+    assert!(library.get(&fixture.id).is_none());
+    assert_eq!(fixture.on_disk(), 0);
     assert!(matches!(
-        stand.delete(&library, None),
+        fixture.delete(&library, None),
         Err(UploadError::NoVersion)
     ));
 }
 
 #[test]
 fn an_upload_covers_a_configured_package_until_it_is_deleted() {
-    let stand = Stand::new();
-    write(&stand.dir.path().join("problems"), "0\n");
-    let library = ProblemLibrary::load(vec![stand.dir.path().join("problems")], stand.dir.path());
-    library.open_uploads(&stand.root()).unwrap();
-    let configured = library.get(&stand.id).unwrap().hash;
-    let uploaded = stand.upload(&library, "3\n", 10).package.hash;
-    assert_eq!(library.get(&stand.id).unwrap().hash, uploaded);
-    assert!(library.is_uploaded(&stand.id));
+    let fixture = Fixture::new();
+    write(&fixture.dir.path().join("problems"), "0\n");
+    let library = ProblemLibrary::load(vec![fixture.dir.path().join("problems")], fixture.dir.path());
+    library.open_uploads(&fixture.root()).unwrap();
+    let configured = library.get(&fixture.id).unwrap().hash;
+    let uploaded = fixture.upload(&library, "3\n", 10).package.hash;
+    assert_eq!(library.get(&fixture.id).unwrap().hash, uploaded);
+    assert!(library.is_uploaded(&fixture.id));
     library.reload();
-    assert_eq!(library.get(&stand.id).unwrap().hash, uploaded);
-    stand.delete(&library, None).unwrap();
-    assert_eq!(library.get(&stand.id).unwrap().hash, configured);
-    assert!(!library.is_uploaded(&stand.id));
+    assert_eq!(library.get(&fixture.id).unwrap().hash, uploaded);
+    fixture.delete(&library, None).unwrap();
+    assert_eq!(library.get(&fixture.id).unwrap().hash, configured);
+    assert!(!library.is_uploaded(&fixture.id));
 }
 
 #[test]
 fn what_broke_off_leaves_nothing() {
-    let stand = Stand::new();
-    let library = stand.open();
+    let fixture = Fixture::new();
+    let library = fixture.open();
     let incoming = library.incoming().unwrap();
     write(incoming.path(), "3\n");
     fs::remove_file(incoming.path().join("sum/data/secret/1.ans")).unwrap();
-    let refused = Staged::read(&incoming, &stand.id)
+    let refused = Staged::read(&incoming, &fixture.id)
         .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)));
     let Err(UploadError::Package(broken)) = refused else {
         panic!("{refused:?}");
@@ -140,15 +140,15 @@ fn what_broke_off_leaves_nothing() {
     // Simulate a power cut: one version is staged but not renamed, and another is deleted but not
     // removed.
     std::mem::forget(incoming);
-    let kept = stand.upload(&library, "3\n", 10).package;
-    stand.delete(&library, None).unwrap();
-    assert_eq!(stand.on_disk(), 1);
+    let kept = fixture.upload(&library, "3\n", 10).package;
+    fixture.delete(&library, None).unwrap();
+    assert_eq!(fixture.on_disk(), 1);
     std::mem::forget(kept);
-    let library = stand.open();
+    let library = fixture.open();
     assert!(library.list().is_empty());
-    assert_eq!(stand.on_disk(), 0);
+    assert_eq!(fixture.on_disk(), 0);
     assert_eq!(
-        fs::read_dir(stand.root().join(".incoming"))
+        fs::read_dir(fixture.root().join(".incoming"))
             .unwrap()
             .count(),
         0
@@ -157,13 +157,13 @@ fn what_broke_off_leaves_nothing() {
 
 #[test]
 fn a_package_is_found_by_its_hash_while_its_files_are_there() {
-    let stand = Stand::new();
-    write(&stand.dir.path().join("problems"), "0\n");
-    let library = ProblemLibrary::load(vec![stand.dir.path().join("problems")], stand.dir.path());
-    let configured = library.get(&stand.id).unwrap().hash;
-    library.open_uploads(&stand.root()).unwrap();
-    let old = stand.upload(&library, "3\n", 10).package.hash;
-    let new = stand.upload(&library, "4\n", 20).package.hash;
+    let fixture = Fixture::new();
+    write(&fixture.dir.path().join("problems"), "0\n");
+    let library = ProblemLibrary::load(vec![fixture.dir.path().join("problems")], fixture.dir.path());
+    let configured = library.get(&fixture.id).unwrap().hash;
+    library.open_uploads(&fixture.root()).unwrap();
+    let old = fixture.upload(&library, "3\n", 10).package.hash;
+    let new = fixture.upload(&library, "4\n", 20).package.hash;
     let find = |hash| library.with_hash(hash).unwrap();
     for hash in [configured, old, new] {
         assert_eq!(find(hash).expect("it is there").hash, hash);
@@ -171,19 +171,19 @@ fn a_package_is_found_by_its_hash_while_its_files_are_there() {
     assert!(find(ContentHash::of(b"another")).is_none());
     // Holding an old version keeps its files.
     let carried = find(old).unwrap();
-    stand.delete(&library, Some(old)).unwrap();
+    fixture.delete(&library, Some(old)).unwrap();
     assert!(carried.testcases[0].answer.exists());
     assert!(find(old).is_some());
     drop(carried);
     assert!(find(old).is_none(), "it was deleted");
-    assert_eq!(library.get(&stand.id).unwrap().hash, new);
+    assert_eq!(library.get(&fixture.id).unwrap().hash, new);
 }
 
 /// Every program that reads the package later sees the same files, including older Gavel versions.
 #[test]
 fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
-    let stand = Stand::new();
-    let library = stand.open();
+    let fixture = Fixture::new();
+    let library = fixture.open();
     let stage = |incoming: &Path| {
         write(incoming, "3\n");
         for end in ["in", "ans"] {
@@ -192,7 +192,7 @@ fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
     };
     let incoming = library.incoming().unwrap();
     stage(incoming.path());
-    let uploaded = Staged::read(&incoming, &stand.id)
+    let uploaded = Staged::read(&incoming, &fixture.id)
         .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
         .unwrap();
     assert_eq!(uploaded.package.testcases.len(), 1);
@@ -205,29 +205,29 @@ fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
     // As an earlier version stored it.
     let incoming = library.incoming().unwrap();
     stage(incoming.path());
-    let stored = staged(&incoming, &stand.id, &Leniency::kept()).unwrap();
+    let stored = staged(&incoming, &fixture.id, &Leniency::kept()).unwrap();
     let uploads = library.uploads().unwrap();
-    let mark = uploads.mark(&stand.id, Timestamp(2), Fate::Uploaded);
+    let mark = uploads.mark(&fixture.id, Timestamp(2), VersionState::Uploaded);
     let add = uploads.versions.add(incoming.path(), &stored, mark);
     add.unwrap();
     drop(library);
-    let library = stand.open();
-    assert_eq!(library.get(&stand.id).unwrap().hash, stored.hash);
-    assert_eq!(library.get(&stand.id).unwrap().testcases.len(), 2);
+    let library = fixture.open();
+    assert_eq!(library.get(&fixture.id).unwrap().hash, stored.hash);
+    assert_eq!(library.get(&fixture.id).unwrap().testcases.len(), 2);
 }
 
 #[test]
 fn a_limit_that_nobody_could_use_is_refused() {
-    let stand = Stand::new();
-    let library = stand.open();
+    let fixture = Fixture::new();
+    let library = fixture.open();
     let upload = |yaml: &str| {
         let incoming = library.incoming().unwrap();
         write(incoming.path(), "3\n");
         fs::write(incoming.path().join("sum/problem.yaml"), yaml).unwrap();
-        match Staged::read(&incoming, &stand.id)
+        match Staged::read(&incoming, &fixture.id)
             .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
         {
-            Ok(uploaded) => Ok(uploaded.package.handed_in_bytes()),
+            Ok(uploaded) => Ok(uploaded.package.max_submission_bytes()),
             Err(UploadError::Package(broken)) => Err(broken.code),
             Err(other) => panic!("{other}"),
         }

@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::inventory::{Entry, Fate, Inventory, Mark};
+use super::inventory::{Entry, VersionState, Inventory, Mark};
 use crate::checksummed;
 
 const INCOMING: &str = ".incoming";
@@ -52,7 +52,7 @@ impl Version {
             mark: Mark {
                 at: self.uploaded_at,
                 number: self.number,
-                fate: Fate::Uploaded,
+                fate: VersionState::Uploaded,
             },
         }
     }

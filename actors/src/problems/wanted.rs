@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// After this many attempts, clients get a not-found error for the problem instead of being asked
 /// to wait.
-const HOPEFUL: u32 = 4;
+const MAX_EXPECTED_ATTEMPTS: u32 = 4;
 
 /// The versions to fetch.
 #[derive(Debug, Default)]
@@ -122,13 +122,13 @@ impl Wanted {
 
     /// Whether a package of the problem is being fetched or about to be, and likely to come.
     pub(super) fn expects(&self, problem: &ProblemId) -> bool {
-        self.of(problem).any(|(_, want)| want.attempts <= HOPEFUL)
+        self.of(problem).any(|(_, want)| want.attempts <= MAX_EXPECTED_ATTEMPTS)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::inventory::Fate;
+    use super::super::inventory::VersionState;
     use super::*;
 
     fn entry(problem: &str, version: u8, at: i64) -> Entry {
@@ -138,7 +138,7 @@ mod tests {
             mark: Mark {
                 at: Timestamp(at),
                 number: 0,
-                fate: Fate::Uploaded,
+                fate: VersionState::Uploaded,
             },
         }
     }
@@ -201,7 +201,7 @@ mod tests {
             "damaged here"
         );
         let mut gone = entry("a", 1, 11);
-        gone.mark.fate = Fate::Deleted;
+        gone.mark.fate = VersionState::Deleted;
         known.note(&gone);
         wanted.forget_old(&known);
         assert!(wanted.mark(&one.problem, one.hash).is_none());

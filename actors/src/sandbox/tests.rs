@@ -20,7 +20,7 @@ async fn a_submission_whose_worker_is_frozen_is_judged_in_another_sandbox() {
     let report = world.judge("echo", "sum").await;
     assert_eq!(report.verdict, Verdict::Ac, "{report:?}");
     assert_eq!(report.provenance.unwrap().attempt, 1);
-    assert!(began.elapsed() >= ANSWER_WITHIN);
+    assert!(began.elapsed() >= COMMAND_TIMEOUT);
     assert_eq!(*world.script.frozen.lock(), 0);
 }
 

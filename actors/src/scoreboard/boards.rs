@@ -121,7 +121,7 @@ impl Boards {
     pub(crate) fn sent(&self, contest: &ContestId, view: View) -> Option<u64> {
         let mut state = self.state.lock();
         let board = state.boards.get_mut(contest)?;
-        board.tell(view, self.clock.now());
+        board.send_changes(view, self.clock.now());
         Some(board.seq)
     }
 
@@ -196,7 +196,7 @@ impl Boards {
             });
         board.scoreboard = scoreboard;
         board.seq = board.seq.max(seq);
-        board.tell_all(now);
+        board.send_snapshots(now);
     }
 
     /// Applies events of the log in order.
@@ -225,9 +225,9 @@ impl Boards {
             let phase = contest.phase(now);
             if thaws || phase != board.phase {
                 board.phase = phase;
-                board.tell_all(now);
+                board.send_snapshots(now);
             } else {
-                board.tell_in_time(now);
+                board.send_changes_if_due(now);
             }
         }
     }
@@ -244,7 +244,7 @@ impl Boards {
         let Some(board) = state.boards.get_mut(contest) else {
             return false;
         };
-        board.tell(view, self.clock.now());
+        board.send_changes(view, self.clock.now());
         let missed: Option<Vec<_>> = since
             .filter(|since| *since >= board.side(view).deltas_from && *since <= board.seq)
             .map(|since| {
@@ -304,7 +304,7 @@ impl State {
         };
         board.scoreboard.apply_event(&event.event);
         board.seq = board.seq.max(event.seq);
-        board.tell_in_time(now);
+        board.send_changes_if_due(now);
     }
 }
 
@@ -334,17 +334,17 @@ impl Board {
     }
 
     /// Sends changes unless the view has no subscribers or is batching.
-    fn tell_in_time(&mut self, now: Timestamp) {
+    fn send_changes_if_due(&mut self, now: Timestamp) {
         for view in [View::Jury, View::Public] {
             let side = self.side(view);
             if !side.watchers.is_empty() && now >= side.gathers_until {
-                self.tell(view, now);
+                self.send_changes(view, now);
             }
         }
     }
 
     /// Sends changes to subscribers, and keeps the delta for those that reconnect.
-    fn tell(&mut self, view: View, now: Timestamp) {
+    fn send_changes(&mut self, view: View, now: Timestamp) {
         if !self.scoreboard.has_changed(view) {
             return;
         }
@@ -380,7 +380,7 @@ impl Board {
     }
 
     /// Sends a snapshot to all subscribers. Those that reconnect later also get one.
-    fn tell_all(&mut self, now: Timestamp) {
+    fn send_snapshots(&mut self, now: Timestamp) {
         for view in [View::Jury, View::Public] {
             let frame = self.snapshot_frame(view, now);
             self.scoreboard.changes(view);

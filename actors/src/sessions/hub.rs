@@ -132,7 +132,7 @@ impl Hub {
     pub(super) fn publish(&self, events: &[Arc<Sequenced>], through: u64) {
         let mut routes = self.routes.lock();
         for event in events {
-            self.tell_contest(&routes, event);
+            self.notify_contest(&routes, event);
             let Some(listeners) = routes.by_submission.get_mut(&event.event.submission()) else {
                 continue;
             };
@@ -150,7 +150,7 @@ impl Hub {
 
     /// Sends a submission's state to the subscribers of its contest. The same state may be sent
     /// twice.
-    fn tell_contest(&self, routes: &Routes, one: &Sequenced) {
+    fn notify_contest(&self, routes: &Routes, one: &Sequenced) {
         if routes.by_contest.is_empty()
             || matches!(one.event, Event::Compiled { .. } | Event::RunJudged { .. })
         {

@@ -17,7 +17,7 @@ use super::progress::Progress;
 use super::record_sets::{RecordRow, add_to_digest};
 use super::records::{
     AppliedRecord, ArrivalsRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord,
-    JudgementRecord, OwedRecord, PendingRecord, RunEntry, SubmissionRecord,
+    JudgementRecord, QueuedRecord, PendingRecord, RunEntry, SubmissionRecord,
 };
 use super::retention::{entry_bodies, judgement_bodies, run_entry_bodies};
 use super::{StoreError, keys};
@@ -77,7 +77,7 @@ pub(super) fn run(
         findings: Findings::default(),
         submissions: HashMap::new(),
         judgements: HashMap::new(),
-        facts: BTreeMap::new(),
+        implied_events: BTreeMap::new(),
         newest_seq: 0,
     };
     audit.submissions()?;
@@ -102,12 +102,12 @@ struct Audit<'a, 'b> {
     /// The readable judgements, and how many runs each has.
     judgements: HashMap<JudgementId, u32>,
     /// The events of acceptance and verdict that must exist and have not been seen yet.
-    facts: BTreeMap<u64, Fact>,
+    implied_events: BTreeMap<u64, ImpliedEvent>,
     newest_seq: u64,
 }
 
 /// An event that follows from a submission or a judgement.
-struct Fact {
+struct ImpliedEvent {
     at: i64,
     submission: SubmissionId,
     /// The generation of a judgement. `None` for the acceptance.
@@ -171,14 +171,14 @@ impl Audit<'_, '_> {
         }
     }
 
-    fn expect_fact(&mut self, seq: u64, at: i64, submission: SubmissionId, of: Option<u32>) {
+    fn expect_event(&mut self, seq: u64, at: i64, submission: SubmissionId, of: Option<u32>) {
         self.newest_seq = self.newest_seq.max(seq);
-        let fact = Fact {
+        let implied = ImpliedEvent {
             at,
             submission,
             generation: of,
         };
-        self.facts.insert(seq, fact);
+        self.implied_events.insert(seq, implied);
     }
 
     fn submissions(&mut self) -> Result<(), StoreError> {
@@ -188,7 +188,7 @@ impl Audit<'_, '_> {
                 return Ok(());
             }
             audit.refer(id, record.files.iter().map(|(_, body)| body));
-            audit.expect_fact(record.seq, record.received_at, id, None);
+            audit.expect_event(record.seq, record.received_at, id, None);
             if let Some(once) = &record.idempotency_key {
                 let known = IdempotencyRecord {
                     submission: id.0.into_bytes(),
@@ -237,15 +237,15 @@ impl Audit<'_, '_> {
             audit.submissions.insert(id.submission, true);
             audit.refer(id.submission, judgement_bodies(&record));
             let body = &record.body;
-            audit.expect_fact(body.seq, body.ended_at, id.submission, Some(id.generation));
+            audit.expect_event(body.seq, body.ended_at, id.submission, Some(id.generation));
             audit.put(Table::Judgements, key, &record).map(|()| true)
         })
     }
 
     /// Gives each judgement that is still due a row of its own.
     fn jobs(&mut self) -> Result<(), StoreError> {
-        self.each_record(Table::Owed, Some(8), |audit, _, owed: OwedRecord| {
-            owed.entries.into_iter().try_for_each(|entry| {
+        self.each_record(Table::Queued, Some(8), |audit, _, queued: QueuedRecord| {
+            queued.entries.into_iter().try_for_each(|entry| {
                 let id = first_judgement(submission_of(&entry.submission));
                 audit.keep_job(id, &super::groups::begun(entry))
             })
@@ -289,11 +289,11 @@ impl Audit<'_, '_> {
             audit.newest_seq = audit.newest_seq.max(last);
             for (seq, entry) in row.entries(last) {
                 let id = submission_of(&entry.submission);
-                let is_fact = matches!(entry.event, EventBody::Accepted | EventBody::Judged { .. });
-                if !audit.exists(id) || (is_fact && audit.facts.remove(&seq).is_none()) {
+                let is_implied = matches!(entry.event, EventBody::Accepted | EventBody::Judged { .. });
+                if !audit.exists(id) || (is_implied && audit.implied_events.remove(&seq).is_none()) {
                     continue;
                 }
-                if !is_fact {
+                if !is_implied {
                     audit.refer(id, entry_bodies(&entry).into_iter());
                     (audit.output)(Table::Topics.key(&keys::topic(id, seq)), Vec::new())?;
                 }
@@ -301,13 +301,13 @@ impl Audit<'_, '_> {
             }
             Ok(())
         })?;
-        for (seq, fact) in std::mem::take(&mut self.facts) {
+        for (seq, implied) in std::mem::take(&mut self.implied_events) {
             self.findings.bad_rows += 1;
             let judged = |generation| EventBody::Judged { generation };
             let entry = EventEntry {
-                at: fact.at,
-                submission: fact.submission.0.into_bytes(),
-                event: fact.generation.map_or(EventBody::Accepted, judged),
+                at: implied.at,
+                submission: implied.submission.0.into_bytes(),
+                event: implied.generation.map_or(EventBody::Accepted, judged),
             };
             self.put_event(seq, entry)?;
         }

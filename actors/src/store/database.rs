@@ -43,7 +43,7 @@ pub(super) enum Table {
     Idempotency = 9,
     Artifacts = 10,
     Meta = 11,
-    Owed = 12,
+    Queued = 12,
     Deferred = 13,
     Repetitions = 14,
     Arrivals = 15,

@@ -11,7 +11,7 @@ use judging::ids::JudgementId;
 use parking_lot::Mutex;
 
 /// The interrupted attempts of one store.
-pub(super) struct Excuses {
+pub(super) struct InterruptedAttempts {
     file: PathBuf,
     state: Mutex<State>,
 }
@@ -25,7 +25,7 @@ struct State {
     is_asked_to_end: bool,
 }
 
-impl Excuses {
+impl InterruptedAttempts {
     /// Loads the counts from `dir`. An unreadable file is treated as empty.
     pub(super) fn open(dir: &Path) -> Self {
         let file = dir.join("excused.json");

@@ -16,7 +16,7 @@ use super::{StoreError, keys};
 /// The name of the cursor.
 const FOLLOWER: &[u8] = b"outputs";
 /// Submissions per call. This bounds how long the store thread is busy.
-const AT_ONCE: usize = 50;
+const BATCH_SIZE: usize = 50;
 
 /// Expires outputs of submissions received before `before`, resuming at the cursor. Returns whether
 /// there may be more.
@@ -35,7 +35,7 @@ pub(super) fn expire(batch: &mut Batch<'_>, before: Timestamp) -> Result<bool, S
             continue;
         };
         // A timestamp in the future, caused by a wrong clock, must not block all later submissions.
-        if done == AT_ONCE
+        if done == BATCH_SIZE
             || (before.0..batch.now.0.saturating_add(3_600_000)).contains(&record.received_at)
         {
             break;
@@ -48,7 +48,7 @@ pub(super) fn expire(batch: &mut Batch<'_>, before: Timestamp) -> Result<bool, S
         )?;
         done += 1;
     }
-    Ok(done == AT_ONCE)
+    Ok(done == BATCH_SIZE)
 }
 
 fn drop_outputs(batch: &mut Batch<'_>, submission: &[u8]) -> Result<(), StoreError> {

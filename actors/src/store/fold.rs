@@ -22,7 +22,7 @@ use super::convert::{
 use super::database::{Database, Table, Writes};
 use super::records::{
     AppliedRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord, JudgementRecord,
-    OwedEntry, PendingRecord, SubmissionRecord,
+    QueuedEntry, PendingRecord, SubmissionRecord,
 };
 use super::{StoreError, keys};
 
@@ -49,9 +49,9 @@ pub(super) struct Batch<'a> {
     pub(super) changes_records: bool,
     inline_left: usize,
     /// Acceptance and verdict events up to `seq` that have no row yet; see `groups.rs`.
-    pub(super) facts: Vec<EventEntry>,
+    pub(super) grouped_events: Vec<EventEntry>,
     /// Judgements queued in this batch that have no row yet.
-    pub(super) owed: Vec<OwedEntry>,
+    pub(super) queued: Vec<QueuedEntry>,
     /// Submissions accepted in this batch that have no list row yet, with their sequence numbers,
     /// by list; see `arrivals.rs`.
     pub(super) arrivals: BTreeMap<Vec<u8>, Vec<(u64, Uuid)>>,
@@ -91,8 +91,8 @@ impl<'a> Batch<'a> {
             deciding: false,
             changes_records: false,
             inline_left: INLINE_BYTES,
-            facts: Vec::new(),
-            owed: Vec::new(),
+            grouped_events: Vec::new(),
+            queued: Vec::new(),
             arrivals: BTreeMap::new(),
         }
     }
@@ -195,8 +195,8 @@ impl<'a> Batch<'a> {
 
     /// Writes the grouped rows and the batch's last sequence number.
     pub(super) fn seal(&mut self) -> Result<(), StoreError> {
-        self.write_facts(self.seq)?;
-        self.write_owed()?;
+        self.write_grouped_events(self.seq)?;
+        self.write_queued()?;
         self.write_arrivals()?;
         let applied = AppliedRecord { seq: self.seq };
         self.put(Table::Meta, keys::APPLIED.to_vec(), &applied)
@@ -234,7 +234,7 @@ impl<'a> Batch<'a> {
             };
             self.put(Table::Idempotency, once, &record)?;
         }
-        self.owed.push(OwedEntry {
+        self.queued.push(QueuedEntry {
             submission: *id.0.as_bytes(),
             priority: priority_code(submission.priority),
             tenant: submission.tenant.0.clone(),
@@ -242,7 +242,7 @@ impl<'a> Batch<'a> {
             seq: self.seq,
         });
         self.arrived(id.0, &record);
-        self.fact(id, EventBody::Accepted);
+        self.grouped_event(id, EventBody::Accepted);
         Ok(None)
     }
 
@@ -260,7 +260,7 @@ impl<'a> Batch<'a> {
             };
             pending
         } else {
-            match self.take_owed(judgement)? {
+            match self.take_queued(judgement)? {
                 Some(pending) => pending,
                 None => return Ok(Some(Ignored::NotPending)),
             }
@@ -275,7 +275,7 @@ impl<'a> Batch<'a> {
         judgement: JudgementId,
         body: impl FnOnce(&mut Self) -> EventBody,
     ) -> Result<Option<Ignored>, StoreError> {
-        if !self.has(Table::Pending, &keys::judgement(judgement))? && !self.owes(judgement)? {
+        if !self.has(Table::Pending, &keys::judgement(judgement))? && !self.is_queued(judgement)? {
             return Ok(Some(Ignored::NotPending));
         }
         self.seq += 1;
@@ -297,7 +297,7 @@ impl<'a> Batch<'a> {
             }
             tracing::warn!(%judgement, "the log has a different verdict than this replica; using the log's");
             self.delete_judgements(&key)?;
-        } else if !begun && self.take_owed(judgement)?.is_none() {
+        } else if !begun && self.take_queued(judgement)?.is_none() {
             return Ok(Some(Ignored::NotPending));
         }
         self.seq += 1;
@@ -313,7 +313,7 @@ impl<'a> Batch<'a> {
             self.remove(Table::Pending, key);
         }
         let generation = judgement.generation;
-        self.fact(judgement.submission, EventBody::Judged { generation });
+        self.grouped_event(judgement.submission, EventBody::Judged { generation });
         Ok(None)
     }
 
@@ -331,7 +331,7 @@ impl<'a> Batch<'a> {
         submission: judging::ids::SubmissionId,
         event: EventBody,
     ) -> Result<(), StoreError> {
-        self.write_facts(self.seq - 1)?;
+        self.write_grouped_events(self.seq - 1)?;
         let record = EventRecord {
             entry: EventEntry {
                 at: self.now.0,

@@ -115,14 +115,14 @@ fn check_event(name: &str, event: EventBody, before: Vec<[u8; 16]>) {
         before: before.clone(),
     };
     check(name, &second);
-    let facts = before.into_iter().map(|submission| FactEntry {
+    let grouped_events = before.into_iter().map(|submission| GroupedEvent {
         submission,
         earlier: 0,
         generation: None,
     });
-    record.before = facts.collect();
+    record.before = grouped_events.collect();
     assert_eq!(lifted(encode(&second)), record, "{name}");
-    let verdict = FactEntry {
+    let verdict = GroupedEvent {
         submission: [8; 16],
         earlier: 70_000,
         generation: Some(2),
@@ -170,15 +170,15 @@ fn submissions_keep_their_bytes() {
             seq: 300,
         },
     );
-    let owed = |seq| OwedEntry {
+    let queued = |seq| QueuedEntry {
         submission: [9; 16],
         priority: 1,
         tenant: "t".to_owned(),
         user: "u".to_owned(),
         seq,
     };
-    let entries = vec![owed(300), owed(70_000)];
-    check("owed", &OwedRecord { entries });
+    let entries = vec![queued(300), queued(70_000)];
+    check("owed", &QueuedRecord { entries });
     let ids = vec![[7; 16], [9; 16]];
     // The golden file is named `user`, but the record type serves all lists.
     check("user", &ArrivalsRecord { ids });

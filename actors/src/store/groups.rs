@@ -10,7 +10,7 @@ use judging::ids::{JudgementId, SubmissionId};
 use super::database::Table;
 use super::fold::Batch;
 use super::records::{
-    EventBody, EventEntry, EventRecord, FactEntry, OwedEntry, OwedRecord, PendingRecord,
+    EventBody, EventEntry, EventRecord, GroupedEvent, QueuedEntry, QueuedRecord, PendingRecord,
     SubmissionRecord,
 };
 use super::{StoreError, keys};
@@ -20,12 +20,12 @@ pub(super) const ROW_BYTES: usize = 3500;
 /// Number of ids that fit into a row.
 pub(super) const ROW_IDS: usize = ROW_BYTES / 17;
 /// Number of events that fit into a row.
-const ROW_FACTS: usize = ROW_BYTES / 24;
+const ROW_EVENTS: usize = ROW_BYTES / 24;
 
 impl Batch<'_> {
     /// Buffers an acceptance or verdict event with the current sequence number.
-    pub(super) fn fact(&mut self, submission: SubmissionId, event: EventBody) {
-        self.facts.push(EventEntry {
+    pub(super) fn grouped_event(&mut self, submission: SubmissionId, event: EventBody) {
+        self.grouped_events.push(EventEntry {
             at: self.now.0,
             submission: *submission.0.as_bytes(),
             event,
@@ -33,18 +33,18 @@ impl Batch<'_> {
     }
 
     /// Writes the buffered events. The newest has the sequence number `last`.
-    pub(super) fn write_facts(&mut self, last: u64) -> Result<(), StoreError> {
-        let facts = std::mem::take(&mut self.facts);
-        let mut seq = last.saturating_sub(facts.len() as u64);
-        for row in facts.chunks(ROW_FACTS) {
+    pub(super) fn write_grouped_events(&mut self, last: u64) -> Result<(), StoreError> {
+        let grouped_events = std::mem::take(&mut self.grouped_events);
+        let mut seq = last.saturating_sub(grouped_events.len() as u64);
+        for row in grouped_events.chunks(ROW_EVENTS) {
             let Some((entry, before)) = row.split_last() else {
                 continue;
             };
             seq += row.len() as u64;
-            let before = before.iter().map(|fact| FactEntry {
-                submission: fact.submission,
-                earlier: entry.at.saturating_sub(fact.at),
-                generation: match fact.event {
+            let before = before.iter().map(|grouped_event| GroupedEvent {
+                submission: grouped_event.submission,
+                earlier: entry.at.saturating_sub(grouped_event.at),
+                generation: match grouped_event.event {
                     EventBody::Judged { generation } => Some(generation),
                     _ => None,
                 },
@@ -59,88 +59,88 @@ impl Batch<'_> {
     }
 
     /// Writes the judgements that this batch has queued.
-    pub(super) fn write_owed(&mut self) -> Result<(), StoreError> {
-        let (mut entries, mut bytes) = (Vec::with_capacity(self.owed.len()), 0);
-        for entry in std::mem::take(&mut self.owed) {
+    pub(super) fn write_queued(&mut self) -> Result<(), StoreError> {
+        let (mut entries, mut bytes) = (Vec::with_capacity(self.queued.len()), 0);
+        for entry in std::mem::take(&mut self.queued) {
             let size = 32 + entry.tenant.len() + entry.user.len();
             if bytes + size > ROW_BYTES && !entries.is_empty() {
-                self.put_owed(std::mem::take(&mut entries))?;
+                self.put_queued(std::mem::take(&mut entries))?;
                 bytes = 0;
             }
             bytes += size;
             entries.push(entry);
         }
-        self.put_owed(entries)
+        self.put_queued(entries)
     }
 
-    fn put_owed(&mut self, entries: Vec<OwedEntry>) -> Result<(), StoreError> {
+    fn put_queued(&mut self, entries: Vec<QueuedEntry>) -> Result<(), StoreError> {
         match entries.first() {
             Some(first) => {
                 let key = keys::event(first.seq);
-                self.put(Table::Owed, key, &OwedRecord { entries })
+                self.put(Table::Queued, key, &QueuedRecord { entries })
             }
             None => Ok(()),
         }
     }
 
     /// Whether a judgement is queued and has not started.
-    pub(super) fn owes(&self, judgement: JudgementId) -> Result<bool, StoreError> {
-        Ok(self.open_owed(judgement).is_some() || self.stored_owed(judgement)?.is_some())
+    pub(super) fn is_queued(&self, judgement: JudgementId) -> Result<bool, StoreError> {
+        Ok(self.open_queued(judgement).is_some() || self.stored_queued(judgement)?.is_some())
     }
 
     /// Removes a judgement from the queued ones. Returns `None` if it is not queued.
-    pub(super) fn take_owed(
+    pub(super) fn take_queued(
         &mut self,
         judgement: JudgementId,
     ) -> Result<Option<PendingRecord>, StoreError> {
-        if let Some(at) = self.open_owed(judgement) {
-            return Ok(Some(begun(self.owed.remove(at))));
+        if let Some(at) = self.open_queued(judgement) {
+            return Ok(Some(begun(self.queued.remove(at))));
         }
-        let Some(mut row) = self.stored_owed(judgement)? else {
+        let Some(mut row) = self.stored_queued(judgement)? else {
             return Ok(None);
         };
         let entry = row.record.entries.remove(row.at);
         if row.record.entries.is_empty() {
-            self.remove(Table::Owed, row.key);
+            self.remove(Table::Queued, row.key);
         } else {
-            self.put(Table::Owed, row.key, &row.record)?;
+            self.put(Table::Queued, row.key, &row.record)?;
         }
         Ok(Some(begun(entry)))
     }
 
-    fn open_owed(&self, judgement: JudgementId) -> Option<usize> {
+    fn open_queued(&self, judgement: JudgementId) -> Option<usize> {
         let id = judgement.submission.0.as_bytes();
-        let mut open = self.owed.iter();
+        let mut open = self.queued.iter();
         open.position(|entry| entry.submission == *id && judgement.generation == FIRST)
     }
 
-    fn stored_owed(&self, judgement: JudgementId) -> Result<Option<OwedRow>, StoreError> {
+    fn stored_queued(&self, judgement: JudgementId) -> Result<Option<QueuedRow>, StoreError> {
         let id = judgement.submission;
         if judgement.generation != FIRST {
             return Ok(None);
         }
         let stored = self.read::<SubmissionRecord>(Table::Submissions, &keys::submission(id));
         match readable(stored, "submissions")? {
-            Some(submission) => self.owed_row(id, submission.seq),
+            Some(submission) => self.queued_row(id, submission.seq),
             None => Ok(None),
         }
     }
 
     /// Finds the row of a queued submission that was accepted with this sequence number.
-    pub(super) fn owed_row(
+    pub(super) fn queued_row(
         &self,
         id: SubmissionId,
         seq: u64,
-    ) -> Result<Option<OwedRow>, StoreError> {
-        let mut rows = self.database.up_to(Table::Owed, &keys::event(seq));
+    ) -> Result<Option<QueuedRow>, StoreError> {
+        let mut rows = self.database.up_to(Table::Queued, &keys::event(seq));
         let Some((key, _)) = rows.next_back().transpose()? else {
             return Ok(None);
         };
-        let stored = self.read::<OwedRecord>(Table::Owed, &key);
+        let stored = self.read::<QueuedRecord>(Table::Queued, &key);
         Ok(readable(stored, "owed")?.and_then(|record| {
             let mut entries = record.entries.iter();
             let at = entries.position(|entry| entry.submission == *id.0.as_bytes())?;
-            Some(OwedRow { key, record, at })
+            Some(QueuedRow { key, record, at })
         }))
     }
 }
@@ -149,14 +149,14 @@ impl Batch<'_> {
 const FIRST: u32 = 1;
 
 /// A row of queued judgements and the index of the requested one.
-pub(super) struct OwedRow {
+pub(super) struct QueuedRow {
     key: Vec<u8>,
-    record: OwedRecord,
+    record: QueuedRecord,
     at: usize,
 }
 
 /// Creates the pending record of a judgement with no attempts yet.
-pub(super) fn begun(entry: OwedEntry) -> PendingRecord {
+pub(super) fn begun(entry: QueuedEntry) -> PendingRecord {
     PendingRecord {
         attempts: 0,
         priority: entry.priority,
@@ -219,21 +219,21 @@ mod tests {
     }
 
     #[test]
-    fn a_group_commit_is_one_row_of_events_and_one_of_what_is_owed() {
+    fn a_group_commit_is_one_row_of_events_and_one_of_what_is_queued() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let seq = commit(&database, 0, &(1..=5).map(accepted).collect::<Vec<_>>());
         assert_eq!(rows(&database, Table::Events), [5]);
-        assert_eq!(rows(&database, Table::Owed), [1]);
+        assert_eq!(rows(&database, Table::Queued), [1]);
         // A progress event between acceptances ends a row.
         let mixed = [accepted(6), started(2, 1), accepted(7), accepted(8)];
         let seq = commit(&database, seq, &mixed);
         assert_eq!(seq, 9);
         assert_eq!(rows(&database, Table::Events), [5, 6, 7, 9]);
-        assert_eq!(rows(&database, Table::Owed), [1, 6]);
+        assert_eq!(rows(&database, Table::Queued), [1, 6]);
         // A verdict does not.
-        let facts = [accepted(9), judged(9, Verdict::Ac), judged(7, Verdict::Wa)];
-        assert_eq!(commit(&database, seq, &facts), 12);
+        let grouped_events = [accepted(9), judged(9, Verdict::Ac), judged(7, Verdict::Wa)];
+        assert_eq!(commit(&database, seq, &grouped_events), 12);
         assert_eq!(rows(&database, Table::Events), [5, 6, 7, 9, 12]);
     }
 
@@ -242,28 +242,28 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let mut seq = commit(&database, 0, &[accepted(1), accepted(2), accepted(3)]);
-        let owes = |n| {
+        let is_queued = |n| {
             let batch = Batch::new(&database, 0, Timestamp(7));
             let judgement = JudgementId {
                 submission: id(n),
                 generation: 1,
             };
-            batch.owes(judgement).expect("it reads")
+            batch.is_queued(judgement).expect("it reads")
         };
         seq = commit(&database, seq, &[started(2, 1), judged(1, Verdict::Ac)]);
-        assert_eq!([1, 2, 3].map(owes), [false, false, true]);
-        assert_eq!(rows(&database, Table::Owed), [1]);
+        assert_eq!([1, 2, 3].map(is_queued), [false, false, true]);
+        assert_eq!(rows(&database, Table::Queued), [1]);
         commit(&database, seq, &[started(3, 1), judged(2, Verdict::Ac)]);
-        assert_eq!([1, 2, 3].map(owes), [false; 3]);
-        assert!(rows(&database, Table::Owed).is_empty());
+        assert_eq!([1, 2, 3].map(is_queued), [false; 3]);
+        assert!(rows(&database, Table::Queued).is_empty());
         assert_eq!(database.prefix(Table::Pending, &[]).count(), 1);
         // A submission accepted and started in the same commit never gets a queue row.
         commit(&database, 8, &[accepted(9), started(9, 1)]);
-        assert!(rows(&database, Table::Owed).is_empty());
+        assert!(rows(&database, Table::Queued).is_empty());
     }
 
     #[test]
-    fn what_an_older_version_owed_is_judged() {
+    fn what_an_older_version_queued_is_judged() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let seq = commit(&database, 0, &[accepted(1)]);
@@ -279,7 +279,7 @@ mod tests {
             generation: 1,
         };
         let mut writes = Writes::new();
-        writes.insert(Table::Owed.key(&keys::event(1)), None);
+        writes.insert(Table::Queued.key(&keys::event(1)), None);
         let key = Table::Pending.key(&keys::judgement(judgement));
         writes.insert(key, Some(encode(&pending).expect("it encodes")));
         database.commit(writes).expect("it commits");
@@ -293,7 +293,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         commit(&database, 0, &(1..=450).map(accepted).collect::<Vec<_>>());
-        for table in [Table::Events, Table::Owed, Table::Arrivals] {
+        for table in [Table::Events, Table::Queued, Table::Arrivals] {
             let rows = database
                 .prefix(table, &[])
                 .map(|row| row.expect("it reads"));

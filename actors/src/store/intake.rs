@@ -124,21 +124,21 @@ impl Intake {
     }
 
     /// Waits until `wanted` requests are queued or the timeout expires. Returns the queue length.
-    pub(super) fn await_many(&self, wanted: usize, patience: Duration) -> usize {
+    pub(super) fn await_many(&self, wanted: usize, max_wait: Duration) -> usize {
         let mut waiting = self.waiting.lock();
         waiting.wanted = wanted;
         let lacks = |it: &mut Waiting| it.requests.len() < wanted && !it.closed;
-        self.arrived.wait_while_for(&mut waiting, lacks, patience);
+        self.arrived.wait_while_for(&mut waiting, lacks, max_wait);
         waiting.wanted = 0;
         waiting.requests.len()
     }
 
     /// Takes requests up to `max_records` and `max_bytes`, but at least one. Waits for the first
     /// until the timeout expires.
-    pub(super) fn take(&self, max_records: usize, max_bytes: usize, patience: Duration) -> Taken {
+    pub(super) fn take(&self, max_records: usize, max_bytes: usize, max_wait: Duration) -> Taken {
         let mut waiting = self.waiting.lock();
         if waiting.requests.is_empty() && !waiting.closed {
-            self.arrived.wait_for(&mut waiting, patience);
+            self.arrived.wait_for(&mut waiting, max_wait);
         }
         let is_coming = |it: &mut Waiting| {
             it.gathering > 0 && it.requests.len() < max_records && it.bytes < max_bytes
@@ -166,9 +166,9 @@ impl Intake {
     }
 
     /// Makes the consumer wait for full groups while the closure runs.
-    pub(super) fn gather<T>(&self, hand_in: impl FnOnce() -> T) -> T {
+    pub(super) fn gather<T>(&self, enqueue_all: impl FnOnce() -> T) -> T {
         self.waiting.lock().gathering += 1;
-        let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(hand_in));
+        let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(enqueue_all));
         self.waiting.lock().gathering -= 1;
         self.arrived.notify_one();
         ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn waiting_for_many_ends_with_the_last_of_them_or_with_its_patience() {
+    fn waiting_for_many_ends_with_the_last_of_them_or_with_its_timeout() {
         let intake = Intake::default();
         std::thread::scope(|scope| {
             scope.spawn(|| assert!((0..3).all(|_| push(&intake, 1))));

@@ -8,14 +8,14 @@ const RUSH: usize = 16;
 const DELAY: Duration = Duration::from_millis(5);
 
 #[derive(Default)]
-pub(super) struct News {
+pub(super) struct WakeSchedule {
     /// The deadline for notifying followers of new events.
     due: Option<Instant>,
 }
 
-impl News {
+impl WakeSchedule {
     /// Returns how long the writer may sleep, if a notification is pending.
-    pub(super) fn patience(&self) -> Option<Duration> {
+    pub(super) fn max_wait(&self) -> Option<Duration> {
         self.due
             .map(|at| at.saturating_duration_since(Instant::now()))
     }

@@ -11,7 +11,7 @@ use super::{Store, StoreError, keys};
 
 /// Maximum number of records scanned per page. This bounds the cost of a filter that rarely
 /// matches.
-const LOOKED_AT_PER_PAGE: usize = 5000;
+const MAX_SCANNED_PER_PAGE: usize = 5000;
 
 type Found = Result<(SubmissionId, SubmissionRecord), StoreError>;
 
@@ -33,7 +33,7 @@ impl Store {
             let lists = lists_of(db, filter)?;
             let all = merged(db, &lists, before);
             for (looked_at, found) in all.enumerate() {
-                if page.items.len() >= limit || looked_at >= LOOKED_AT_PER_PAGE {
+                if page.items.len() >= limit || looked_at >= MAX_SCANNED_PER_PAGE {
                     return Ok(page);
                 }
                 let (id, record) = found?;
@@ -132,7 +132,7 @@ mod tests {
             one.tenant = tenant.into();
             Event::SubmissionAccepted(Box::new(one))
         };
-        let others = 3..=10 + LOOKED_AT_PER_PAGE as u64;
+        let others = 3..=10 + MAX_SCANNED_PER_PAGE as u64;
         let mut events = vec![by(1, "ada", "ada"), by(2, "school", "ada")];
         events.extend(others.map(|n| by(n, &format!("t{}", n % 7), "bob")));
         events.push(by(9_000, "school", "adam"));

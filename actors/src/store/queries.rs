@@ -20,7 +20,7 @@ use super::database::{Database, Table};
 use super::intake::Request;
 use super::reads::{event_at, read, report, state};
 use super::records::{
-    IdempotencyRecord, JudgementRecord, OwedRecord, PendingRecord, SubmissionRecord,
+    IdempotencyRecord, JudgementRecord, QueuedRecord, PendingRecord, SubmissionRecord,
 };
 use super::retention::{Retire, Retired};
 use super::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
@@ -196,8 +196,8 @@ impl Store {
                     seq: record.seq,
                 });
             }
-            for item in db.prefix(Table::Owed, &[]) {
-                let Some(record) = decode_among::<OwedRecord>("owed", &item?.1) else {
+            for item in db.prefix(Table::Queued, &[]) {
+                let Some(record) = decode_among::<QueuedRecord>("owed", &item?.1) else {
                     continue;
                 };
                 for entry in record.entries.into_iter().filter(|one| one.seq <= newest) {

@@ -46,13 +46,13 @@ pub(crate) struct PendingRecord {
 /// `owed/<seq of the first>`: the queued first judgements of one group commit, in log order. When
 /// one starts, it moves to its own [`PendingRecord`].
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(crate) struct OwedRecord {
-    pub(crate) entries: Vec<OwedEntry>,
+pub(crate) struct QueuedRecord {
+    pub(crate) entries: Vec<QueuedEntry>,
 }
 
 /// A queued judgement.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(crate) struct OwedEntry {
+pub(crate) struct QueuedEntry {
     pub(crate) submission: [u8; 16],
     pub(crate) priority: u8,
     pub(crate) tenant: String,
@@ -200,12 +200,12 @@ impl Record for RunEntry {
 pub(crate) struct EventRecord {
     pub(crate) entry: EventEntry,
     /// The events with the preceding sequence numbers, oldest first.
-    pub(crate) before: Vec<FactEntry>,
+    pub(crate) before: Vec<GroupedEvent>,
 }
 
 /// An acceptance or verdict event stored in the row of a later event.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(crate) struct FactEntry {
+pub(crate) struct GroupedEvent {
     /// Nil if the event was deleted.
     pub(crate) submission: [u8; 16],
     /// Milliseconds between this event and the row's main event.
@@ -226,10 +226,10 @@ impl EventRecord {
     /// Iterates over the events of the row at `seq`, in order, with their sequence numbers.
     pub(crate) fn entries(self, seq: u64) -> impl Iterator<Item = (u64, EventEntry)> {
         let (at, count) = (self.entry.at, self.before.len() as u64);
-        let before = self.before.into_iter().map(move |fact| EventEntry {
-            at: at.saturating_sub(fact.earlier),
-            submission: fact.submission,
-            event: match fact.generation {
+        let before = self.before.into_iter().map(move |grouped_event| EventEntry {
+            at: at.saturating_sub(grouped_event.earlier),
+            submission: grouped_event.submission,
+            event: match grouped_event.generation {
                 Some(generation) => EventBody::Judged { generation },
                 None => EventBody::Accepted,
             },
@@ -250,7 +250,7 @@ impl Record for EventRecord {
             2 => decode_payload(payload)?,
             other => return Err(CodecError::Version(other)),
         };
-        let accepted = |submission| FactEntry {
+        let accepted = |submission| GroupedEvent {
             submission,
             earlier: 0,
             generation: None,
@@ -319,7 +319,7 @@ version_1!(
     JudgementBody,
     RunRecord,
     EventEntry,
-    OwedRecord,
+    QueuedRecord,
     ArrivalsRecord,
     BundleRecord,
     IdempotencyRecord,

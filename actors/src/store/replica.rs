@@ -249,20 +249,20 @@ impl Store {
         &self,
         entries: Vec<Replicated>,
     ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
-        self.replicate_telling(entries, |_| {})
+        self.replicate_with_callback(entries, |_| {})
     }
 
     /// Applies log entries in order. Once they are durable, the callback runs on the store thread
     /// and then the future resolves. The callback lets other threads continue without waiting for
     /// the caller to wake up. On failure it is dropped.
-    pub fn replicate_telling(
+    pub fn replicate_with_callback(
         &self,
         entries: Vec<Replicated>,
-        tell: impl FnOnce(&[Folded]) + Send + 'static,
+        on_durable: impl FnOnce(&[Folded]) + Send + 'static,
     ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
         let events = entries.iter().flat_map(|entry| &entry.events);
         let bytes = events.map(weight).sum();
-        self.replication(Replication::Fold(entries), bytes, tell)
+        self.replication(Replication::Fold(entries), bytes, on_durable)
     }
 
     /// Resets the read position because the log was replaced. The store keeps its data, and
@@ -296,7 +296,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn has_passed_over(&self) -> Result<bool, StoreError> {
+    pub fn has_skipped_entries(&self) -> Result<bool, StoreError> {
         self.shared.with(|db| {
             let position = read::<PositionRecord>(db, Table::Meta, keys::POSITION)?;
             let known = read::<UnderstoodRecord>(db, Table::Meta, keys::UNDERSTOOD)?;
@@ -314,11 +314,11 @@ impl Store {
         &self,
         replication: Replication,
         bytes: usize,
-        tell: impl FnOnce(&[Folded]) + Send + 'static,
+        on_durable: impl FnOnce(&[Folded]) + Send + 'static,
     ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
         let (sender, answer) = oneshot::channel();
         let reply = Box::new(move |folded: Vec<Folded>| {
-            tell(&folded);
+            on_durable(&folded);
             // The caller may have stopped waiting.
             let _ = sender.send(folded);
         });

@@ -39,7 +39,7 @@ pub(crate) struct Retired {
 
 /// Maximum number of submissions scanned per request, including kept ones. This bounds how long the
 /// store thread is busy.
-const LOOKED_AT: usize = 500;
+const MAX_SCANNED: usize = 500;
 
 /// Adds deletions to `batch` in log order, which is only roughly time order: a repaired log or a
 /// wrong clock can put old submissions after newer ones. A pass ends when a whole scan finds only
@@ -50,10 +50,10 @@ pub(super) fn retire(batch: &mut Batch<'_>, request: Retire) -> Result<Retired, 
     let (mut retired, mut all_young) = (Retired::default(), true);
     let all = oldest_first(batch.database, &keys::everybody(), after);
     for (looked_at, id) in all.enumerate() {
-        if retired.submissions >= request.limit || (looked_at >= LOOKED_AT && !all_young) {
+        if retired.submissions >= request.limit || (looked_at >= MAX_SCANNED && !all_young) {
             return Ok(retired);
         }
-        if looked_at >= LOOKED_AT {
+        if looked_at >= MAX_SCANNED {
             break;
         }
         let id = id?;
@@ -116,7 +116,7 @@ fn is_pending(batch: &Batch<'_>, id: SubmissionId, seq: u64) -> Result<bool, Sto
         return Ok(true);
     }
     let mut pending = batch.database.prefix(Table::Pending, &keys::submission(id));
-    Ok(pending.next().transpose()?.is_some() || batch.owed_row(id, seq)?.is_some())
+    Ok(pending.next().transpose()?.is_some() || batch.queued_row(id, seq)?.is_some())
 }
 
 fn delete(
@@ -227,7 +227,7 @@ fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
         };
         record.before[at].submission = NIL;
     }
-    if record.entry.submission == NIL && record.before.iter().all(|fact| fact.submission == NIL) {
+    if record.entry.submission == NIL && record.before.iter().all(|grouped_event| grouped_event.submission == NIL) {
         batch.remove(Table::Events, key);
         return Ok(());
     }

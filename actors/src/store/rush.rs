@@ -16,19 +16,19 @@ const KEPT: f64 = 0.995;
 
 /// Estimates a lower bound on the number of concurrent clients from recent commits.
 #[derive(Default)]
-pub(super) struct Rush {
+pub(super) struct LoadEstimate {
     clients: f64,
 }
 
-impl Rush {
+impl LoadEstimate {
     /// Returns the number of requests to wait for, or `None` under light load.
     pub(super) fn wanted(&self) -> Option<usize> {
         (self.clients >= FEWEST).then_some((self.clients / 2.0).round() as usize)
     }
 
     /// Records how many requests were unacknowledged at the end of a commit.
-    pub(super) fn saw(&mut self, at_once: usize) {
-        self.clients = (self.clients * KEPT).max(at_once as f64).min(MOST);
+    pub(super) fn saw(&mut self, concurrent: usize) {
+        self.clients = (self.clients * KEPT).max(concurrent as f64).min(MOST);
     }
 
     /// Records how many requests arrived during a wait, so that missing clients are not waited for
@@ -42,16 +42,16 @@ impl Rush {
 mod tests {
     use super::*;
 
-    fn after(at_once: usize) -> Rush {
-        let mut rush = Rush::default();
-        rush.saw(at_once);
+    fn after(concurrent: usize) -> LoadEstimate {
+        let mut rush = LoadEstimate::default();
+        rush.saw(concurrent);
         rush
     }
 
     #[test]
     fn only_in_a_rush_half_of_the_clients_are_waited_for() {
         assert_eq!(
-            [1, 15, 16, 40, 1000].map(|at_once| after(at_once).wanted()),
+            [1, 15, 16, 40, 1000].map(|concurrent| after(concurrent).wanted()),
             [None, None, Some(8), Some(20), Some(32)]
         );
     }

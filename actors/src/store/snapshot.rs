@@ -20,7 +20,7 @@ use super::database::{Database, Writes};
 use super::intake::Request;
 use super::{Loader, Position, Shared, Store, StoreError, arrivals, replica, writer};
 use crate::event_log::LogError;
-use crate::supervision::Beat;
+use crate::supervision::Heartbeat;
 
 /// The first line of every snapshot. A file with any other header is rejected.
 const MAGIC: &[u8] = b"gavel-snapshot-1\n";
@@ -101,7 +101,7 @@ fn at(path: &Path) -> impl Fn(io::Error) -> StoreError + '_ {
 
 /// Handles a snapshot request. An invalid snapshot fails the request but not the store. A large one
 /// takes minutes, so the heartbeat is ticked meanwhile.
-pub(super) fn answer(shared: &Shared, snapshot: Snapshot, reply: Reply, beat: &Beat) {
+pub(super) fn answer(shared: &Shared, snapshot: Snapshot, reply: Reply, beat: &Heartbeat) {
     let done = match &snapshot {
         Snapshot::Export(to) => export(shared, to, beat),
         Snapshot::Import(from, beyond) => import(shared, from, *beyond, beat),
@@ -111,7 +111,7 @@ pub(super) fn answer(shared: &Shared, snapshot: Snapshot, reply: Reply, beat: &B
     drop(reply.send(done));
 }
 
-fn export(shared: &Shared, to: &Path, beat: &Beat) -> Result<(), StoreError> {
+fn export(shared: &Shared, to: &Path, beat: &Heartbeat) -> Result<(), StoreError> {
     shared.with(|database| {
         database.settle()?;
         let file = File::create_new(to).map_err(at(to))?;
@@ -157,7 +157,7 @@ fn import(
     shared: &Shared,
     from: &Path,
     beyond: Option<u64>,
-    beat: &Beat,
+    beat: &Heartbeat,
 ) -> Result<(), StoreError> {
     let dir = shared.config.dir.join("store");
     let (next, old) = (dir.with_extension("next"), dir.with_extension("old"));
@@ -192,7 +192,7 @@ fn fill(
     shared: &Shared,
     from: &Path,
     next: &Path,
-    beat: &Beat,
+    beat: &Heartbeat,
 ) -> Result<Option<Position>, StoreError> {
     let broken = |what: &str| StoreError::Broken(format!("snapshot {}: {what}", from.display()));
     let mut input = BufReader::new(File::open(from).map_err(at(from))?);

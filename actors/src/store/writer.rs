@@ -22,22 +22,22 @@ use super::codec::decode;
 use super::database::{Database, Table};
 use super::fold::Batch;
 use super::intake::{Request, Taken};
-use super::news::News;
+use super::news::WakeSchedule;
 use super::records::AppliedRecord;
-use super::rush::{LINGER, Rush};
+use super::rush::{LINGER, LoadEstimate};
 use super::{Shared, StoreError, arrivals, keys, replica, retention, snapshot};
 use crate::event_log::LogError;
 use crate::room::{self, Room};
-use crate::supervision::Beat;
+use crate::supervision::Heartbeat;
 
 /// Maximum number of records per group commit.
 const MAX_RECORDS: usize = 100;
 /// Maximum bytes per group commit. sled can hang permanently on a deep queue of unflushed writes.
 const MAX_BYTES: usize = 128 * 1024;
 /// How long the thread waits for requests before it counts as idle.
-const PATIENCE: Duration = Duration::from_millis(500);
+const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The heartbeat interval of an idle thread: two heartbeats per check of the root supervisor.
-const REST: Duration = Duration::from_secs(1);
+const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Locks a data directory. The lock is held across reopenings of the database.
 pub(super) fn lock_dir(dir: &Path) -> Result<File, StoreError> {
@@ -75,7 +75,7 @@ pub(super) fn applied(database: &Database) -> Result<u64, StoreError> {
 ///
 /// # Panics
 /// When the database fails. The supervisor then calls this again, and the database is reopened.
-pub(super) fn run(shared: &Shared, beat: &Beat) {
+pub(super) fn run(shared: &Shared, beat: &Heartbeat) {
     if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
         return;
     }
@@ -84,7 +84,7 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
     if let Err(error) = sandboxes::precedence::take() {
         tracing::debug!(%error, "failed to raise the store thread's scheduling priority");
     }
-    let (mut news, mut rush) = (News::default(), Rush::default());
+    let (mut news, mut rush) = (WakeSchedule::default(), LoadEstimate::default());
     let mut is_idle = false;
     loop {
         beat.tick();
@@ -94,12 +94,12 @@ pub(super) fn run(shared: &Shared, beat: &Beat) {
             rush.got(shared.intake.await_many(wanted, LINGER));
         }
         let usual = if std::mem::take(&mut is_idle) {
-            REST
+            IDLE_HEARTBEAT_INTERVAL
         } else {
-            PATIENCE
+            IDLE_TIMEOUT
         };
-        let patience = news.patience().unwrap_or(usual);
-        match shared.intake.take(MAX_RECORDS, MAX_BYTES, patience) {
+        let max_wait = news.max_wait().unwrap_or(usual);
+        match shared.intake.take(MAX_RECORDS, MAX_BYTES, max_wait) {
             Taken::Requests(mut requests) => {
                 if let Some(Request::Snapshot { snapshot, reply }) =
                     requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
@@ -160,7 +160,7 @@ fn room(shared: &Shared) -> Room {
 }
 
 /// A reply that is held back until the commit is durable.
-enum Answer {
+enum PendingReply {
     Append(oneshot::Sender<Result<u64, LogError>>, u64),
     Replicate(replica::Reply, Vec<replica::Folded>),
     Sweep(oneshot::Sender<Result<usize, LogError>>, usize),
@@ -171,7 +171,7 @@ enum Answer {
     ),
 }
 
-impl Answer {
+impl PendingReply {
     /// Sends the reply. The caller may have stopped waiting.
     fn give(self) {
         match self {
@@ -184,13 +184,13 @@ impl Answer {
     }
 }
 
-fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bool, StoreError> {
+fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut LoadEstimate) -> Result<bool, StoreError> {
     let began = Instant::now();
     let guard = shared.database.read();
     let database = guard.as_ref().ok_or(StoreError::NotOpen)?;
     let faults = shared.supervision.faults();
     let mut batch = Batch::new(database, *shared.durable.borrow(), shared.clock.now());
-    let (mut events, mut answers) = (Vec::new(), Vec::with_capacity(requests.len()));
+    let (mut events, mut replies) = (Vec::new(), Vec::with_capacity(requests.len()));
     for request in requests {
         match request {
             Request::Append {
@@ -200,11 +200,11 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
                 for event in appended {
                     events.extend(batch.apply(event)?);
                 }
-                answers.push(Answer::Append(reply, batch.seq));
+                replies.push(PendingReply::Append(reply, batch.seq));
             }
             Request::Replicate { replication, reply } => {
                 let folded = replica::replicate(&mut batch, replication, &mut events)?;
-                answers.push(Answer::Replicate(reply, folded));
+                replies.push(PendingReply::Replicate(reply, folded));
             }
             Request::Snapshot { reply, .. } => {
                 // A snapshot request is alone in its group and was already handled.
@@ -212,15 +212,15 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
             }
             Request::Retire { request, reply } => {
                 let retired = retention::retire(&mut batch, request)?;
-                answers.push(Answer::Retire(reply, retired));
+                replies.push(PendingReply::Retire(reply, retired));
             }
-            Request::Expire { before, reply } => answers.push(Answer::Expire(
+            Request::Expire { before, reply } => replies.push(PendingReply::Expire(
                 reply,
                 super::expiry::expire(&mut batch, before)?,
             )),
             Request::Sweep { names, reply } => {
                 let removed = retention::sweep(&batch, &shared.artifacts, names)?;
-                answers.push(Answer::Sweep(reply, removed));
+                replies.push(PendingReply::Sweep(reply, removed));
             }
         }
     }
@@ -242,15 +242,15 @@ fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut Rush) -> Result<bo
         }
     }
     metrics::histogram!("gavel_store_commit_seconds").record(began.elapsed().as_secs_f64());
-    metrics::histogram!("gavel_store_batch_appends").record(answers.len() as f64);
+    metrics::histogram!("gavel_store_batch_appends").record(replies.len() as f64);
     metrics::counter!("gavel_events_total").increment(events.len() as u64);
     if batch.changes_records {
         records_changed(shared);
     }
     show(shared, &events);
-    rush.saw(answers.len() + shared.intake.len());
+    rush.saw(replies.len() + shared.intake.len());
     // Reply before waking the followers, because clients are waiting and there may be few CPUs.
-    answers.into_iter().for_each(Answer::give);
+    replies.into_iter().for_each(PendingReply::give);
     Ok(!events.is_empty())
 }
 
@@ -292,8 +292,8 @@ pub(super) fn wake(shared: &Shared) {
 
 /// Reopens the database after a failure. If the disk was full, waits for free space first, because
 /// opening writes. Returns false if the store is damaged or was closed meanwhile.
-fn reopen_with_room(shared: &Shared, beat: &Beat) -> bool {
-    let mut told = false;
+fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
+    let mut is_logged = false;
     while !shared.intake.is_closed() {
         beat.tick();
         if shared.is_damaged.load(Ordering::Relaxed) {
@@ -311,10 +311,10 @@ fn reopen_with_room(shared: &Shared, beat: &Beat) -> bool {
             }
         }
         shared.has_room.store(false, Ordering::Relaxed);
-        if !std::mem::replace(&mut told, true) {
+        if !std::mem::replace(&mut is_logged, true) {
             tracing::error!("the disk is full: the store is closed until there is room");
         }
-        std::thread::sleep(PATIENCE);
+        std::thread::sleep(IDLE_TIMEOUT);
     }
     false
 }

@@ -12,12 +12,12 @@ use parking_lot::Mutex;
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
     armed: Option<Arc<Mutex<HashMap<String, u32>>>>,
-    deadly: Option<Arc<Deadly>>,
+    deadly: Option<Arc<KillSwitch>>,
 }
 
 /// The conditions under which fault injection kills the process.
 #[derive(Debug, Default)]
-pub struct Deadly {
+pub struct KillSwitch {
     /// The name of a point; empty for none.
     pub at: String,
     /// A text that kills the process when a submission's source contains it; empty for none.
@@ -42,7 +42,7 @@ impl Faults {
 
     /// Enables fault injection, and kills the process under the conditions in `deadly`.
     #[must_use]
-    pub fn with(deadly: Deadly) -> Self {
+    pub fn with(deadly: KillSwitch) -> Self {
         Self {
             deadly: Some(Arc::new(deadly)),
             ..Self::on()
@@ -59,7 +59,7 @@ impl Faults {
 
     /// Kills the process if one of these sources contains the poison text. Called when judging
     /// starts.
-    pub fn swallow<'a>(&self, sources: impl IntoIterator<Item = &'a [u8]>) {
+    pub fn kill_if_poisoned<'a>(&self, sources: impl IntoIterator<Item = &'a [u8]>) {
         let Some(deadly) = self.deadly.as_ref().filter(|it| !it.poison.is_empty()) else {
             return;
         };

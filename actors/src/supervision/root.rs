@@ -32,13 +32,13 @@ impl Default for RootConfig {
 
 /// A thread's heartbeat. The thread ticks it, and the watchdog reads it.
 #[derive(Clone, Debug, Default)]
-pub struct Beat {
+pub struct Heartbeat {
     ticks: Arc<AtomicU64>,
     over: Arc<AtomicBool>,
     read: Arc<Notify>,
 }
 
-impl Beat {
+impl Heartbeat {
     /// Signals that the thread is alive.
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
@@ -67,12 +67,12 @@ impl Beat {
 /// The beats of a tree.
 #[derive(Clone, Default)]
 pub(super) struct Beats {
-    all: Arc<Mutex<Vec<(String, Beat)>>>,
+    all: Arc<Mutex<Vec<(String, Heartbeat)>>>,
 }
 
 impl Beats {
-    pub(super) fn add(&self, name: &str) -> Beat {
-        let beat = Beat::default();
+    pub(super) fn add(&self, name: &str) -> Heartbeat {
+        let beat = Heartbeat::default();
         self.all.lock().push((name.to_owned(), beat.clone()));
         beat
     }
@@ -80,7 +80,7 @@ impl Beats {
     fn read(&self) -> Vec<(String, u64)> {
         let mut all = self.all.lock();
         all.retain(|(_, beat)| !beat.over.load(Ordering::Relaxed));
-        let read = |(name, beat): &(String, Beat)| {
+        let read = |(name, beat): &(String, Heartbeat)| {
             // Read before notifying, or the next tick could count for this round and be missing in
             // the next.
             let ticks = beat.ticks();
@@ -159,7 +159,7 @@ impl Watch {
 }
 
 /// Pings all long-lived actors concurrently, and returns those that did not respond in time.
-async fn ask(registry: &Registry, patience: Duration) -> Vec<String> {
+async fn ask(registry: &Registry, max_wait: Duration) -> Vec<String> {
     let asked = registry
         .to_ping()
         .into_iter()
@@ -167,7 +167,7 @@ async fn ask(registry: &Registry, patience: Duration) -> Vec<String> {
             // An actor that has ended does not count as unresponsive.
             let recipient = weak.upgrade()?;
             let asked_at = Instant::now();
-            match timeout(patience, recipient.send(Ping)).await {
+            match timeout(max_wait, recipient.send(Ping)).await {
                 Ok(Ok(())) => registry.answered(&name, asked_at.elapsed()),
                 // The mailbox closed meanwhile: it ended.
                 Ok(Err(_)) => {}

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 
 use super::*;
-use crate::answers_supervision;
+use crate::impl_supervision_handlers;
 
 #[derive(Default)]
 struct Counter {
@@ -46,7 +46,7 @@ impl Supervised for Counter {
     }
 }
 
-answers_supervision!(Counter);
+impl_supervision_handlers!(Counter);
 
 #[derive(Message)]
 #[rtype(result = "(u32, u32)")]
@@ -192,7 +192,7 @@ impl Actor for Fragile {
     }
 }
 
-answers_supervision!(Fragile);
+impl_supervision_handlers!(Fragile);
 
 impl Supervised for Fragile {}
 
@@ -347,7 +347,7 @@ async fn a_thread_that_answers_wakes_once_for_each_look_and_is_missed_when_it_st
 fn a_supervised_thread_goes_on_after_a_panic_and_gives_up_after_four() {
     let (tree, escalations) = tree();
     let mut left = 2;
-    let body = move |_: &Beat| {
+    let body = move |_: &Heartbeat| {
         if left > 0 {
             left -= 1;
             panic!("thread panic");
@@ -394,7 +394,7 @@ fn an_adopted_actor_is_counted_while_it_lives() {
 fn signs_of_life_end_when_the_root_gives_up() {
     let tree = Supervision::new(Faults::off(), |_| {});
     let (release, held) = std::sync::mpsc::channel::<()>();
-    let hangs = move |_: &Beat| assert!(held.recv().is_err());
+    let hangs = move |_: &Heartbeat| assert!(held.recv().is_err());
     let hung = tree.supervise_thread("hung", hangs).unwrap();
     let (says, heard) = std::sync::mpsc::channel();
     let config = RootConfig {

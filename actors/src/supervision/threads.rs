@@ -5,13 +5,13 @@ use std::thread::{Builder, JoinHandle};
 use std::time::Instant;
 
 use super::registry::ActorKind;
-use super::root::Beat;
+use super::root::Heartbeat;
 use super::{Escalation, RestartVerdict, RestartWindow, Supervision, panic_text};
 
 pub(super) fn start(
     supervision: &Supervision,
     name: &'static str,
-    mut body: impl FnMut(&Beat) + Send + 'static,
+    mut body: impl FnMut(&Heartbeat) + Send + 'static,
 ) -> std::io::Result<JoinHandle<()>> {
     let beat = supervision.inner.beats.add(name);
     let tree = supervision.clone();

@@ -119,7 +119,7 @@ impl JobSource for MemoryJobs {
         self.settled.lock().push(judgement);
     }
 
-    fn give_back(&self, job: Job) {
+    fn requeue_job(&self, job: Job) {
         self.given_back.lock().push((job.judgement, job.attempt));
         self.push(job);
     }

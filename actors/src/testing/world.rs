@@ -11,19 +11,19 @@ use judging::ids::{JudgementId, LanguageId, ProblemId, SubmissionId, TenantId, T
 use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile, Submission};
 use sandboxes::languages::Catalogue;
-use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeWall};
+use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeBackend};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Slot, Wall};
+use sandboxes::sandbox::{Slot, Backend};
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use super::{MemoryJobs, MemoryLog, Script, ScriptedWall};
+use super::{MemoryJobs, MemoryLog, Script, ScriptedBackend};
 use crate::breaker::BreakerConfig;
 use crate::clock::SystemClock;
 use crate::compile_cache::CompileCache;
 use crate::job_source::Job;
 use crate::judge::{
-    Environment, JudgingOptions, MadeAhead, Measuring, OptionsBySubmission, Transcripts,
+    Environment, JudgingOptions, PrecompiledPackages, Measuring, OptionsBySubmission, Transcripts,
 };
 use crate::pool::{
     Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing, Step,
@@ -133,7 +133,7 @@ fn pool_config(
         toolchains,
         origin: "host".to_owned(),
         sandbox_bytes: None,
-        at_once: slots.len(),
+        max_leases: slots.len(),
         slots,
         bounds: PoolBounds {
             default_memory_bytes: 256 << 20,
@@ -174,7 +174,7 @@ impl World {
         std::fs::create_dir_all(dir.path().join("host/usr/bin")).unwrap();
         std::fs::write(dir.path().join("host/usr/bin/toy"), "").unwrap();
         let script = Arc::new(Script::default());
-        let wall = Arc::new(ScriptedWall(Arc::clone(&script)));
+        let backend = Arc::new(ScriptedBackend(Arc::clone(&script)));
         let toolchains = roots.iter().map(|root| {
             let catalogue = vec![("toy.toml".to_owned(), TOY.to_owned())];
             let catalogue = Catalogue::from_texts(catalogue).unwrap();
@@ -183,7 +183,7 @@ impl World {
         let toolchains = toolchains.collect();
         let slots = (0..slots).map(|index| Slot { index, cpu: index }).collect();
         let live = live as usize;
-        Self::start(dir, packages, wall, script, toolchains, slots, live)
+        Self::start(dir, packages, backend, script, toolchains, slots, live)
     }
 
     /// Creates a judgehost with the native backend and this machine's toolchains. Under nextest it
@@ -215,17 +215,17 @@ impl World {
             first_uid,
             ..NativeConfig::new(root)
         };
-        let wall = Arc::new(NativeWall::new(config).unwrap());
+        let backend = Arc::new(NativeBackend::new(config).unwrap());
         let dir = tempfile::tempdir().unwrap();
         let toolchains = vec![Toolchains::new(catalogue, host)];
         let live = slots.len();
-        Self::start(dir, packages, wall, Arc::default(), toolchains, slots, live)
+        Self::start(dir, packages, backend, Arc::default(), toolchains, slots, live)
     }
 
     fn start(
         dir: TempDir,
         packages: &[Package],
-        wall: Arc<dyn Wall>,
+        backend: Arc<dyn Backend>,
         script: Arc<Script>,
         toolchains: Vec<Toolchains>,
         slots: Vec<Slot>,
@@ -253,8 +253,8 @@ impl World {
                 slots: slots.collect(),
                 ..config
             };
-            let wall = Arc::new(ScriptedWall(Arc::default()));
-            Pool::start(config, wall, Arc::clone(&clock), &supervision)
+            let backend = Arc::new(ScriptedBackend(Arc::default()));
+            Pool::start(config, backend, Arc::clone(&clock), &supervision)
         });
         let others: Vec<_> = others.collect();
         let mut routing = Routing::default();
@@ -263,7 +263,7 @@ impl World {
             to: other.kind(),
         };
         routing.fallbacks.0.extend(others.iter().map(link));
-        let pool = Pool::start(config, wall, Arc::clone(&clock), &supervision);
+        let pool = Pool::start(config, backend, Arc::clone(&clock), &supervision);
         let log = Arc::new(MemoryLog::default());
         let jobs = Arc::new(MemoryJobs::default());
         let env = Arc::new(Environment {
@@ -276,7 +276,7 @@ impl World {
             clock,
             testlib: std::env::var_os("GAVEL_TEST_TESTLIB").map(Into::into),
             measuring: Measuring::default(),
-            made_ahead: MadeAhead::default(),
+            precompiled_packages: PrecompiledPackages::default(),
             options: OptionsBySubmission::default(),
             transcripts: Transcripts::default(),
         });
@@ -300,8 +300,8 @@ impl World {
             kind,
             ..self.pool.config().clone()
         };
-        let wall = Arc::new(ScriptedWall(Arc::clone(&self.script)));
-        Pool::start(config, wall, SystemClock::shared(), &self.supervision)
+        let backend = Arc::new(ScriptedBackend(Arc::clone(&self.script)));
+        Pool::start(config, backend, SystemClock::shared(), &self.supervision)
     }
 
     /// Submits a program in the toy language as a first attempt.

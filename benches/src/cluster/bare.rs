@@ -16,12 +16,12 @@ use tokio::task::JoinSet;
 
 use super::client::{confirming, consume, publish};
 use super::producer;
-use super::stand::{Stand, facts, now};
+use super::fixture::{Fixture, events, now};
 
 /// The polling interval of a slot that found no job.
 const IDLE: Duration = Duration::from_millis(1);
 /// The number of messages that each hop holds concurrently, like a gateway's intake.
-const AT_ONCE: u16 = 16;
+const PREFETCH: u16 = 16;
 /// The number of stream messages to prefetch, like a replica.
 pub(super) const READ_AHEAD: u16 = 1000;
 
@@ -52,8 +52,8 @@ struct Contents {
 impl Hops {
     /// Starts the hops. Each of the `slots` pulls one job at a time. With zero slots, the broker
     /// pushes jobs without a limit.
-    pub(super) async fn start(stand: &Stand, slots: usize) -> anyhow::Result<Self> {
-        let [accepted, judged] = facts();
+    pub(super) async fn start(fixture: &Fixture, slots: usize) -> anyhow::Result<Self> {
+        let [accepted, judged] = events();
         let contents = Contents {
             properties: accepted.properties(now()),
             accepted: accepted.body(),
@@ -61,9 +61,9 @@ impl Hops {
         };
         let (mut works, mut connections) = (JoinSet::new(), Vec::new());
         for hop in 0..4 {
-            let (reads, writes) = (stand.connect().await?, stand.connect().await?);
+            let (reads, writes) = (fixture.connect().await?, fixture.connect().await?);
             let hop = Hop {
-                topology: stand.bare.clone(),
+                topology: fixture.bare.clone(),
                 contents: contents.clone(),
                 out: confirming(&writes).await?,
                 replies: writes.create_channel().await?,
@@ -79,7 +79,7 @@ impl Hops {
                 connections.extend([reads, writes]);
                 continue;
             }
-            let prefetch = if hop.number < 2 { AT_ONCE } else { READ_AHEAD };
+            let prefetch = if hop.number < 2 { PREFETCH } else { READ_AHEAD };
             let (channel, consumer) = consume(&reads, &queue, prefetch, from).await?;
             works.spawn(hop.run(channel, consumer));
             connections.extend([reads, writes]);
@@ -186,19 +186,19 @@ fn is_verdict(delivery: &Delivery) -> bool {
 
 /// Fills the stream of `topology` with the given number of events of judged submissions.
 pub(super) async fn fill(
-    stand: &Stand,
+    fixture: &Fixture,
     topology: &Topology,
-    facts_wanted: usize,
+    events_wanted: usize,
 ) -> anyhow::Result<()> {
-    let connection = stand.connect().await?;
+    let connection = fixture.connect().await?;
     let channel = confirming(&connection).await?;
     let exchange = topology.repair_exchange();
-    let mut left = facts_wanted;
+    let mut left = events_wanted;
     while left > 0 {
         let mut confirms = Vec::new();
         while left > 0 && confirms.len() < 1000 {
-            for message in facts() {
-                confirms.push(fact(&channel, &exchange, &message).await?);
+            for message in events() {
+                confirms.push(event(&channel, &exchange, &message).await?);
                 left -= 1;
             }
         }
@@ -213,7 +213,7 @@ pub(super) async fn fill(
         .context("failed to close")
 }
 
-async fn fact(
+async fn event(
     channel: &Channel,
     exchange: &str,
     message: &StreamMessage,

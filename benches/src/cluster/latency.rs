@@ -11,36 +11,36 @@ use super::super::figures::{Figure, Output, median, percentile};
 use super::super::http_load::{self, Connection};
 use super::super::problems;
 use super::client;
-use super::stand::{Stand, facts, now};
+use super::fixture::{Fixture, events, now};
 
 const ROUNDS: usize = 5;
 const REQUESTS: u32 = 400;
 /// The number of warm-up requests, which open all channels and warm the store.
 const WARM: usize = 50;
 
-pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
-    let gateway = stand.gateway("latency").await?;
+pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
+    let gateway = fixture.gateway("latency").await?;
     let body = json!({"problem": problems::SUM, "language": "c", "source": problems::SUM_SOURCE});
     let request = http_load::post("/api/v1/submissions", &body.to_string());
     let mut http = Connection::open(gateway.address).await?;
-    let connection = stand.connect().await?;
+    let connection = fixture.connect().await?;
     let channel = client::confirming(&connection).await?;
-    let [accepted, _] = facts();
-    let exchange = stand.bare.exchange();
+    let [accepted, _] = events();
+    let exchange = fixture.bare.exchange();
     let key = Topology::job_key("container", "normal");
-    let (mut floors, mut figures) = (Vec::new(), Vec::new());
+    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
     for round in 0..=ROUNDS {
         let number = if round == 0 {
             WARM
         } else {
             (REQUESTS / output.divisor) as usize
         };
-        let (mut floor, mut figure) = (Vec::new(), Vec::new());
+        let (mut baseline, mut figure) = (Vec::new(), Vec::new());
         for _ in 0..number {
             let begun = Instant::now();
             let (body, properties) = (accepted.body(), accepted.properties(now()));
             client::publish(&channel, &exchange, &key, &body, properties).await?;
-            floor.push(millis(begun.elapsed()));
+            baseline.push(millis(begun.elapsed()));
         }
         for _ in 0..number {
             let begun = Instant::now();
@@ -53,13 +53,13 @@ pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Resul
             );
         }
         if round > 0 {
-            floors.extend(floor);
+            baselines.extend(baseline);
             figures.extend(figure);
         }
     }
     let p99 = percentile(&mut figures, 0.99);
-    let (floor, figure) = (median(&mut floors), median(&mut figures));
-    output.show(&Figure::new("cluster", "202, one at a time", "ms", floor, figure).with_p99(p99))
+    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    output.show(&Figure::new("cluster", "202, one at a time", "ms", baseline, figure).with_p99(p99))
 }
 
 fn millis(duration: Duration) -> f64 {

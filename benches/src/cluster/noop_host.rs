@@ -19,11 +19,11 @@ use judging::submissions::Priority;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 
-use super::stand::{Stand, verdict};
+use super::fixture::{Fixture, verdict};
 
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 /// The polling interval when no notification of new jobs arrives.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A notification that a judgement has started.
 pub(super) struct Begun {
@@ -41,16 +41,16 @@ impl NoopHost {
     /// Starts a host with the given number of slots and a new outbox at `outbox`. It notifies
     /// `begun` of each judgement.
     pub(super) fn start(
-        stand: &Stand,
+        fixture: &Fixture,
         outbox: PathBuf,
         slots: usize,
         work: Duration,
         begun: mpsc::UnboundedSender<Begun>,
     ) -> anyhow::Result<Self> {
         let jobs = AmqpJobs::open(HostParts {
-            broker: stand.broker.clone(),
-            topology: stand.topology.clone(),
-            publisher: Publisher::start(&stand.broker, &stand.topology),
+            broker: fixture.broker.clone(),
+            topology: fixture.topology.clone(),
+            publisher: Publisher::start(&fixture.broker, &fixture.topology),
             clock: SystemClock::shared(),
             name: "bench".to_owned(),
             slots,
@@ -66,7 +66,7 @@ impl NoopHost {
         let mut works = JoinSet::new();
         works.spawn(cluster::judgehost::run(jobs.clone()));
         let free = Arc::new(Semaphore::new(slots));
-        for _ in 0..jobs.fetches_at_once() {
+        for _ in 0..jobs.max_concurrent_fetches() {
             let free = Arc::clone(&free);
             works.spawn(pump(jobs.clone(), free, work, begun.clone()));
         }
@@ -87,7 +87,7 @@ async fn pump(
     loop {
         while judges.try_join_next().is_some() {}
         if jobs.waiting(&KINDS) == 0 {
-            let _ = tokio::time::timeout(LOOK, wake.notified()).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, wake.notified()).await;
             continue;
         }
         let Ok(slot) = Arc::clone(&free).acquire_owned().await else {
@@ -96,7 +96,7 @@ async fn pump(
         jobs.fetch(&KINDS).await;
         let Some(job) = jobs.take(&KINDS) else {
             drop(slot);
-            let _ = tokio::time::timeout(LOOK, wake.notified()).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, wake.notified()).await;
             continue;
         };
         // The receiver may already have enough samples and be gone.
@@ -115,7 +115,7 @@ async fn pump(
             drop(slot);
             match told.await {
                 Ok(_) => jobs.settle(job.judgement),
-                Err(_) => jobs.give_back(job),
+                Err(_) => jobs.requeue_job(job),
             }
         });
     }

@@ -21,7 +21,7 @@ use super::client;
 /// The message type of a verdict, which replies also use.
 pub(super) const JUDGED: &str = "submission.judged.v1";
 /// The longest wait for the next reply.
-const PATIENCE: Duration = Duration::from_secs(60);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// One producer with its queue for replies.
 pub(super) struct Producer {
@@ -112,7 +112,7 @@ impl Producer {
     /// Waits for the next verdict.
     pub(super) async fn verdict(&mut self) -> anyhow::Result<()> {
         loop {
-            let next = tokio::time::timeout(PATIENCE, self.replies.next()).await;
+            let next = tokio::time::timeout(REPLY_TIMEOUT, self.replies.next()).await;
             let next = next.context("no reply for a minute")?;
             let delivery = next.context("the reply queue is gone")??;
             let kind = delivery.properties.kind().clone().unwrap_or_default();

@@ -20,54 +20,54 @@ use lapin::options::BasicAckOptions;
 use super::super::figures::{Figure, Output, median};
 use super::bare::{self, READ_AHEAD};
 use super::client;
-use super::stand::Stand;
+use super::fixture::Fixture;
 
 const ROUNDS: usize = 3;
-const FACTS: u32 = 100_000;
+const EVENTS: u32 = 100_000;
 
-pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
-    let facts = (FACTS / output.divisor) as usize;
+pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
+    let events = (EVENTS / output.divisor) as usize;
     // Discard the messages that earlier cases left in both streams.
-    for topology in [&stand.topology, &stand.bare] {
-        stand.renew_stream(topology).await?;
+    for topology in [&fixture.topology, &fixture.bare] {
+        fixture.renew_stream(topology).await?;
     }
-    bare::fill(stand, &stand.topology, facts).await?;
-    let (mut floors, mut figures) = (Vec::new(), Vec::new());
+    bare::fill(fixture, &fixture.topology, events).await?;
+    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
     for round in 0..ROUNDS {
-        floors.push(read(stand, &stand.topology, facts).await?);
-        figures.push(fold(stand, round, facts).await?);
+        baselines.push(read(fixture, &fixture.topology, events).await?);
+        figures.push(fold(fixture, round, events).await?);
     }
-    let (floor, figure) = (median(&mut floors), median(&mut figures));
-    let case = format!("replay of {facts} facts");
-    output.show(&Figure::new("cluster", case, "1/s", floor, figure))
+    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let case = format!("replay of {events} facts");
+    output.show(&Figure::new("cluster", case, "1/s", baseline, figure))
 }
 
-async fn read(stand: &Stand, topology: &Topology, facts: usize) -> anyhow::Result<f64> {
-    let connection = stand.connect().await?;
+async fn read(fixture: &Fixture, topology: &Topology, events: usize) -> anyhow::Result<f64> {
+    let connection = fixture.connect().await?;
     let begun = Instant::now();
     let stream = topology.events();
     let (_channel, mut deliveries) =
         client::consume(&connection, &stream, READ_AHEAD, Some("first")).await?;
     let mut seen = 0;
-    while seen < facts {
+    while seen < events {
         let delivery = deliveries.next().await.context("the stream ended")??;
         seen += 1;
         if seen % 250 == 0 {
             delivery.ack(BasicAckOptions { multiple: true }).await?;
         }
     }
-    Ok(facts as f64 / begun.elapsed().as_secs_f64())
+    Ok(events as f64 / begun.elapsed().as_secs_f64())
 }
 
-async fn fold(stand: &Stand, round: usize, facts: usize) -> anyhow::Result<f64> {
+async fn fold(fixture: &Fixture, round: usize, events: usize) -> anyhow::Result<f64> {
     let clock: Arc<dyn actors::clock::Clock> = SystemClock::shared();
     let supervision = Supervision::new(Faults::off(), |_| {});
-    let dir = stand.dir(&format!("replay-{round}"))?;
+    let dir = fixture.dir(&format!("replay-{round}"))?;
     let store = Store::open(StoreConfig::new(dir), &supervision, Arc::clone(&clock))?;
     let log = StreamLog::new(LogParts {
-        broker: stand.broker.clone(),
-        topology: stand.topology.clone(),
-        publisher: Publisher::start(&stand.broker, &stand.topology),
+        broker: fixture.broker.clone(),
+        topology: fixture.topology.clone(),
+        publisher: Publisher::start(&fixture.broker, &fixture.topology),
         store: store.clone(),
         clock,
         route: Arc::new(|_| Destination {
@@ -80,7 +80,7 @@ async fn fold(stand: &Stand, round: usize, facts: usize) -> anyhow::Result<f64> 
     let begun = Instant::now();
     let reading = tokio::spawn(stream_log::run(log.clone(), None));
     let mut grown = log.watch();
-    let all = grown.wait_for(|seq| *seq >= facts as u64);
+    let all = grown.wait_for(|seq| *seq >= events as u64);
     let all = tokio::time::timeout(Duration::from_secs(600), all).await;
     let elapsed = begun.elapsed();
     let done = matches!(all, Ok(Ok(_)));
@@ -88,5 +88,5 @@ async fn fold(stand: &Stand, round: usize, facts: usize) -> anyhow::Result<f64> 
     let closed = tokio::task::spawn_blocking(move || store.close()).await;
     anyhow::ensure!(done, "the replica did not get to the end of the stream");
     closed?;
-    Ok(facts as f64 / elapsed.as_secs_f64())
+    Ok(events as f64 / elapsed.as_secs_f64())
 }

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use super::super::figures::{Figure, Output, median};
 use super::bare::Hops;
 use super::noop_host::NoopHost;
-use super::stand::Stand;
+use super::fixture::Fixture;
 
 const ROUNDS: usize = 3;
 const SUBMISSIONS: u32 = 3000;
@@ -20,26 +20,26 @@ const SUBMISSIONS: u32 = 3000;
 const WINDOW: usize = 128;
 const SLOTS: usize = 8;
 
-pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
-    let _gateway = stand.gateway("throughput").await?;
-    stand.empty_jobs().await?;
+pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
+    let _gateway = fixture.gateway("throughput").await?;
+    fixture.empty_jobs().await?;
     let (begun, _nobody) = mpsc::unbounded_channel();
-    let outbox = stand.dir("throughput")?.join("outbox");
-    let _host = NoopHost::start(stand, outbox, SLOTS, Duration::ZERO, begun)?;
-    let mut ours = stand.producer(&stand.topology).await?;
+    let outbox = fixture.dir("throughput")?.join("outbox");
+    let _host = NoopHost::start(fixture, outbox, SLOTS, Duration::ZERO, begun)?;
+    let mut ours = fixture.producer(&fixture.topology).await?;
     let number = (SUBMISSIONS / output.divisor) as usize;
     ours.all(number / 4, WINDOW).await?;
     for (case, slots) in [("intake to reply", SLOTS), ("intake to reply, pushed", 0)] {
-        let _hops = Hops::start(stand, slots).await?;
-        let mut bare = stand.producer(&stand.bare).await?;
+        let _hops = Hops::start(fixture, slots).await?;
+        let mut bare = fixture.producer(&fixture.bare).await?;
         bare.all(number / 4, WINDOW).await?;
-        let (mut floors, mut figures) = (Vec::new(), Vec::new());
+        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
         for _ in 0..ROUNDS {
-            floors.push(bare.all(number, WINDOW).await?);
+            baselines.push(bare.all(number, WINDOW).await?);
             figures.push(ours.all(number, WINDOW).await?);
         }
-        let (floor, figure) = (median(&mut floors), median(&mut figures));
-        output.show(&Figure::new("cluster", case, "1/s", floor, figure))?;
+        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        output.show(&Figure::new("cluster", case, "1/s", baseline, figure))?;
     }
     Ok(())
 }

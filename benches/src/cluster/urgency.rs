@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use super::super::figures::{Figure, Output, percentile};
 use super::noop_host::{Begun, NoopHost};
-use super::stand::Stand;
+use super::fixture::Fixture;
 
 /// The number of slots, the duration of each job, and the number of urgent submissions to time.
 /// With a single slot, the submission at the 95th percentile arrives 5% of a job's duration before
@@ -22,34 +22,34 @@ const CASES: [(usize, Duration, u32); 3] = [
     (4, Duration::from_millis(100), 200),
 ];
 
-pub(super) async fn measure(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
+pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
     for (slots, work, urgent) in CASES {
-        let floor = work.as_secs_f64() * 1e3;
-        let name = format!("urgency-{slots}-{floor}");
-        let _gateway = stand.gateway(&name).await?;
-        stand.empty_jobs().await?;
+        let baseline = work.as_secs_f64() * 1e3;
+        let name = format!("urgency-{slots}-{baseline}");
+        let _gateway = fixture.gateway(&name).await?;
+        fixture.empty_jobs().await?;
         let urgent = (urgent / output.divisor).max(20);
-        let mut waits = waits(stand, &name, slots, work, urgent).await?;
-        let case = format!("urgent wait p95, {slots} slot(s) on low of {floor} ms");
+        let mut waits = waits(fixture, &name, slots, work, urgent).await?;
+        let case = format!("urgent wait p95, {slots} slot(s) on low of {baseline} ms");
         let (p95, p99) = (percentile(&mut waits, 0.95), percentile(&mut waits, 0.99));
-        output.show(&Figure::new("cluster", case, "ms", floor, p95).with_p99(p99))?;
+        output.show(&Figure::new("cluster", case, "ms", baseline, p95).with_p99(p99))?;
     }
     Ok(())
 }
 
 /// Returns the milliseconds from each submission to the start of its judging.
 async fn waits(
-    stand: &Stand,
+    fixture: &Fixture,
     name: &str,
     slots: usize,
     work: Duration,
     urgent: u32,
 ) -> anyhow::Result<Vec<f64>> {
     let (begun, mut begins) = mpsc::unbounded_channel();
-    let mut low = stand.producer(&stand.topology).await?;
-    let mut high = stand.producer(&stand.topology).await?;
-    let outbox = stand.dir(name)?.join("outbox");
-    let _host = NoopHost::start(stand, outbox, slots, work, begun)?;
+    let mut low = fixture.producer(&fixture.topology).await?;
+    let mut high = fixture.producer(&fixture.topology).await?;
+    let outbox = fixture.dir(name)?.join("outbox");
+    let _host = NoopHost::start(fixture, outbox, slots, work, begun)?;
     // Queue more jobs than can be judged during the measurement.
     let gap = (work * 3).min(Duration::from_secs(1));
     let lows = slots * (urgent as usize + 20) * 3;

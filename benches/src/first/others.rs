@@ -8,9 +8,9 @@ use anyhow::anyhow;
 use sandboxes::languages::{
     Artifact, ArtifactRule, Catalogue, CompileBounds, Language, LanguageState, compile, self_test,
 };
-use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::native::{NativeConfig, NativeBackend};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{BOX_DIR, Slot, WORK_DIR, Wall};
+use sandboxes::sandbox::{BOX_DIR, Slot, WORK_DIR, Backend};
 
 use super::trial::{Trial, quoted};
 use crate::problems;
@@ -20,25 +20,25 @@ const SECONDS: u32 = 10;
 
 /// Creates the sandbox backend that is used to find each language's compile commands on this
 /// machine.
-pub(super) fn wall(catalogue: &Catalogue) -> anyhow::Result<NativeWall> {
+pub(super) fn backend(catalogue: &Catalogue) -> anyhow::Result<NativeBackend> {
     let mut config = NativeConfig::new(RootPlan::default());
     let account = Account {
         name: "bench".to_owned(),
         id: config.first_uid,
     };
     config.root = RootPlan::of_host(&Host::this(), catalogue, &[account]);
-    Ok(NativeWall::new(config)?)
+    Ok(NativeBackend::new(config)?)
 }
 
 /// Writes a problem for the language's self-test below `dir`; `None` when the language does not
 /// work here.
 pub(super) async fn trial(
     dir: &Path,
-    wall: &NativeWall,
+    backend: &NativeBackend,
     language: &Arc<Language>,
 ) -> anyhow::Result<Option<Trial>> {
     let slot = Slot::in_turn(0);
-    let toolchain = match self_test(language, &Host::this(), wall, slot).await {
+    let toolchain = match self_test(language, &Host::this(), backend, slot).await {
         LanguageState::On { toolchain, .. } => toolchain,
         LanguageState::Off { reason } => {
             anstream::eprintln!("{}: left out: {reason}", language.name);
@@ -49,7 +49,7 @@ pub(super) async fn trial(
     let sources = toolchain.single_source(test.source.as_str());
     let plan = toolchain.compile_plan(&sources, &CompileBounds::default())?;
     // The main class is known only after compiling.
-    let mut sandbox = wall.prepare(slot).await?;
+    let mut sandbox = backend.prepare(slot).await?;
     let compiled = compile(&mut *sandbox, &plan).await?.result;
     let compiled = compiled.map_err(|failure| anyhow!("{}: {failure}", language.name))?;
     let artifact = Artifact::write(&tempfile::tempdir_in(dir)?.path().join("toy"), &compiled)?;
@@ -71,8 +71,8 @@ pub(super) async fn trial(
         ArtifactRule::Files => script.push("box=$work/out".to_owned()),
         ArtifactRule::Sources => {}
     }
-    let (problem, answer) = (format!("bench{}", language.id), test.output.trim_end());
-    let case = (test.input.clone(), answer.to_owned());
+    let (problem, response) = (format!("bench{}", language.id), test.output.trim_end());
+    let case = (test.input.clone(), response.to_owned());
     let cases = std::iter::repeat_n(case, problems::SUM_TESTCASES);
     problems::write_cases(&dir.join("problems"), &problem, SECONDS, cases)?;
     Ok(Some(Trial {
@@ -84,7 +84,7 @@ pub(super) async fn trial(
         compile: script.join("\n"),
         run: command(language, &start.env, &start.args),
         // Self-tests may print white space after their answer.
-        compare: format!("cmp --bytes={}", answer.len()),
+        compare: format!("cmp --bytes={}", response.len()),
     }))
 }
 

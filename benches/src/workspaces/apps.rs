@@ -7,26 +7,26 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use serde_json::json;
 
-use super::stand::{Stand, figure, tree_mib};
+use super::fixture::{Fixture, figure, tree_mib};
 use crate::figures::{Output, median, percentile};
 use crate::http_load::Connection;
 
 struct Direct(Child, SocketAddr);
 
-pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
+pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
     let (page, count) = ("<p>A page.</p>".repeat(100), 50 / output.divisor);
-    std::fs::write(stand.dir.path().join("index.html"), &page)?;
+    std::fs::write(fixture.dir.path().join("index.html"), &page)?;
     let body = json!({"files": [{"name": "index.html", "content": page}]});
-    let (direct, host) = (Direct::start(stand)?, stand.app(&body).await?);
-    let before = tree_mib(stand.gavel.pid());
+    let (direct, host) = (Direct::start(fixture)?, fixture.app(&body).await?);
+    let before = tree_mib(fixture.gavel.pid());
     for _ in 0..count {
-        stand.app(&body).await?;
+        fixture.app(&body).await?;
     }
     output.show(&figure(
         format!("{count} idle apps, memory each"),
         "MiB",
         tree_mib(direct.0.id()),
-        (tree_mib(stand.gavel.pid()) - before) / f64::from(count),
+        (tree_mib(fixture.gavel.pid()) - before) / f64::from(count),
     ))?;
 
     let listener = SocketAddr::from((
@@ -62,13 +62,13 @@ pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()
 }
 
 impl Direct {
-    fn start(stand: &Stand) -> anyhow::Result<Self> {
+    fn start(fixture: &Fixture) -> anyhow::Result<Self> {
         let free = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
         let mut python = Command::new("/usr/bin/python3");
         python
             .args(["-c", include_str!("../../../workspaces/profiles/serve.py")])
             .env("PORT", free.port().to_string());
-        Ok(Self(python.current_dir(stand.dir.path()).spawn()?, free))
+        Ok(Self(python.current_dir(fixture.dir.path()).spawn()?, free))
     }
 }
 

@@ -5,36 +5,36 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use sandboxes::bench::{Programs, compare};
-use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::native::{NativeConfig, NativeBackend};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
 
-use super::stand::{Stand, figure};
+use super::fixture::{Fixture, figure};
 use super::terminals::press;
 use crate::figures::{Output, median, micros};
 use crate::judge::judge_all;
 
-pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
-    let (programs, wall) = (
-        Programs::compile(stand.dir.path())?,
-        NativeWall::new(NativeConfig::new(RootPlan::default()))?,
+pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
+    let (programs, backend) = (
+        Programs::compile(fixture.dir.path())?,
+        NativeBackend::new(NativeConfig::new(RootPlan::default()))?,
     );
     let (mut rates, mut runs, count) = (
         [Vec::new(), Vec::new()],
         [Vec::new(), Vec::new()],
         200 / output.divisor as usize,
     );
-    judge_all(stand.gavel.address, count).await?;
+    judge_all(fixture.gavel.address, count).await?;
     for is_busy in (0..40 / output.divisor as usize).map(|it| it % 2) {
-        let mut shells = [stand.shell().await?, stand.shell().await?];
+        let mut shells = [fixture.shell().await?, fixture.shell().await?];
         for shell in &mut shells {
             press(shell, ["\n", "while :; do :; done\n"][is_busy]).await?;
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
-        rates[is_busy].push(judge_all(stand.gavel.address, count).await?);
+        rates[is_busy].push(judge_all(fixture.gavel.address, count).await?);
         runs[is_busy].extend(micros(
             &compare(
-                &wall,
+                &backend,
                 Slot::in_turn(0),
                 &programs.nothing,
                 count,
@@ -45,7 +45,7 @@ pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()
         ));
         for (_, id) in shells {
             ensure!(
-                stand.end(&id).await?["cpuMs"].as_f64() > Some(30.0)
+                fixture.end(&id).await?["cpuMs"].as_f64() > Some(30.0)
                     || is_busy == 0
                     || output.divisor > 1,
                 "a workspace was not busy"

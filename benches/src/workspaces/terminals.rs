@@ -9,7 +9,7 @@ use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
 use tokio::io::unix::AsyncFd;
 use tokio::time::{sleep, timeout};
 
-use super::stand::{Stand, figure, keys, prompt, tree_mib};
+use super::fixture::{Fixture, figure, keys, prompt, tree_mib};
 use crate::children::Server;
 use crate::figures::{Output, median, percentile};
 use crate::idle::{cpu_ms, resident_mib};
@@ -44,47 +44,47 @@ pub(crate) fn bare_shell() -> io::Result<AsyncFd<OwnedFd>> {
     sandboxes::workspace::terminal(master)
 }
 
-pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()> {
+pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
     let (bare, mut shells) = (Server::bare()?, Shells::default());
     let (pids, idle, all) = (
-        [bare.pid(), stand.gavel.pid()],
+        [bare.pid(), fixture.gavel.pid()],
         20 / output.divisor,
         100 / output.divisor,
     );
-    open(stand, &bare, &mut shells, 1).await?;
+    open(fixture, &bare, &mut shells, 1).await?;
     let before = pids.map(tree_mib);
-    let [mut floor, mut ours] = open(stand, &bare, &mut shells, idle).await?;
+    let [mut baseline, mut ours] = open(fixture, &bare, &mut shells, idle).await?;
     output.show(
         &figure(
             "create to first prompt",
             "ms",
-            median(&mut floor),
+            median(&mut baseline),
             median(&mut ours),
         )
         .with_p99(percentile(&mut ours, 0.99)),
     )?;
-    let [floor, ours] = [0, 1].map(|at| (tree_mib(pids[at]) - before[at]) / f64::from(idle));
+    let [baseline, ours] = [0, 1].map(|at| (tree_mib(pids[at]) - before[at]) / f64::from(idle));
     output.show(&figure(
         format!("{idle} idle shells, memory each"),
         "MiB",
-        floor,
+        baseline,
         ours,
     ))?;
 
-    let [mut floor, mut ours] = echoes(&mut shells, 100 / output.divisor).await?;
+    let [mut baseline, mut ours] = echoes(&mut shells, 100 / output.divisor).await?;
     for (name, part) in [("p50", 0.5), ("p99", 0.99)] {
         output.show(&figure(
             format!("keystroke to echo, {name}"),
             "us",
-            percentile(&mut floor, part),
+            percentile(&mut baseline, part),
             percentile(&mut ours, part),
         ))?;
     }
 
-    open(stand, &bare, &mut shells, all - idle - 1).await?;
-    let ([floor, ours], span) = (shells, Duration::from_secs(10) / output.divisor);
-    let (floor, ours) = (
-        chatter(floor, pids[0], span).await?,
+    open(fixture, &bare, &mut shells, all - idle - 1).await?;
+    let ([baseline, ours], span) = (shells, Duration::from_secs(10) / output.divisor);
+    let (baseline, ours) = (
+        chatter(baseline, pids[0], span).await?,
         chatter(ours, pids[1], span).await?,
     );
     for (at, (name, unit)) in [
@@ -98,7 +98,7 @@ pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()
         output.show(&figure(
             format!("{all} at 100 kB/s, {name}"),
             unit,
-            floor[at],
+            baseline[at],
             ours[at],
         ))?;
     }
@@ -107,7 +107,7 @@ pub(super) async fn run(stand: &Stand, output: &mut Output) -> anyhow::Result<()
 
 /// Opens shells and measures the milliseconds to each prompt.
 async fn open(
-    stand: &Stand,
+    fixture: &Fixture,
     bare: &Server,
     shells: &mut Shells,
     count: u32,
@@ -120,7 +120,7 @@ async fn open(
         times[0].push(began.elapsed().as_secs_f64() * 1e3);
         shells[0].push((socket, String::new()));
         let began = Instant::now();
-        shells[1].push(stand.shell().await?);
+        shells[1].push(fixture.shell().await?);
         times[1].push(began.elapsed().as_secs_f64() * 1e3);
         // Give the server time to prepare the next spare.
         sleep(Duration::from_millis(120)).await;

@@ -42,7 +42,7 @@ const LARGEST: usize = 64 << 20;
 const DELIVER: u16 = 8;
 const METADATA_UPDATE: u16 = 16;
 /// How long to wait for the next frame while there is more to read.
-const PATIENCE: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a stream cannot be read in chunks. Its messages can still be read over AMQP.
 #[derive(Debug, thiserror::Error)]
@@ -61,7 +61,7 @@ pub(crate) enum ChunksError {
     Refused(ResponseCode),
     /// The response is malformed or does not match the request.
     #[error("invalid response from the broker: {0}")]
-    Senseless(String),
+    InvalidResponse(String),
 }
 
 trait Line: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -70,7 +70,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Line for T {}
 /// A subscription to a stream.
 pub(crate) struct Chunks {
     line: Box<dyn Line>,
-    questions: u32,
+    last_request_id: u32,
 }
 
 impl Broker {
@@ -104,19 +104,19 @@ impl Chunks {
             AMQPScheme::AMQP => ("stream_port", PORT),
             AMQPScheme::AMQPS => ("stream_tls_port", TLS_PORT),
         };
-        let said = properties::property(config, url, property).await;
-        let port = said.and_then(|port| port.parse().ok()).unwrap_or(usual);
+        let advertised = properties::property(config, url, property).await;
+        let port = advertised.and_then(|port| port.parse().ok()).unwrap_or(usual);
         let line = connecting::stream(config, &url.at(port)).await?;
         let mut chunks = Self {
             line: Box::new(line),
-            questions: 0,
+            last_request_id: 0,
         };
         chunks.introduce(config, url).await?;
         let subscribed: GenericResponse = chunks
-            .ask(|question| {
+            .ask(|request_id| {
                 let (stream, from) = (stream.to_owned(), OffsetSpecification::Offset(from));
                 let none = Default::default();
-                SubscribeCommand::new(question, SUBSCRIPTION, stream, from, AHEAD, none)
+                SubscribeCommand::new(request_id, SUBSCRIPTION, stream, from, AHEAD, none)
             })
             .await?;
         accepted(subscribed.code())?;
@@ -128,24 +128,24 @@ impl Chunks {
         let properties = [("product", "gavel"), ("connection_name", name.as_str())];
         let properties = properties.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let _: PeerPropertiesResponse = self
-            .ask(|question| PeerPropertiesCommand::new(question, properties.into()))
+            .ask(|request_id| PeerPropertiesCommand::new(request_id, properties.into()))
             .await?;
         let _: SaslHandshakeResponse = self.ask(SaslHandshakeCommand::new).await?;
         let who = &url.uri().authority.userinfo;
         let password = config.password.as_ref();
         let password = password.map_or(who.password.as_str(), |password| password.reveal());
-        let proof = format!("\0{}\0{password}", who.username).into_bytes();
+        let credentials = format!("\0{}\0{password}", who.username).into_bytes();
         let known: GenericResponse = self
-            .ask(|question| SaslAuthenticateCommand::new(question, "PLAIN".to_owned(), proof))
+            .ask(|request_id| SaslAuthenticateCommand::new(request_id, "PLAIN".to_owned(), credentials))
             .await?;
         accepted(known.code())?;
-        let offered: TunesCommand = self.answer().await?;
+        let offered: TunesCommand = self.response().await?;
         // Heartbeats are disabled: reading takes only seconds and has its own timeout.
         self.send(TunesCommand::new(offered.max_frame_size, 0))
             .await?;
         let vhost = url.uri().vhost.clone();
         let opened: OpenResponse = self
-            .ask(|question| OpenCommand::new(question, vhost))
+            .ask(|request_id| OpenCommand::new(request_id, vhost))
             .await?;
         accepted(opened.code())
     }
@@ -153,7 +153,7 @@ impl Chunks {
     /// Returns the messages of the next chunk.
     pub(crate) async fn next(&mut self) -> Result<Vec<Stored>, ChunksError> {
         loop {
-            let frame = tokio::time::timeout(PATIENCE, self.frame());
+            let frame = tokio::time::timeout(READ_TIMEOUT, self.frame());
             let frame = frame.await.map_err(|_| ChunksError::Silent)??;
             match frame
                 .get(4..6)
@@ -162,9 +162,9 @@ impl Chunks {
                 Some(DELIVER) => {
                     self.send(CreditCommand::new(SUBSCRIPTION, 1)).await?;
                     let messages = messages(&frame);
-                    let senseless =
-                        || ChunksError::Senseless("unknown chunk format".to_owned());
-                    return messages.ok_or_else(senseless);
+                    let invalid =
+                        || ChunksError::InvalidResponse("unknown chunk format".to_owned());
+                    return messages.ok_or_else(invalid);
                 }
                 Some(METADATA_UPDATE) => {
                     return Err(ChunksError::Refused(ResponseCode::StreamNotAvailable));
@@ -176,26 +176,26 @@ impl Chunks {
 
     async fn ask<T: FromResponse, Q: Into<Request>>(
         &mut self,
-        question: impl FnOnce(u32) -> Q,
+        request_id: impl FnOnce(u32) -> Q,
     ) -> Result<T, ChunksError> {
-        self.questions += 1;
-        self.send(question(self.questions)).await?;
-        self.answer().await
+        self.last_request_id += 1;
+        self.send(request_id(self.last_request_id)).await?;
+        self.response().await
     }
 
-    async fn answer<T: FromResponse>(&mut self) -> Result<T, ChunksError> {
+    async fn response<T: FromResponse>(&mut self) -> Result<T, ChunksError> {
         let frame = self.frame().await?;
         let decoded = Response::decode(&frame);
-        let (_, answer) = decoded.map_err(|error| ChunksError::Senseless(format!("{error:?}")))?;
-        answer
+        let (_, response) = decoded.map_err(|error| ChunksError::InvalidResponse(format!("{error:?}")))?;
+        response
             .get()
-            .ok_or_else(|| ChunksError::Senseless("unexpected response type".to_owned()))
+            .ok_or_else(|| ChunksError::InvalidResponse("unexpected response type".to_owned()))
     }
 
     async fn send(&mut self, request: impl Into<Request>) -> Result<(), ChunksError> {
         let mut frame = Vec::new();
         let encoded = request.into().encode(&mut frame);
-        encoded.map_err(|error| ChunksError::Senseless(format!("{error:?}")))?;
+        encoded.map_err(|error| ChunksError::InvalidResponse(format!("{error:?}")))?;
         self.line.write_all(&frame).await?;
         Ok(self.line.flush().await?)
     }
@@ -206,7 +206,7 @@ impl Chunks {
         self.line.read_exact(&mut head).await?;
         let size = usize::try_from(u32::from_be_bytes(head)).unwrap_or(usize::MAX);
         if size > LARGEST {
-            return Err(ChunksError::Senseless(format!("a frame of {size} bytes")));
+            return Err(ChunksError::InvalidResponse(format!("a frame of {size} bytes")));
         }
         let mut frame = vec![0; head.len() + size];
         frame[..head.len()].copy_from_slice(&head);

@@ -23,14 +23,14 @@ use crate::topology::Topology;
 /// Interval between probes.
 const EVERY: Duration = Duration::from_secs(2);
 /// How long creating a queue may take before other nodes are tried. It normally takes milliseconds.
-const PATIENCE: Duration = Duration::from_millis(1500);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Timeout for opening the probe connection.
 const BEGIN: Duration = Duration::from_secs(10);
 
 impl Broker {
     /// Monitors the nodes that this process is connected to, forever. Does nothing if only one node
     /// is configured.
-    pub async fn keep_watch(self, topology: Topology) {
+    pub async fn monitor_partitions(self, topology: Topology) {
         let number = self.nodes.number();
         if number > 1 {
             join_all((0..number).map(|node| keep_watch_over(&self, &topology, node))).await;
@@ -52,16 +52,16 @@ async fn keep_watch_over(broker: &Broker, topology: &Topology, node: Node) {
 
 /// Probes a node until this process no longer uses it or a probe times out.
 async fn watch(broker: &Broker, topology: &Topology, node: Node) -> Result<(), BrokerError> {
-    let Ok(post) = tokio::time::timeout(BEGIN, Post::take(broker, node)).await else {
+    let Ok(probe) = tokio::time::timeout(BEGIN, Probe::take(broker, node)).await else {
         return Ok(());
     };
-    let post = post?;
+    let probe = probe?;
     while broker.nodes.has(node) {
         tokio::time::sleep(EVERY).await;
-        match tokio::time::timeout(PATIENCE, post.makes_a_queue(topology)).await {
+        match tokio::time::timeout(PROBE_TIMEOUT, probe.makes_a_queue(topology)).await {
             Ok(made) => made?,
             Err(_) => {
-                leave_if_another_answers(broker, topology, node).await;
+                leave_if_another_responds(broker, topology, node).await;
                 break;
             }
         }
@@ -69,14 +69,14 @@ async fn watch(broker: &Broker, topology: &Topology, node: Node) -> Result<(), B
     Ok(())
 }
 
-async fn leave_if_another_answers(broker: &Broker, topology: &Topology, silent: Node) {
+async fn leave_if_another_responds(broker: &Broker, topology: &Topology, silent: Node) {
     loop {
         let others = (1..broker.nodes.number()).map(|turn| broker.nodes.after(silent, turn));
         for node in others {
-            if answers(broker, topology, node).await {
+            if responds(broker, topology, node).await {
                 // The first probe may have waited for a node that died, so the silent node may be
                 // healthy by now.
-                if !answers(broker, topology, silent).await {
+                if !responds(broker, topology, silent).await {
                     broker.leave(silent, node);
                 }
                 return;
@@ -87,22 +87,22 @@ async fn leave_if_another_answers(broker: &Broker, topology: &Topology, silent: 
 }
 
 /// Returns whether a node can create a queue over a new connection.
-async fn answers(broker: &Broker, topology: &Topology, node: Node) -> bool {
+async fn responds(broker: &Broker, topology: &Topology, node: Node) -> bool {
     let asked = async {
-        let post = Post::take(broker, node).await?;
-        post.makes_a_queue(topology).await
+        let probe = Probe::take(broker, node).await?;
+        probe.makes_a_queue(topology).await
     };
-    matches!(tokio::time::timeout(PATIENCE, asked).await, Ok(Ok(())))
+    matches!(tokio::time::timeout(PROBE_TIMEOUT, asked).await, Ok(Ok(())))
 }
 
 /// A dedicated connection for probing one node.
-struct Post {
+struct Probe {
     _connection: Connection,
     socket: Option<OwnedFd>,
     channel: Channel,
 }
 
-impl Post {
+impl Probe {
     async fn take(broker: &Broker, node: Node) -> Result<Self, BrokerError> {
         let url = &broker.config.urls[node];
         let (connection, socket) = connecting::open(&broker.config, url, Purpose::Lookout).await?;
@@ -125,7 +125,7 @@ impl Post {
     }
 }
 
-impl Drop for Post {
+impl Drop for Probe {
     /// A frozen node would never confirm the close, and the connection's thread would wait forever.
     fn drop(&mut self) {
         if let Some(socket) = &self.socket {

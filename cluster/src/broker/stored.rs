@@ -137,14 +137,14 @@ impl<'a> Input<'a> {
     /// Reads the next value and skips its descriptors.
     fn value(&mut self) -> Option<Value<'a>> {
         // A descriptor precedes its value, and both can have descriptors of their own.
-        let mut owed = 1_usize;
+        let mut remaining = 1_usize;
         loop {
             match self.byte()? {
-                0 => owed += 1,
+                0 => remaining += 1,
                 code => {
                     let value = self.plain(code)?;
-                    owed -= 1;
-                    if owed == 0 {
+                    remaining -= 1;
+                    if remaining == 0 {
                         return Some(value);
                     }
                 }

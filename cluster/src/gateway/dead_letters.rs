@@ -25,15 +25,15 @@ use crate::messages::{Envelope, GENERATION, StreamMessage, Wake, history, number
 use crate::publisher::Message;
 use crate::rules::Millis;
 use crate::rules::delivery::Origin;
-use crate::rules::delivery::put_away_early;
-use crate::rules::passing::{DEADLY, Fate, Lack, Passed, Resting};
+use crate::rules::delivery::dead_lettered_early;
+use crate::rules::passing::{DELIVERIES_EXHAUSTED, NextStep, Lack, Passed, Resting};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue};
 
 /// Delay before reconnecting or retrying.
 const PAUSE: Duration = Duration::from_millis(500);
 /// Timeout for one publish.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of jobs held here, which is more than ever wait for one package. Further jobs
 /// wait in the queue.
 const PREFETCH: u16 = 512;
@@ -120,7 +120,7 @@ async fn handle(shared: &Arc<Shared>, members: &Members, delivery: &Delivery) {
     let mut passed = history(&delivery.properties).unwrap_or_default();
     if delivery.routing_key.as_str() != topology::PASSED {
         let count = number(&delivery.properties, "x-delivery-count");
-        match put_away_early(count.and_then(|count| u64::try_from(count).ok())) {
+        match dead_lettered_early(count.and_then(|count| u64::try_from(count).ok())) {
             None => return end_unless_judged(shared, members, judgement, *envelope).await,
             Some(deliveries) => passed.deliveries = deliveries,
         }
@@ -149,7 +149,7 @@ async fn end_unless_judged(
         return;
     }
     metrics::counter!("gavel_jobs_dead_total").increment(1);
-    end(shared, judgement, DEADLY, &of).await;
+    end(shared, judgement, DELIVERIES_EXHAUSTED, &of).await;
 }
 
 async fn end(shared: &Arc<Shared>, judgement: JudgementId, reason: &str, of: &Envelope) {
@@ -199,14 +199,14 @@ async fn find_another(
     while !shared.store.has_verdict(judgement).unwrap_or(false) {
         let pool = (shared.route)(envelope.head()).pool;
         let unable = &resting.passed.unable;
-        let (who, is_spoken) = members.who_judges(pool, &language, unable);
+        let (who, has_language) = members.who_judges(pool, &language, unable);
         match resting.next(who, shared.now()) {
-            Fate::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
-            Fate::HandOver => {
+            NextStep::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
+            NextStep::HandOver => {
                 return hand_over(shared, judgement, envelope, resting.passed).await;
             }
-            Fate::End => {
-                let reason = resting.passed.reason(language.as_str(), is_spoken);
+            NextStep::End => {
+                let reason = resting.passed.reason(language.as_str(), has_language);
                 return end(shared, judgement, &reason, &envelope).await;
             }
         }
@@ -249,7 +249,7 @@ async fn hand_over(
         key,
         ..passed_job(envelope, judgement, &passed, shared.clock.now())
     };
-    while let Err(error) = shared.publisher.publish(message.clone(), PATIENCE).await {
+    while let Err(error) = shared.publisher.publish(message.clone(), PUBLISH_TIMEOUT).await {
         tracing::warn!(%judgement, %error, "failed to requeue a job; retrying");
         tokio::time::sleep(PAUSE).await;
     }
@@ -269,7 +269,7 @@ async fn park(shared: &Arc<Shared>, delivery: &Delivery) {
     };
     while shared
         .publisher
-        .publish(message.clone(), PATIENCE)
+        .publish(message.clone(), PUBLISH_TIMEOUT)
         .await
         .is_err()
     {

@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use judging::ids::{JudgementId, SubmissionId};
 
-use super::sweeping::hand_out;
+use super::sweeping::enqueue_job;
 use crate::rules::Millis;
-use crate::stream_log::{PATIENCE, Shared};
+use crate::stream_log::{PUBLISH_TIMEOUT, Shared};
 use crate::topology::JobQueue;
 
 /// Interval between checks.
 const EVERY: Duration = Duration::from_secs(1);
 /// The original request may still be publishing the job until this time has passed.
-const SETTLED_BY_NOW: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
+const SETTLED_BY_NOW: Duration = PUBLISH_TIMEOUT.saturating_add(Duration::from_secs(2));
 /// A submission that has not arrived through the stream after this time was never stored.
 const NEVER_STORED: Millis = 600_000;
 
@@ -48,5 +48,5 @@ async fn settle(shared: &Arc<Shared>, id: SubmissionId) -> bool {
         return false;
     };
     let queue = JobQueue::of((shared.route)(&submission).pool, &submission);
-    hand_out(shared, judgement, queue).await
+    enqueue_job(shared, judgement, queue).await
 }

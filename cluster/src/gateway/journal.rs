@@ -20,9 +20,9 @@ use crate::stream_log::Shared;
 /// Maximum number of unacknowledged entries.
 const PREFETCH: u16 = 256;
 /// Interval between checks for overdue events.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout for one publish.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Entry {
     delivery: Delivery,
@@ -35,7 +35,7 @@ pub(super) async fn run(shared: &Arc<Shared>) {
         if let Err(error) = read_entries(shared, &connection).await {
             tracing::debug!(%error, "lost the connection to the journal");
         }
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -52,7 +52,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
         .await?;
     let mut core = Journal::default();
     let mut entries: HashMap<u64, Entry> = HashMap::new();
-    let mut looking = tokio::time::interval(LOOK);
+    let mut looking = tokio::time::interval(POLL_INTERVAL);
     let mut grown = shared.store_grown();
     loop {
         tokio::select! {
@@ -82,11 +82,11 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
                 if !due.is_empty() {
                     // Either the stream lost these events and republishing restores them, or this
                     // replica has stopped receiving the stream.
-                    shared.misses();
+                    shared.mark_message_missed();
                 }
                 for tag in due {
                     if let Some(entry) = entries.get(&tag) {
-                        give_back(shared, &entry.message).await;
+                        republish(shared, &entry.message).await;
                     }
                 }
             }
@@ -122,7 +122,7 @@ async fn settle(
     Ok(())
 }
 
-async fn give_back(shared: &Shared, message: &StreamMessage) {
+async fn republish(shared: &Shared, message: &StreamMessage) {
     tracing::warn!(
         event = message.id(),
         "an event from the journal is missing from the stream; republishing it"
@@ -134,7 +134,7 @@ async fn give_back(shared: &Shared, message: &StreamMessage) {
         body: message.body(),
         properties: message.properties(shared.clock.now()),
     };
-    if let Err(error) = shared.publisher.publish(message, PATIENCE).await {
+    if let Err(error) = shared.publisher.publish(message, PUBLISH_TIMEOUT).await {
         tracing::warn!(%error, "failed to repair the stream; will retry");
     }
 }

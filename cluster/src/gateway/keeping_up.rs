@@ -33,7 +33,7 @@ pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
     loop {
         tokio::time::sleep(EVERY).await;
         let newest = *grown.borrow();
-        let stands = std::mem::replace(&mut own, newest) == newest;
+        let is_idle = std::mem::replace(&mut own, newest) == newest;
         let mut is_behind = false;
         let mut now = HashMap::new();
         members.each(|member| {
@@ -43,17 +43,17 @@ pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
             let ahead = seq.saturating_sub(own);
             let before = others.get(member.name);
             let mut lead = before.map_or(0, |other| other.lead);
-            if stands && before.is_some_and(|other| other.seq == seq) {
+            if is_idle && before.is_some_and(|other| other.seq == seq) {
                 lead = lead.min(ahead);
             }
-            is_behind |= stands && ahead > lead;
+            is_behind |= is_idle && ahead > lead;
             now.insert(member.name.to_owned(), Other { seq, lead });
         });
         others = now;
         if !is_behind {
             behind = None;
         } else if behind.get_or_insert_with(Instant::now).elapsed() >= LATE {
-            shared.misses();
+            shared.mark_message_missed();
             behind = None;
             // If a gateway is still ahead after this replica reattaches, it numbers events
             // differently.

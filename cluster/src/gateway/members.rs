@@ -94,7 +94,7 @@ pub struct Announcement {
 
 impl Announcement {
     /// Returns whether this is a gateway that would ignore records of this kind.
-    fn passes_over(&self, kind: &str) -> bool {
+    fn ignores_kind(&self, kind: &str) -> bool {
         self.role == Role::Gateway && !self.reads.iter().any(|read| read == kind)
     }
 
@@ -159,7 +159,7 @@ impl Members {
             .members(now)
             .filter_map(|member| member.state.url.clone());
         let mut urls: Vec<String> = self.configured.iter().cloned().chain(announced).collect();
-        let is_older = |member: Member<'_, Announcement>| member.state.passes_over(PACKAGE);
+        let is_older = |member: Member<'_, Announcement>| member.state.ignores_kind(PACKAGE);
         let by_lists = presence.members(now).any(is_older);
         let peers = presence.members(now).filter(|_| by_lists);
         let peers = peers.filter_map(peer).collect();
@@ -196,10 +196,10 @@ impl Members {
     }
 
     /// Returns the name of a gateway that would ignore records of this kind, if there is one.
-    pub fn passing_over(&self, kind: &str) -> Option<String> {
+    pub fn gateway_ignoring(&self, kind: &str) -> Option<String> {
         let presence = self.presence.lock();
         let mut members = presence.members(self.now());
-        let found = members.find(|member| member.state.passes_over(kind));
+        let found = members.find(|member| member.state.ignores_kind(kind));
         found.map(|member| member.name.to_owned())
     }
 
@@ -273,11 +273,11 @@ impl Members {
         language: &LanguageId,
         unable: &BTreeSet<String>,
     ) -> (Who, bool) {
-        let (mut who, mut is_spoken) = (Who::Nobody, false);
+        let (mut who, mut has_language) = (Who::Nobody, false);
         self.each(|member| {
             let state = member.state;
             let speaks = state.languages.iter().any(|id| id == language.as_str());
-            is_spoken |= speaks;
+            has_language |= speaks;
             let could = state.serves.contains(&kind) && !unable.contains(member.name);
             if member.role != Role::Judgehost || !could {
                 return;
@@ -288,13 +288,13 @@ impl Members {
                 who = who.max(Who::Later);
             }
         });
-        (who, is_spoken)
+        (who, has_language)
     }
 
     /// Announces that this process holds a job, until the returned guard is dropped.
-    pub(super) fn rests(&self, judgement: JudgementId) -> Rests<'_> {
+    pub(super) fn rests(&self, judgement: JudgementId) -> RestingGuard<'_> {
         self.resting.lock().push(judgement);
-        Rests {
+        RestingGuard {
             members: self,
             judgement,
         }
@@ -334,12 +334,12 @@ impl Members {
 }
 
 /// A guard for a job that this process holds.
-pub(super) struct Rests<'a> {
+pub(super) struct RestingGuard<'a> {
     members: &'a Members,
     judgement: JudgementId,
 }
 
-impl Drop for Rests<'_> {
+impl Drop for RestingGuard<'_> {
     fn drop(&mut self) {
         let mut resting = self.members.resting.lock();
         if let Some(at) = resting.iter().position(|id| *id == self.judgement) {

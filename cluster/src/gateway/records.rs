@@ -12,13 +12,13 @@ use judging::records::RecordSet;
 
 use super::members::Members;
 use crate::messages::StreamMessage;
-use crate::stream_log::{PATIENCE, Shared, StreamLog, publish_records};
+use crate::stream_log::{PUBLISH_TIMEOUT, Shared, StreamLog, publish_records};
 
 /// The routing key of records. It is bound to the stream and the journal, and judgehosts may not
 /// publish with it.
 const KEY: &str = "ev.record";
 /// Interval between checks whether all members are known.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// If the records of two gateways differ and do not change for this long, reading further will not
 /// make them agree.
 const SETTLED: Duration = Duration::from_secs(5);
@@ -34,20 +34,20 @@ pub struct StreamRecords {
 impl RecordLog for StreamRecords {
     fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
         Box::pin(async move {
-            let known = tokio::time::timeout(PATIENCE, async {
+            let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
                 while !self.members.are_known() {
-                    tokio::time::sleep(LOOK).await;
+                    tokio::time::sleep(POLL_INTERVAL).await;
                 }
             });
             known
                 .await
                 .map_err(|_| RecordError::Write(LogError::Busy))?;
-            if let Some(member) = self.members.passing_over(&set.kind) {
+            if let Some(member) = self.members.gateway_ignoring(&set.kind) {
                 let kind = set.kind;
                 return Err(RecordError::UpgradeUnfinished { member, kind });
             }
             let message = StreamMessage::Record(set);
-            let published = self.log.shared.publish_fact(&message, KEY).await;
+            let published = self.log.shared.publish_event(&message, KEY).await;
             published.map(drop).map_err(RecordError::Write)
         })
     }
@@ -56,7 +56,7 @@ impl RecordLog for StreamRecords {
 /// Republishes all records when another gateway's records differ persistently. Records outlive the
 /// stream's retention, and a gateway may have received no snapshot, or one from a version without
 /// records.
-pub(super) async fn even_out(shared: &Shared, members: &Members) {
+pub(super) async fn reconcile(shared: &Shared, members: &Members) {
     let (mut before, mut offered) = (BTreeSet::new(), BTreeSet::new());
     loop {
         tokio::time::sleep(SETTLED).await;

@@ -24,14 +24,14 @@ const PER_SLOT: usize = 2;
 /// job or a verdict.
 const BEHIND: Duration = Duration::from_secs(5);
 /// Timeout for one publish.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Releasing<'a> {
     shared: &'a Arc<Shared>,
     leading: &'a Leading,
     members: &'a Members,
     /// Released submissions that have not been reported to the other gateways yet.
-    untold: Vec<SubmissionId>,
+    unreported: Vec<SubmissionId>,
 }
 
 pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading, members: &Members) {
@@ -39,7 +39,7 @@ pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading, members: &Membe
         shared,
         leading,
         members,
-        untold: Vec::new(),
+        unreported: Vec::new(),
     };
     loop {
         let connection = shared.broker.shared().await;
@@ -67,7 +67,7 @@ impl Releasing<'_> {
             for (queue, _) in queues {
                 self.fill(channel, queue).await?;
             }
-            self.tell().await;
+            self.report_released().await;
             tokio::time::sleep(PAUSE).await;
         }
     }
@@ -91,14 +91,14 @@ impl Releasing<'_> {
         let chosen = self.shared.turns.choose(queue, room, may);
         let jobs = chosen
             .into_iter()
-            .map(|(id, note)| self.hand_out(id, note, queue));
+            .map(|(id, note)| self.enqueue_job(id, note, queue));
         let handed = futures_util::future::join_all(jobs).await;
-        self.untold.extend(handed.into_iter().flatten());
+        self.unreported.extend(handed.into_iter().flatten());
         Ok(())
     }
 
     /// Publishes a job to its queue. Returns the submission id if the broker confirmed it.
-    async fn hand_out(
+    async fn enqueue_job(
         &self,
         id: SubmissionId,
         note: JobNote,
@@ -118,7 +118,7 @@ impl Releasing<'_> {
             body: message.body(),
             properties: message.properties(shared.clock.now()),
         };
-        if let Err(error) = shared.publisher.publish(message, PATIENCE).await {
+        if let Err(error) = shared.publisher.publish(message, PUBLISH_TIMEOUT).await {
             tracing::warn!(submission = %id, %error, "failed to queue a deferred job; will retry");
             shared.turns.put_back(id);
             return None;
@@ -130,13 +130,13 @@ impl Releasing<'_> {
     }
 
     /// Notifies the other gateways, so that they do not queue the same jobs.
-    async fn tell(&mut self) {
-        if self.untold.is_empty() {
+    async fn report_released(&mut self) {
+        if self.unreported.is_empty() {
             return;
         }
-        let message = StreamMessage::Released(self.untold.clone());
+        let message = StreamMessage::Released(self.unreported.clone());
         match self.shared.confirmed(&message, "ev.released").await {
-            Ok(_) => self.untold.clear(),
+            Ok(_) => self.unreported.clear(),
             Err(error) => {
                 tracing::warn!(%error, "failed to report the released jobs; will retry")
             }

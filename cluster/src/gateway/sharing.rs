@@ -24,7 +24,7 @@ use super::members::Peer;
 use crate::transfer::{PinnedPackage, Transfer, TransferError};
 
 /// Interval between checks for failed work to retry.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Initial and maximum delay after a failed request to a gateway. The delay doubles after each
 /// failure.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
@@ -75,7 +75,7 @@ enum Done {
 
 /// The tasks in progress.
 #[derive(Default)]
-struct Works {
+struct Tasks {
     all: FuturesUnordered<BoxFuture<'static, Done>>,
     /// URLs of the gateways with a request in progress.
     asked: HashSet<String>,
@@ -99,44 +99,44 @@ impl Sharing {
             return;
         };
         let mut peers = self.peers.clone();
-        let mut works = Works::default();
-        let mut said = String::new();
+        let mut tasks = Tasks::default();
+        let mut announced = String::new();
         loop {
             let digest = own.borrow_and_update().digest();
-            if digest != said {
+            if digest != announced {
                 self.speak.notify_one();
-                said.clone_from(&digest);
+                announced.clone_from(&digest);
             }
             let there = peers.borrow_and_update().clone();
-            self.ask(&there, &digest, &mut works);
-            self.fetch(&mut works);
+            self.ask(&there, &digest, &mut tasks);
+            self.fetch(&mut tasks);
             tokio::select! {
                 changed = own.changed() => if changed.is_err() { return },
                 changed = peers.changed() => if changed.is_err() { return },
-                Some(done) = works.all.next() => self.note(done, &mut works),
+                Some(done) = tasks.all.next() => self.note(done, &mut tasks),
                 () = wanted.notified() => {}
-                () = tokio::time::sleep(LOOK) => {}
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
             }
         }
     }
 
     /// Requests the list of each gateway whose packages differ from the local ones and have changed
     /// since the last request.
-    fn ask(&self, peers: &[Peer], own: &str, works: &mut Works) {
+    fn ask(&self, peers: &[Peer], own: &str, tasks: &mut Tasks) {
         let is_there = |url: &String| peers.iter().any(|peer| peer.url == *url);
         // A gateway that returns is queried again, because it may have packages that no other
         // gateway had.
-        works.heard.retain(|url, _| is_there(url));
-        works.failures.retain(|url, _| is_there(url));
+        tasks.heard.retain(|url, _| is_there(url));
+        tasks.failures.retain(|url, _| is_there(url));
         for peer in peers.iter().filter(|peer| peer.name != self.name) {
             if peer.inventory == own {
-                works.heard.insert(peer.url.clone(), own.to_owned());
+                tasks.heard.insert(peer.url.clone(), own.to_owned());
             }
-            let heard = works.heard.get(&peer.url) == Some(&peer.inventory);
-            if !heard && works.asked.insert(peer.url.clone()) {
-                let failures = works.failures.get(&peer.url).copied().unwrap_or(0);
+            let heard = tasks.heard.get(&peer.url) == Some(&peer.inventory);
+            if !heard && tasks.asked.insert(peer.url.clone()) {
+                let failures = tasks.failures.get(&peer.url).copied().unwrap_or(0);
                 let asking = self.clone().hear(peer.clone(), failures);
-                works.all.push(asking.boxed());
+                tasks.all.push(asking.boxed());
             }
         }
     }
@@ -156,21 +156,21 @@ impl Sharing {
     }
 
     /// Starts fetching missing packages, up to the concurrency limit.
-    fn fetch(&self, works: &mut Works) {
-        if works.fetched.len() >= FETCHES {
+    fn fetch(&self, tasks: &mut Tasks) {
+        if tasks.fetched.len() >= FETCHES {
             return;
         }
         let now = self.clock.monotonic();
         for entry in self.library.wanted(now) {
             let key = (entry.problem.clone(), entry.hash);
-            if works.fetched.len() < FETCHES && works.fetched.insert(key) {
+            if tasks.fetched.len() < FETCHES && tasks.fetched.insert(key) {
                 self.library.begin_fetching(&entry, now);
-                works.all.push(self.clone().take_in(entry).boxed());
+                tasks.all.push(self.clone().add_fetched(entry).boxed());
             }
         }
     }
 
-    async fn take_in(self, entry: Entry) -> Done {
+    async fn add_fetched(self, entry: Entry) -> Done {
         let package = self.transfer.package(&entry.problem, entry.hash).await;
         let (library, wanted) = (self.library, entry.clone());
         let taken = match package {
@@ -180,15 +180,15 @@ impl Sharing {
         Done::Fetched(entry, taken)
     }
 
-    fn note(&self, done: Done, works: &mut Works) {
+    fn note(&self, done: Done, tasks: &mut Tasks) {
         let changed = match done {
             Done::Asked(peer, heard) => {
-                works.asked.remove(&peer.url);
+                tasks.asked.remove(&peer.url);
                 if heard.is_ok() {
-                    works.failures.remove(&peer.url);
-                    works.heard.insert(peer.url, peer.inventory);
+                    tasks.failures.remove(&peer.url);
+                    tasks.heard.insert(peer.url, peer.inventory);
                 } else {
-                    *works.failures.entry(peer.url).or_default() += 1;
+                    *tasks.failures.entry(peer.url).or_default() += 1;
                 }
                 heard.unwrap_or(false)
             }
@@ -203,7 +203,7 @@ impl Sharing {
                         tracing::warn!(%problem, %hash, %error, "failed to import a package that was uploaded to another gateway; will retry");
                     }
                 }
-                works.fetched.remove(&(entry.problem, hash));
+                tasks.fetched.remove(&(entry.problem, hash));
                 taken.unwrap_or(false)
             }
         };
@@ -225,7 +225,7 @@ fn place(
     if let Some(limits) = package.measured_limits() {
         library.limits().adopt(entry.hash, limits.clone());
     }
-    Ok(library.take_in(&incoming, entry)?)
+    Ok(library.add_fetched(&incoming, entry)?)
 }
 
 /// Copies a directory from the cache. Uses hard links where the file system allows it, to save disk

@@ -29,9 +29,9 @@ use crate::topology::{self, JobQueue, depth};
 /// Interval between sweeps.
 const EVERY: Duration = Duration::from_secs(1);
 /// Timeout for one publish.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 /// The stream is recreated after attaching to it has failed for this long.
-pub(super) const USELESS: Duration = Duration::from_secs(60);
+pub(super) const RESEED_AFTER: Duration = Duration::from_secs(60);
 /// Number of events read per batch.
 const CHUNK: usize = 512;
 
@@ -39,7 +39,7 @@ struct Sweeping<'a> {
     shared: &'a Arc<Shared>,
     sweeper: Sweeper,
     /// The queue of each job that has no verdict yet.
-    owed: HashMap<JudgementId, JobQueue>,
+    due: HashMap<JudgementId, JobQueue>,
     cursor: u64,
     /// The stream is recreated after attaching to it has failed for this long.
     useless: Duration,
@@ -52,10 +52,10 @@ pub(super) async fn run(
     shared: &Arc<Shared>,
     leading: &Leading,
     members: &Members,
-    patience: Option<Duration>,
+    max_wait: Option<Duration>,
     useless: Duration,
 ) {
-    let mut sweeping = Sweeping::new(shared, config(patience), useless);
+    let mut sweeping = Sweeping::new(shared, config(max_wait), useless);
     loop {
         let connection = shared.broker.shared().await;
         let ended = sweeping.connected(&connection, leading, members).await;
@@ -69,7 +69,7 @@ impl<'a> Sweeping<'a> {
         let mut sweeping = Self {
             shared,
             sweeper: Sweeper::new(config),
-            owed: HashMap::new(),
+            due: HashMap::new(),
             cursor: shared.store.log().last_seq(),
             useless,
             gauges: Gauges::new(shared.now()),
@@ -90,7 +90,7 @@ impl<'a> Sweeping<'a> {
     /// Determines and records the queue of a job.
     fn place(&mut self, judgement: JudgementId, submission: &Submission) -> JobQueue {
         let queue = JobQueue::of((self.shared.route)(submission).pool, submission);
-        self.owed.insert(judgement, queue);
+        self.due.insert(judgement, queue);
         queue
     }
 
@@ -102,7 +102,7 @@ impl<'a> Sweeping<'a> {
 
     /// Restarts the timeout of a job that has just been queued.
     fn owe_from_now(&mut self, judgement: JudgementId) {
-        if self.owed.contains_key(&judgement)
+        if self.due.contains_key(&judgement)
             && let Ok(Some(submission)) = self.shared.store.submission(judgement.submission)
         {
             self.sweeper.forget(judgement);
@@ -162,12 +162,12 @@ impl<'a> Sweeping<'a> {
                     Event::SubmissionAccepted(submission) => {
                         let judgement = first(submission.id);
                         self.owe(judgement, submission);
-                        if let Some(queue) = self.owed.get(&judgement) {
+                        if let Some(queue) = self.due.get(&judgement) {
                             self.gauges.arrived(queue.pool);
                         }
                     }
                     Event::Judged(report) => {
-                        if let Some(queue) = self.owed.remove(&report.judgement) {
+                        if let Some(queue) = self.due.remove(&report.judgement) {
                             self.gauges.judged(queue.pool, report);
                         }
                         let now = self.shared.now();
@@ -191,7 +191,7 @@ impl<'a> Sweeping<'a> {
             self.owe_from_now(judgement);
             return Ok(());
         }
-        let Some(queue) = self.owed.get(&judgement).copied() else {
+        let Some(queue) = self.due.get(&judgement).copied() else {
             return Ok(());
         };
         let topology = &self.shared.topology;
@@ -206,7 +206,7 @@ impl<'a> Sweeping<'a> {
         }
         match sweep {
             Sweep::Resend(_) => {
-                hand_out(self.shared, judgement, queue).await;
+                enqueue_job(self.shared, judgement, queue).await;
             }
             Sweep::GiveUp(_) => self.give_up(judgement).await,
         }
@@ -246,10 +246,10 @@ fn first(submission: SubmissionId) -> JudgementId {
 
 /// Returns the default configuration, or one with another timeout for tests that cannot wait for
 /// minutes.
-fn config(patience: Option<Duration>) -> SweeperConfig {
-    match patience {
-        Some(patience) => SweeperConfig {
-            patience_floor: u64::try_from(patience.as_millis()).unwrap_or(u64::MAX),
+fn config(max_wait: Option<Duration>) -> SweeperConfig {
+    match max_wait {
+        Some(max_wait) => SweeperConfig {
+            min_timeout: u64::try_from(max_wait.as_millis()).unwrap_or(u64::MAX),
             judgement_limit: 0,
             ..SweeperConfig::default()
         },
@@ -258,7 +258,7 @@ fn config(patience: Option<Duration>) -> SweeperConfig {
 }
 
 /// Republishes a job to its queue. Returns whether the broker confirmed it.
-pub(super) async fn hand_out(shared: &Shared, judgement: JudgementId, queue: JobQueue) -> bool {
+pub(super) async fn enqueue_job(shared: &Shared, judgement: JudgementId, queue: JobQueue) -> bool {
     let Ok(Some(submission)) = shared.store.submission(judgement.submission) else {
         return false;
     };
@@ -278,7 +278,7 @@ pub(super) async fn hand_out(shared: &Shared, judgement: JudgementId, queue: Job
         body: message.body(),
         properties,
     };
-    let published = shared.publisher.publish(message, PATIENCE).await;
+    let published = shared.publisher.publish(message, PUBLISH_TIMEOUT).await;
     if let Err(error) = &published {
         tracing::warn!(%judgement, %error, "failed to requeue a job; will retry");
     }
@@ -313,5 +313,5 @@ pub(super) async fn publish_end(
         body: message.body(),
         properties: message.properties(now),
     };
-    shared.publisher.publish(message, PATIENCE).await
+    shared.publisher.publish(message, PUBLISH_TIMEOUT).await
 }

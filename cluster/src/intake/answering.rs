@@ -27,15 +27,15 @@ use crate::rules::replies::{Address, Replies};
 /// A verdict older than this many milliseconds is assumed to have been sent already. Such verdicts
 /// appear when a replica is rebuilt or reads the stream again. An outage of all gateways must be
 /// shorter than this, and clock skew much smaller.
-const TOLD: i64 = 3_600_000;
+const MAX_REPLY_AGE_MS: i64 = 3_600_000;
 /// The interval between checks for gateways that have left.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The number of events per read.
 const CHUNK: usize = 256;
 
-/// The dependencies of [`Answering`].
-pub struct AnsweringParts {
+/// The dependencies of [`VerdictSender`].
+pub struct VerdictSenderParts {
     /// Publishes the replies.
     pub publisher: Publisher,
     /// The store that holds the verdicts.
@@ -54,17 +54,17 @@ pub struct AnsweringParts {
 
 /// Sends verdicts to the producers that wait for them. Cheap to clone.
 #[derive(Clone)]
-pub struct Answering {
-    parts: Arc<AnsweringParts>,
+pub struct VerdictSender {
+    parts: Arc<VerdictSenderParts>,
     replies: Arc<Mutex<Replies<ReplyTo>>>,
     /// The last sequence number of the log at startup. Later verdicts go through [`Self::heard`].
     began_at: u64,
 }
 
-impl Answering {
+impl VerdictSender {
     /// Creates an instance without pending replies.
     #[must_use]
-    pub fn new(parts: AnsweringParts) -> Self {
+    pub fn new(parts: VerdictSenderParts) -> Self {
         Self {
             replies: Arc::new(Mutex::new(Replies::new(&parts.name))),
             began_at: parts.store.log().last_seq(),
@@ -89,7 +89,7 @@ impl Answering {
             }
             StreamMessage::Judged(judged) if is_new => {
                 let judgement = judged.report.judgement;
-                if self.parts.clock.now().0.saturating_sub(at.0) > TOLD {
+                if self.parts.clock.now().0.saturating_sub(at.0) > MAX_REPLY_AGE_MS {
                     self.replies.lock().settled(judgement.submission);
                     return;
                 }
@@ -129,7 +129,7 @@ impl Answering {
         }
     }
 
-    fn tell_late(&self, judgement: JudgementId, to: ReplyTo) {
+    fn send_late(&self, judgement: JudgementId, to: ReplyTo) {
         match self.parts.store.judgement(judgement) {
             Ok(Some(report)) => self.tell(to, &report, None),
             Ok(None) => {}
@@ -143,7 +143,7 @@ impl Answering {
 
     /// Sends the verdicts between the stored cursor and the start of this process.
     async fn resume(&self, follower: &str) -> Result<(), LogError> {
-        let AnsweringParts { store, clock, .. } = &*self.parts;
+        let VerdictSenderParts { store, clock, .. } = &*self.parts;
         let failed = |error: actors::store::StoreError| LogError::Failed(error.to_string());
         let Some(mut cursor) = store.cursor(follower).map_err(failed)? else {
             return store.move_cursor(follower, self.began_at).await;
@@ -153,7 +153,7 @@ impl Answering {
             cursor = events.last().map_or(self.began_at, |last| last.seq);
             for one in events.iter().filter(|one| one.seq <= self.began_at) {
                 if let Event::Judged(report) = &one.event
-                    && clock.now().0.saturating_sub(one.at.0) <= TOLD
+                    && clock.now().0.saturating_sub(one.at.0) <= MAX_REPLY_AGE_MS
                     && let Some(note) = store.note(report.judgement.submission).map_err(failed)?
                     && let Some(note) = JobNote::read(&note)
                     && let Some(to) = note.reply
@@ -169,7 +169,7 @@ impl Answering {
     /// Sends the replies that were missed before this gateway started or by other gateways. Never
     /// returns.
     pub async fn run(&self) {
-        let AnsweringParts {
+        let VerdictSenderParts {
             members,
             leading,
             name,
@@ -180,13 +180,13 @@ impl Answering {
         let follower = format!("replies/{name}");
         while let Err(error) = self.resume(&follower).await {
             tracing::warn!(%error, "failed to look for unsent verdicts; retrying");
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         let mut cursor = 0;
         loop {
             // A verdict reaches `heard` shortly after it is stored.
             let heard = store.log().last_seq();
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let now = self.now();
             // A gateway that does not receive its own announcements cannot know which others have
             // left.
@@ -194,12 +194,12 @@ impl Answering {
             let is_there = |via: &str| !hears || members.has_gateway(via);
             let leads = leading.is_leader(now);
             let due = self.replies.lock().due(leads, is_there, now);
-            let is_done = due.is_empty() && publisher.has_told();
+            let is_done = due.is_empty() && publisher.is_flushed();
             if is_done && heard != cursor && store.move_cursor(&follower, heard).await.is_ok() {
                 cursor = heard;
             }
             for (judgement, to) in due {
-                self.tell_late(judgement, to);
+                self.send_late(judgement, to);
             }
         }
     }

@@ -11,7 +11,7 @@ use crate::publisher::{Message, PublishError, Publisher};
 use crate::topology::Topology;
 
 /// The timeout for republishing one message.
-const PATIENCE: std::time::Duration = std::time::Duration::from_secs(10);
+const PUBLISH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 /// Headers added during parking, which are removed on replay.
 const OURS: [&str; 5] = [
     "x-gavel-error",
@@ -116,7 +116,7 @@ pub async fn replay(
             body: delivery.data,
             properties: again(&delivery.properties, broker.user()),
         };
-        let published = publisher.publish(again, PATIENCE).await;
+        let published = publisher.publish(again, PUBLISH_TIMEOUT).await;
         published.map_err(ParkedError::Publish)?;
         delivery.acker.ack(BasicAckOptions::default()).await?;
         replayed += 1;

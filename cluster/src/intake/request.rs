@@ -97,7 +97,7 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     };
     body.source.check(most).map_err(placed)?;
     let received_at = match body.entry {
-        Some(_) => handed_in_at(incoming, sent_at),
+        Some(_) => submitted_at(incoming, sent_at),
         None => incoming.arrived_at,
     };
     let usual = Priority::usual(body.entry.is_some());
@@ -144,7 +144,7 @@ fn open(incoming: &Incoming) -> Result<Opened, Problem> {
 
 /// Returns the send time if it is plausible. Time spent in the queue must not count against a
 /// contestant.
-fn handed_in_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
+fn submitted_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
     let arrived = incoming.arrived_at;
     let is_sound =
         |at: &Timestamp| (0..LONGEST_WAIT_MS).contains(&(arrived.0.saturating_sub(at.0)));

@@ -42,9 +42,9 @@ const DRAIN: Duration = Duration::from_secs(5);
 /// The timeout of one attempt to park a message.
 const PARKING: Duration = Duration::from_secs(10);
 /// The interval between checks whether the acceptor is open.
-const LOOK: Duration = Duration::from_secs(1);
+const OPEN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum and maximum delay before a deferred request is retried.
-const AGAIN: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(30));
+const RETRY_DELAY_BOUNDS: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(30));
 /// After a lost connection, messages are consumed one at a time, up to this count and duration. A
 /// message that lapin cannot decode closes the connection, which would also use up the delivery
 /// limit of the messages prefetched with it.
@@ -94,7 +94,7 @@ struct Line {
 
 /// The consumption mode of a connection.
 #[derive(Clone, Copy)]
-struct Manner {
+struct ConsumeMode {
     /// Whether to start with one message at a time.
     careful: bool,
     /// The earliest time at which the consumer may read past deferred messages. An undecodable
@@ -138,7 +138,7 @@ impl Intake {
     /// Consumes until `stop` is true or its sender is dropped, reconnecting as needed. Messages in
     /// progress then finish within five seconds or are requeued.
     pub async fn run(self, broker: Broker, mut stop: watch::Receiver<bool>) {
-        let mut manner = Manner {
+        let mut manner = ConsumeMode {
             careful: false,
             past_waiting: Instant::now(),
         };
@@ -166,7 +166,7 @@ impl Intake {
             let ended = self.attend(&mut line, manner, &stop).await;
             if !matches!(ended, Ended::Stopped | Ended::Closed) {
                 tracing::warn!(error = %ended, cause = ?std::error::Error::source(&ended), "lost the intake");
-                manner = Manner {
+                manner = ConsumeMode {
                     careful: true,
                     past_waiting: Instant::now() + self.shared.bounds.hold,
                 };
@@ -182,7 +182,7 @@ impl Intake {
     async fn attend(
         &self,
         line: &mut Line,
-        mut manner: Manner,
+        mut manner: ConsumeMode,
         stop: &watch::Receiver<bool>,
     ) -> Ended {
         loop {
@@ -253,17 +253,17 @@ impl Intake {
         consumer: &mut Consumer,
         works: &mut JoinSet<()>,
         waiting: &Arc<Waiting>,
-        manner: Manner,
+        manner: ConsumeMode,
         mut stop: watch::Receiver<bool>,
     ) -> Ended {
-        let Manner {
+        let ConsumeMode {
             careful,
             past_waiting,
         } = manner;
         let enough = Instant::now() + CAREFUL.1;
         let places = usize::from(PREFETCH);
         let mut settled = 0;
-        let mut look = tokio::time::interval(LOOK);
+        let mut look = tokio::time::interval(OPEN_CHECK_INTERVAL);
         loop {
             let all_wait = !careful && waiting.requests() >= places;
             let has_room = works.len() + places <= WAITING.0
@@ -312,7 +312,7 @@ impl Shared {
             Ok(request) => match self.offer(&request, until, &waiting).await {
                 // After another requeue the broker would dead-letter it without notifying the
                 // producer.
-                Settled::GiveBack if returned >= INTAKE_LIMIT => {
+                Settled::Requeue if returned >= INTAKE_LIMIT => {
                     until += self.bounds.hold / 4;
                     let problem = Problem::new(Code::Overloaded, "the queue is full; send the message again later");
                     Settled::Refuse(Refusal::of(request, problem))
@@ -331,7 +331,7 @@ impl Shared {
         };
         let (outcome, answered) = match settled {
             Settled::Done(outcome) => (outcome, delivery.ack(BasicAckOptions::default()).await),
-            Settled::Refuse(..) | Settled::GiveBack => {
+            Settled::Refuse(..) | Settled::Requeue => {
                 // Since RabbitMQ 4.3, a reject counts towards the delivery limit and a nack does
                 // not.
                 let options = BasicRejectOptions { requeue: true };
@@ -369,9 +369,9 @@ impl Shared {
                     return Settled::Refuse(Refusal::of(request.clone(), problem));
                 }
                 Err(Refused::Later { retry_after }) => {
-                    let again = Instant::now() + retry_after.clamp(AGAIN.0, AGAIN.1);
+                    let again = Instant::now() + retry_after.clamp(RETRY_DELAY_BOUNDS.0, RETRY_DELAY_BOUNDS.1);
                     if again >= until {
-                        return Settled::GiveBack;
+                        return Settled::Requeue;
                     }
                     waits.get_or_insert_with(|| waiting.begin());
                     tokio::time::sleep_until(again).await;
@@ -416,10 +416,10 @@ impl Shared {
         );
         while let Err(error) = self.publisher.publish(copy.clone(), PARKING).await {
             tracing::warn!(%error, code, "failed to park a rejected message; retrying");
-            let again = Instant::now() + AGAIN.1.min(PARKING);
+            let again = Instant::now() + RETRY_DELAY_BOUNDS.1.min(PARKING);
             if again >= until {
                 // The message is not at fault, and another gateway may be able to park it.
-                return Settled::GiveBack;
+                return Settled::Requeue;
             }
             tokio::time::sleep_until(again).await;
         }
@@ -455,7 +455,7 @@ enum Settled {
     /// Park it, then acknowledge it.
     Refuse(Refusal),
     /// Requeue it.
-    GiveBack,
+    Requeue,
 }
 
 /// The reason for a rejection, and the reply address.

@@ -19,7 +19,7 @@ use crate::rules::Millis;
 use crate::topology::{JobQueue, depth, is_refused};
 
 /// Interval between polls of the queue depths.
-const LOOK: Duration = Duration::from_millis(1000);
+const POLL_INTERVAL: Duration = Duration::from_millis(1000);
 /// How long a host without the package lets other hosts pull first. This is longer than a pull
 /// takes, and negligible compared to fetching a package.
 const HESITATION: Duration = Duration::from_millis(25);
@@ -38,7 +38,7 @@ pub async fn run(jobs: AmqpJobs) {
             let connection = shared.broker.shared().await;
             if let Err(error) = shared.topology.declare(&connection).await {
                 tracing::warn!(%error, "the job queues are not available yet");
-                tokio::time::sleep(LOOK).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
                 continue;
             }
             let error = match linked(&shared, &connection).await {
@@ -100,7 +100,7 @@ async fn linked(
                     }
                     looked => looked?,
                 }
-                next_look = tokio::time::Instant::now() + LOOK;
+                next_look = tokio::time::Instant::now() + POLL_INTERVAL;
             }
         }
     }

@@ -94,7 +94,7 @@ impl AmqpJobs {
             stopping: watch::Sender::new(false),
             state: Mutex::default(),
             runtime: Handle::current(),
-            answers: watch::Sender::new(()),
+            settlements: watch::Sender::new(()),
         };
         Ok(Self {
             shared: Arc::new(shared),
@@ -132,7 +132,7 @@ impl AmqpJobs {
     /// for this one to exit.
     pub fn stop_pulling(&self) {
         self.shared.stopping.send_replace(true);
-        self.shared.give_back_in_hand();
+        self.shared.requeue_unstarted();
     }
 
     /// Waits until the broker has received every verdict and acknowledgement. Call this after
@@ -141,12 +141,12 @@ impl AmqpJobs {
         let link = self.shared.state.lock().link.take();
         self.shared.outbox.emptied().await;
         // A judged job that is not acknowledged would be judged again on another host.
-        self.shared.answered(link).await;
+        self.shared.flush_settlements(link).await;
     }
 }
 
 impl JobSource for AmqpJobs {
-    fn fetches_at_once(&self) -> usize {
+    fn max_concurrent_fetches(&self) -> usize {
         PULLS.min(self.shared.slots)
     }
 
@@ -158,27 +158,27 @@ impl JobSource for AmqpJobs {
     fn take(&self, pools: &[PoolKind]) -> Option<Job> {
         let mut state = self.shared.state.lock();
         let at = state
-            .in_hand
+            .unstarted
             .iter()
             .position(|(pool, _)| pools.contains(pool))?;
-        let (_, job) = state.in_hand.remove(at)?;
+        let (_, job) = state.unstarted.remove(at)?;
         let files = job.submission.files.iter();
         self.shared
             .faults
-            .swallow(files.map(|file| file.content.as_slice()));
+            .kill_if_poisoned(files.map(|file| file.content.as_slice()));
         Some(job)
     }
 
     fn waiting(&self, pools: &[PoolKind]) -> usize {
         let state = self.shared.state.lock();
-        let in_hand = state
-            .in_hand
+        let unstarted = state
+            .unstarted
             .iter()
             .filter(|(pool, _)| pools.contains(pool));
         if self.shared.is_stopping() || !state.health.may_pull() || state.link.is_none() {
-            return in_hand.count();
+            return unstarted.count();
         }
-        in_hand.count() + state.ready_of(pools)
+        unstarted.count() + state.ready_of(pools)
     }
 
     fn wake(&self) -> Arc<Notify> {
@@ -194,7 +194,7 @@ impl JobSource for AmqpJobs {
         self.shared.wake.notify_one();
     }
 
-    fn give_back(&self, job: Job) {
+    fn requeue_job(&self, job: Job) {
         let mut state = self.shared.state.lock();
         let Some(held) = state.held.remove(&job.judgement) else {
             return;
@@ -215,11 +215,11 @@ impl JobSource for AmqpJobs {
                 .ready
                 .iter()
                 .filter(|(queue, _)| queue.priority == priority);
-            let in_hand = state
-                .in_hand
+            let unstarted = state
+                .unstarted
                 .iter()
                 .filter(|(_, job)| job.submission.priority == priority);
-            ready.map(|(_, ready)| *ready as usize).sum::<usize>() + in_hand.count()
+            ready.map(|(_, ready)| *ready as usize).sum::<usize>() + unstarted.count()
         };
         QueueDepth {
             high: of(Priority::High),

@@ -44,7 +44,7 @@ impl EventLog for HostLog {
         for event in events {
             match event {
                 Event::Judged(report) => match self.shared.verdict(*report) {
-                    Ok(told) => sent.push(told),
+                    Ok(receipt) => sent.push(receipt),
                     Err(error) => return async move { Err(error) }.boxed(),
                 },
                 progress => self
@@ -54,9 +54,9 @@ impl EventLog for HostLog {
             }
         }
         async move {
-            for told in sent {
+            for receipt in sent {
                 let gone = || LogError::Failed("the outbox dropped a verdict".to_owned());
-                told.await.unwrap_or_else(|_| Err(gone()))?;
+                receipt.await.unwrap_or_else(|_| Err(gone()))?;
             }
             Ok(0)
         }

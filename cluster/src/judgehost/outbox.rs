@@ -18,19 +18,19 @@ use crate::rules::{self, Millis};
 use crate::topology::Topology;
 
 /// Timeout for one publish.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval between checks for due verdicts when there is no notification.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Resolves when the broker has confirmed a message.
 pub(super) type Receipt = oneshot::Receiver<Result<(), LogError>>;
 
-type Told = oneshot::Sender<Result<(), LogError>>;
+type ReceiptSender = oneshot::Sender<Result<(), LogError>>;
 
 struct State {
     file: OutboxFile,
     core: rules::outbox::Outbox<Name>,
-    waiting: HashMap<Name, Vec<Told>>,
+    waiting: HashMap<Name, Vec<ReceiptSender>>,
 }
 
 /// The outbox of a judgehost; cheap to clone.
@@ -79,7 +79,7 @@ impl Outbox {
 
     /// Sends a verdict. The receipt resolves when the broker has confirmed it.
     pub(super) fn send(&self, message: &StreamMessage, id: Name) -> Receipt {
-        let (told, wait) = oneshot::channel();
+        let (sender, wait) = oneshot::channel();
         let mut state = self.state.lock();
         // Keep the first verdict. A retried append carries the same one.
         let kept = if state.core.has(&id) && state.file.read(id).is_some() {
@@ -90,12 +90,12 @@ impl Outbox {
         if let Err(error) = kept {
             let error = LogError::Failed(format!("failed to store a verdict: {error}"));
             // The receiver may have been dropped.
-            let _ = told.send(Err(error));
+            let _ = sender.send(Err(error));
             return wait;
         }
         let now = self.now();
         state.core.put(id, now);
-        state.waiting.entry(id).or_default().push(told);
+        state.waiting.entry(id).or_default().push(sender);
         drop(state);
         self.due.notify_one();
         wait
@@ -105,10 +105,10 @@ impl Outbox {
     pub(super) fn send_again(&self, id: Name) -> Option<Receipt> {
         let mut state = self.state.lock();
         state.file.read(id)?;
-        let (told, wait) = oneshot::channel();
+        let (sender, wait) = oneshot::channel();
         let now = self.now();
         state.core.put(id, now);
-        state.waiting.entry(id).or_default().push(told);
+        state.waiting.entry(id).or_default().push(sender);
         drop(state);
         self.due.notify_one();
         Some(wait)
@@ -147,7 +147,7 @@ impl Outbox {
                 tokio::spawn(async move { own.publish(id, body).await });
             }
             // Wait for a notification or the timeout.
-            let _ = tokio::time::timeout(LOOK, self.due.notified()).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, self.due.notified()).await;
         }
     }
 
@@ -168,7 +168,7 @@ impl Outbox {
             body: message.body(),
             properties: message.properties(self.clock.now()),
         };
-        match self.publisher.publish(message, PATIENCE).await {
+        match self.publisher.publish(message, PUBLISH_TIMEOUT).await {
             Ok(()) => {
                 self.faults.deadly("verdict-confirmed");
                 self.ended(id, Ok(()));
@@ -194,9 +194,9 @@ impl Outbox {
         state.core.confirmed(id);
         let waiting = state.waiting.remove(&id).unwrap_or_default();
         drop(state);
-        for told in waiting {
+        for sender in waiting {
             // The receiver may have been dropped. The verdict is published either way.
-            let _ = told.send(result.clone());
+            let _ = sender.send(result.clone());
         }
     }
 }

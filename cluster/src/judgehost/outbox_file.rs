@@ -112,7 +112,7 @@ impl OutboxFile {
             self.append(CONFIRMED, name, &[])?;
         }
         if self.end > MAX_BYTES {
-            self.begin_anew()?;
+            self.compact()?;
         }
         Ok(())
     }
@@ -149,7 +149,7 @@ impl OutboxFile {
 
     /// Compacts the file by writing the unconfirmed verdicts to a new one. Old confirmed verdicts
     /// are no longer requested.
-    fn begin_anew(&mut self) -> io::Result<()> {
+    fn compact(&mut self) -> io::Result<()> {
         let mut open: Vec<_> = self
             .index
             .iter()

@@ -19,7 +19,7 @@ use crate::rules::passing::{Lack, Passed};
 use crate::topology;
 
 /// Timeout for one publish.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Initial and maximum delay after a failed publish. The delay doubles after each failure.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 /// Maximum time to hold a job while publishing fails. The broker requeues a delivery after half an
@@ -28,12 +28,12 @@ const HELD_AT_MOST: Duration = Duration::from_secs(1200);
 
 /// A guard for a judgement that this host works on without a slot. The judgement is announced until
 /// the guard is dropped, so that it is not considered lost.
-pub(super) struct AtIt {
+pub(super) struct PreparingGuard {
     shared: Arc<Shared>,
     judgement: JudgementId,
 }
 
-impl AtIt {
+impl PreparingGuard {
     pub(super) fn begin(shared: &Arc<Shared>, judgement: JudgementId) -> Self {
         shared.state.lock().preparing.push(judgement);
         Self {
@@ -43,7 +43,7 @@ impl AtIt {
     }
 }
 
-impl Drop for AtIt {
+impl Drop for PreparingGuard {
     fn drop(&mut self) {
         let preparing = &mut self.shared.state.lock().preparing;
         if let Some(at) = preparing.iter().position(|id| *id == self.judgement) {
@@ -66,31 +66,31 @@ impl Shared {
     /// Passes a delivery on, and acknowledges it once the broker has confirmed the dead letter.
     pub(super) fn pass_on(
         &self,
-        at_it: AtIt,
+        guard: PreparingGuard,
         envelope: &Envelope,
         mut passed: Passed,
         (lack, why): (Lack, &str),
         acker: Acker,
     ) {
-        let judgement = at_it.judgement;
+        let judgement = guard.judgement;
         match lack {
             Lack::Ability => tracing::info!(%judgement, why, "a job needs another judgehost; passing it on"),
             _ => tracing::warn!(%judgement, why, "a job cannot be started here; passing it on"),
         }
         passed.lacked(&self.name, lack, why);
         let message = self.passed(judgement, envelope, &passed);
-        self.hand_on(at_it, message, acker);
+        self.hand_on(guard, message, acker);
     }
 
     /// Publishes a job that is passed on, and acknowledges its delivery once the broker has
     /// confirmed it.
-    pub(super) fn hand_on(&self, at_it: AtIt, message: Message, acker: Acker) {
-        let judgement = at_it.judgement;
-        self.answer(async move {
-            let shared = &at_it.shared;
+    pub(super) fn hand_on(&self, guard: PreparingGuard, message: Message, acker: Acker) {
+        let judgement = guard.judgement;
+        self.settle_later(async move {
+            let shared = &guard.shared;
             let began = tokio::time::Instant::now();
             let mut pause = AGAIN.0;
-            while let Err(error) = shared.publisher.publish(message.clone(), PATIENCE).await {
+            while let Err(error) = shared.publisher.publish(message.clone(), PUBLISH_TIMEOUT).await {
                 tracing::warn!(%judgement, %error, "failed to pass a job on; retrying");
                 if began.elapsed() > HELD_AT_MOST {
                     return shared.requeue(acker);
@@ -110,14 +110,14 @@ impl Shared {
         let mut passed = held.passed.clone();
         passed.lacked(&self.name, Lack::Ability, why);
         let message = self.passed(judgement, &held.envelope, &passed);
-        let (tell, told) = oneshot::channel();
+        let (sender, receipt) = oneshot::channel();
         let publisher = self.publisher.clone();
-        self.answer(async move {
-            let published = publisher.publish(message, PATIENCE).await;
+        self.settle_later(async move {
+            let published = publisher.publish(message, PUBLISH_TIMEOUT).await;
             // If the receiver was dropped, the broker redelivers the job.
-            let _ = tell.send(published.map_err(|error| LogError::Failed(error.to_string())));
+            let _ = sender.send(published.map_err(|error| LogError::Failed(error.to_string())));
         });
-        told
+        receipt
     }
 
     /// Builds the message of a job that is passed on.

@@ -59,8 +59,8 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pools: &[PoolKind]) {
 /// Returns the channels to pull with, unless a job is already ready or this host accepts none.
 fn ready_link(shared: &Shared, pools: &[PoolKind]) -> Option<Arc<Link>> {
     let state = shared.state.lock();
-    let in_hand = state.in_hand.iter().any(|(pool, _)| pools.contains(pool));
-    if in_hand || shared.is_stopping() || !state.health.may_pull() {
+    let unstarted = state.unstarted.iter().any(|(pool, _)| pools.contains(pool));
+    if unstarted || shared.is_stopping() || !state.health.may_pull() {
         return None;
     }
     state.link.clone()

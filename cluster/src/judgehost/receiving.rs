@@ -14,10 +14,10 @@ use lapin::Acker;
 use lapin::message::Delivery;
 
 use super::outbox_file::Name;
-use super::passing::AtIt;
+use super::passing::PreparingGuard;
 use super::shared::{Held, Shared};
 use crate::messages::{Envelope, GENERATION, Judged, StreamMessage, history, number};
-use crate::rules::delivery::{Conduct, JOB_DELIVERIES, Origin, conduct};
+use crate::rules::delivery::{DeliveryAction, JOB_DELIVERIES, Origin, delivery_action};
 use crate::rules::passing::{Lack, Passed};
 use crate::transfer::TransferError;
 
@@ -52,14 +52,14 @@ pub(super) async fn receive(
     let count = number(&delivery.properties, "x-delivery-count");
     let count = count.and_then(|count| u64::try_from(count).ok());
     let mut passed = history(&delivery.properties).unwrap_or_default();
-    let attempt = match conduct(origin, count, shared.outbox.has(name)) {
-        Conduct::RepublishStored => return republish(shared, name, delivery.acker),
-        Conduct::EnterAnew => {
+    let attempt = match delivery_action(origin, count, shared.outbox.has(name)) {
+        DeliveryAction::RepublishStored => return republish(shared, name, delivery.acker),
+        DeliveryAction::ReenterQuarantine => {
             passed.deliveries = passed.deliveries.saturating_add(JOB_DELIVERIES);
             let message = shared.passed(judgement, &envelope, &passed);
-            return shared.hand_on(AtIt::begin(shared, judgement), message, delivery.acker);
+            return shared.hand_on(PreparingGuard::begin(shared, judgement), message, delivery.acker);
         }
-        Conduct::Judge { attempt } | Conduct::Quarantined { attempt } => attempt,
+        DeliveryAction::Judge { attempt } | DeliveryAction::Quarantined { attempt } => attempt,
     };
     if envelope
         .expires_at
@@ -75,7 +75,7 @@ pub(super) async fn receive(
         envelope,
         passed,
         acker: delivery.acker,
-        at_it: AtIt::begin(shared, judgement),
+        guard: PreparingGuard::begin(shared, judgement),
     };
     // Fetch in the background, because it can take minutes and the slot could run other jobs. A
     // quarantined job must run alone, so it keeps its slot.
@@ -99,7 +99,7 @@ struct Arrived {
     passed: Passed,
     acker: Acker,
     /// Announces the job, which would otherwise be considered lost.
-    at_it: AtIt,
+    guard: PreparingGuard,
 }
 
 impl Arrived {
@@ -143,7 +143,7 @@ impl Arrived {
                 let older = shared.state.lock().hold(self.pool, job, held);
                 older.into_iter().for_each(|one| shared.acknowledge(one));
                 if shared.is_stopping() {
-                    shared.give_back_in_hand();
+                    shared.requeue_unstarted();
                 }
             }
             Err((lack, why)) => {
@@ -151,7 +151,7 @@ impl Arrived {
                     shared.state.lock().health.missed();
                 }
                 let lacking = (lack, why.as_str());
-                shared.pass_on(self.at_it, &self.envelope, self.passed, lacking, self.acker);
+                shared.pass_on(self.guard, &self.envelope, self.passed, lacking, self.acker);
             }
         }
     }

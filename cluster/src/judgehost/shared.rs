@@ -78,7 +78,7 @@ pub(super) struct State {
     pub(super) order: PullOrder,
     /// For each priority, whether the queue for runs has the next turn.
     pub(super) runs_are_next: [bool; 3],
-    pub(super) in_hand: VecDeque<(PoolKind, Job)>,
+    pub(super) unstarted: VecDeque<(PoolKind, Job)>,
     pub(super) held: HashMap<JudgementId, Held>,
     /// Judgements that hold no slot: their package is being fetched, or they are being passed on.
     pub(super) preparing: Vec<JudgementId>,
@@ -110,7 +110,7 @@ pub(super) struct Shared {
     /// The runtime that sends acknowledgements.
     pub(super) runtime: Handle,
     /// Has one subscriber for each acknowledgement or rejection that is being sent.
-    pub(super) answers: watch::Sender<()>,
+    pub(super) settlements: watch::Sender<()>,
 }
 
 impl State {
@@ -191,7 +191,7 @@ impl State {
             return Some(std::mem::replace(&mut held.acker, new.acker));
         }
         self.held.insert(job.judgement, new);
-        self.in_hand.push_back((pool, job));
+        self.unstarted.push_back((pool, job));
         None
     }
 }
@@ -204,7 +204,7 @@ impl Shared {
     /// Acknowledges a delivery on its channel. If the channel is closed, the broker has already
     /// requeued the delivery.
     pub(super) fn acknowledge(&self, acker: Acker) {
-        self.answer(async move {
+        self.settle_later(async move {
             if let Err(error) = acker.ack(BasicAckOptions::default()).await {
                 tracing::debug!(%error, "an acknowledgement came too late");
             }
@@ -213,7 +213,7 @@ impl Shared {
 
     /// Returns a delivery to its queue.
     pub(super) fn requeue(&self, acker: Acker) {
-        self.answer(async move {
+        self.settle_later(async move {
             // From RabbitMQ 4.3 on, a reject counts against the delivery limit but a nack does not.
             let back = BasicRejectOptions { requeue: true };
             if let Err(error) = acker.reject(back).await {
@@ -234,9 +234,9 @@ impl Shared {
     }
 
     /// Requeues the jobs that have not started.
-    pub(super) fn give_back_in_hand(&self) {
+    pub(super) fn requeue_unstarted(&self) {
         let mut state = self.state.lock();
-        let jobs: Vec<_> = state.in_hand.drain(..).collect();
+        let jobs: Vec<_> = state.unstarted.drain(..).collect();
         let held: Vec<_> = jobs
             .iter()
             .filter_map(|(_, job)| state.held.remove(&job.judgement))
@@ -247,24 +247,24 @@ impl Shared {
 
     /// Rejects an invalid delivery, so that the broker dead-letters it.
     pub(super) fn refuse(&self, acker: Acker) {
-        self.answer(async move {
+        self.settle_later(async move {
             // If this fails, the connection is gone and the broker delivers it again.
             let _ = acker.nack(BasicNackOptions::default()).await;
         });
     }
 
     /// Settles a delivery in the background.
-    pub(super) fn answer(&self, answer: impl Future<Output = ()> + Send + 'static) {
-        let on_its_way = self.answers.subscribe();
+    pub(super) fn settle_later(&self, settle_later: impl Future<Output = ()> + Send + 'static) {
+        let on_its_way = self.settlements.subscribe();
         self.runtime.spawn(async move {
-            answer.await;
+            settle_later.await;
             drop(on_its_way);
         });
     }
 
     /// Waits until the broker has received every acknowledgement and rejection.
-    pub(super) async fn answered(&self, link: Option<Arc<Link>>) {
-        self.answers.closed().await;
+    pub(super) async fn flush_settlements(&self, link: Option<Arc<Link>>) {
+        self.settlements.closed().await;
         if let Some(link) = link {
             link.close().await;
         }

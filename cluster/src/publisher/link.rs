@@ -60,7 +60,7 @@ impl Link {
         }
     }
 
-    pub(super) fn stands(&self) -> bool {
+    pub(super) fn is_open(&self) -> bool {
         self.connection.status().connected() && !self.given_up.load(Ordering::Relaxed)
     }
 
@@ -80,7 +80,7 @@ impl Link {
     pub(super) async fn publish(&self, message: &Message) -> Outcome {
         let attempt = self.attempt(message).await;
         // An error also counts as a response.
-        self.silences.lock().answered(&message.key);
+        self.silences.lock().responded(&message.key);
         match attempt {
             Ok(outcome) => outcome,
             Err(error) => Outcome::Lost(error.to_string()),
@@ -89,7 +89,7 @@ impl Link {
 
     async fn attempt(&self, message: &Message) -> Result<Outcome, lapin::Error> {
         let channel = self.lend().await?;
-        let mut unanswered = Unanswered {
+        let mut unconfirmed = UnconfirmedGuard {
             channel: Some(&channel),
             runtime: &self.runtime,
         };
@@ -111,8 +111,8 @@ impl Link {
             )
             .await?;
         let confirmation = confirm.await?;
-        unanswered.channel = None;
-        drop(unanswered);
+        unconfirmed.channel = None;
+        drop(unconfirmed);
         self.idle.lock().push(channel);
         // The broker returns an unroutable message first and then acknowledges it.
         Ok(match confirmation {
@@ -167,12 +167,12 @@ impl Link {
 /// Keeps the channel of an abandoned publish open until the broker responds. The broker may respond
 /// by closing the channel, and lapin closes the whole connection if both sides close a channel
 /// simultaneously.
-struct Unanswered<'a> {
+struct UnconfirmedGuard<'a> {
     channel: Option<&'a Channel>,
     runtime: &'a Handle,
 }
 
-impl Drop for Unanswered<'_> {
+impl Drop for UnconfirmedGuard<'_> {
     fn drop(&mut self) {
         if let Some(channel) = self.channel.cloned() {
             self.runtime.spawn(async move {
@@ -188,7 +188,7 @@ impl Drop for Unanswered<'_> {
 struct Silences(HashMap<String, (Instant, Duration)>);
 
 impl Silences {
-    fn answered(&mut self, key: &str) {
+    fn responded(&mut self, key: &str) {
         self.0.remove(key);
     }
 
@@ -196,13 +196,13 @@ impl Silences {
     /// been silent for too long. If so, doubles the limit, so that a queue that no node can reach
     /// does not keep breaking the connection for the other queues.
     fn are_too_long(&mut self, key: &str, begun: Instant) -> bool {
-        let (since, patience) = match self.0.get_mut(key) {
+        let (since, max_wait) = match self.0.get_mut(key) {
             Some(silence) => silence,
             None => self.0.entry(key.to_owned()).or_insert((begun, SILENCE)),
         };
-        let is_too_long = since.elapsed() >= *patience;
+        let is_too_long = since.elapsed() >= *max_wait;
         if is_too_long {
-            (*since, *patience) = (Instant::now(), *patience * 2);
+            (*since, *max_wait) = (Instant::now(), *max_wait * 2);
         }
         is_too_long
     }
@@ -276,7 +276,7 @@ mod tests {
         assert!(!silences.are_too_long("high", ago(2)));
         // The silence spans attempts, regardless of responses for other keys.
         silences.0.insert("high".to_owned(), (ago(6), SILENCE));
-        silences.answered("low");
+        silences.responded("low");
         assert!(silences.are_too_long("high", ago(2)));
         // Reconnecting did not help, so the limit has doubled.
         silences.0.get_mut("high").unwrap().0 = ago(6);
@@ -284,7 +284,7 @@ mod tests {
         silences.0.get_mut("high").unwrap().0 = ago(11);
         assert!(silences.are_too_long("high", ago(2)));
         // A message with the same key got a response in the meantime.
-        silences.answered("high");
+        silences.responded("high");
         assert!(!silences.are_too_long("high", ago(2)));
     }
 }

@@ -11,7 +11,7 @@ use super::Message;
 use super::link::Link;
 
 /// Timeout for writing a message to the socket. A transient message is stale by then.
-const PATIENCE: Duration = Duration::from_secs(1);
+const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) async fn send_all(
     mut waiting: mpsc::Receiver<Message>,
@@ -20,9 +20,9 @@ pub(super) async fn send_all(
     let mut channel: Option<Channel> = None;
     while let Some(message) = waiting.recv().await {
         let link = links.borrow().clone();
-        let usable = link.filter(|link| link.stands() && link.blocked().is_none());
+        let usable = link.filter(|link| link.is_open() && link.blocked().is_none());
         let sent = match usable {
-            Some(link) => tokio::time::timeout(PATIENCE, send(&link, &mut channel, message))
+            Some(link) => tokio::time::timeout(SEND_TIMEOUT, send(&link, &mut channel, message))
                 .await
                 .is_ok_and(|sent| sent),
             None => false,

@@ -16,7 +16,7 @@ pub const QUARANTINE_DELIVERIES: u32 = 3;
 
 /// How long a host keeps pulling other jobs while a quarantined job waits, before it drains its
 /// slots for that job.
-pub const QUARANTINE_PATIENCE: Millis = 10_000;
+pub const QUARANTINE_MAX_WAIT: Millis = 10_000;
 
 /// The kind of queue that a delivery came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub enum Origin {
 
 /// How to handle a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Conduct {
+pub enum DeliveryAction {
     /// Judge the job.
     Judge {
         /// The attempt number, starting at 1.
@@ -45,7 +45,7 @@ pub enum Conduct {
     /// The job kept the delivery count of its job queue when it entered quarantine, as happens from
     /// RabbitMQ 4.0 on, and would get too few deliveries. Pass it on, so that it is republished to
     /// the quarantine queue.
-    EnterAnew,
+    ReenterQuarantine,
 }
 
 /// Returns the attempt number of a delivery. Some brokers omit `x-delivery-count` on the first
@@ -62,17 +62,17 @@ pub fn attempt(origin: Origin, delivery_count: Option<u64>) -> u32 {
 
 /// Decides how to handle a delivery. `stored` is whether this host has a verdict for it.
 #[must_use]
-pub fn conduct(origin: Origin, delivery_count: Option<u64>, stored: bool) -> Conduct {
+pub fn delivery_action(origin: Origin, delivery_count: Option<u64>, stored: bool) -> DeliveryAction {
     let attempt = attempt(origin, delivery_count);
     match origin {
-        _ if stored => Conduct::RepublishStored,
+        _ if stored => DeliveryAction::RepublishStored,
         Origin::Quarantine
             if delivery_count.is_some_and(|count| count >= JOB_DELIVERIES.into()) =>
         {
-            Conduct::EnterAnew
+            DeliveryAction::ReenterQuarantine
         }
-        Origin::Job => Conduct::Judge { attempt },
-        Origin::Quarantine => Conduct::Quarantined { attempt },
+        Origin::Job => DeliveryAction::Judge { attempt },
+        Origin::Quarantine => DeliveryAction::Quarantined { attempt },
     }
 }
 
@@ -80,7 +80,7 @@ pub fn conduct(origin: Origin, delivery_count: Option<u64>, stored: bool) -> Con
 /// deliveries from the job queue against the quarantine's limit. Returns `None` if the job got all
 /// its deliveries.
 #[must_use]
-pub fn put_away_early(delivery_count: Option<u64>) -> Option<u32> {
+pub fn dead_lettered_early(delivery_count: Option<u64>) -> Option<u32> {
     let count = u32::try_from(delivery_count?).ok()?;
     let all = JOB_DELIVERIES + QUARANTINE_DELIVERIES;
     (JOB_DELIVERIES..all).contains(&count).then_some(count)
@@ -152,7 +152,7 @@ impl PullOrder {
                 return Some(Pull::Quarantine);
             }
             let since = *self.quarantine_since.get_or_insert(now);
-            if now.saturating_sub(since) >= QUARANTINE_PATIENCE {
+            if now.saturating_sub(since) >= QUARANTINE_MAX_WAIT {
                 return None;
             }
         }
@@ -202,30 +202,30 @@ mod tests {
     #[test]
     fn a_stored_verdict_is_never_made_again() {
         assert_eq!(
-            conduct(Origin::Job, Some(1), false),
-            Conduct::Judge { attempt: 2 }
+            delivery_action(Origin::Job, Some(1), false),
+            DeliveryAction::Judge { attempt: 2 }
         );
         assert_eq!(
-            conduct(Origin::Quarantine, Some(0), false),
-            Conduct::Quarantined { attempt: 5 }
+            delivery_action(Origin::Quarantine, Some(0), false),
+            DeliveryAction::Quarantined { attempt: 5 }
         );
         for origin in [Origin::Job, Origin::Quarantine] {
-            assert_eq!(conduct(origin, Some(1), true), Conduct::RepublishStored);
+            assert_eq!(delivery_action(origin, Some(1), true), DeliveryAction::RepublishStored);
         }
     }
 
     #[test]
     fn an_inherited_count_is_no_count_of_the_quarantine() {
-        let quarantined = |count| conduct(Origin::Quarantine, Some(count), false);
-        assert_eq!(quarantined(2), Conduct::Quarantined { attempt: 7 });
-        assert_eq!(quarantined(4), Conduct::EnterAnew);
+        let quarantined = |count| delivery_action(Origin::Quarantine, Some(count), false);
+        assert_eq!(quarantined(2), DeliveryAction::Quarantined { attempt: 7 });
+        assert_eq!(quarantined(4), DeliveryAction::ReenterQuarantine);
         assert_eq!(
-            conduct(Origin::Quarantine, Some(4), true),
-            Conduct::RepublishStored
+            delivery_action(Origin::Quarantine, Some(4), true),
+            DeliveryAction::RepublishStored
         );
         let counts = [None, Some(0), Some(3), Some(4), Some(6), Some(7)];
         assert_eq!(
-            counts.map(put_away_early),
+            counts.map(dead_lettered_early),
             [None, None, None, Some(4), Some(6), None]
         );
     }

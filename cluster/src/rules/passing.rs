@@ -18,7 +18,7 @@ use super::Millis;
 use super::delivery::{JOB_DELIVERIES, Origin, QUARANTINE_DELIVERIES};
 
 /// Maximum interval between checks.
-const LOOK: Millis = 1_000;
+const POLL_INTERVAL: Millis = 1_000;
 /// How long to wait while no judgehost can judge the job. A restarted judgehost is back within this
 /// time.
 const NOBODY_FOR: Millis = 60_000;
@@ -97,15 +97,15 @@ impl Passed {
         Origin::Quarantine
     }
 
-    /// Explains to staff why the job failed. `is_spoken` is whether any judgehost has its language.
+    /// Explains to staff why the job failed. `has_language` is whether any judgehost has its language.
     #[must_use]
-    pub fn reason(&self, language: &str, is_spoken: bool) -> String {
+    pub fn reason(&self, language: &str, has_language: bool) -> String {
         let why = &self.why;
         if self.is_deadly() {
-            return DEADLY.to_owned();
+            return DELIVERIES_EXHAUSTED.to_owned();
         }
         match self.lack {
-            Lack::Ability if is_spoken => format!("no judgehost can judge it: {why}"),
+            Lack::Ability if has_language => format!("no judgehost can judge it: {why}"),
             Lack::Ability => format!("no judgehost has the language {language}"),
             Lack::Content | Lack::Gone => format!("a file that it needs could not be fetched: {why}"),
         }
@@ -130,7 +130,7 @@ impl Passed {
 }
 
 /// The failure reason of a job that has used up its deliveries.
-pub const DEADLY: &str = "every judgehost that started the job crashed or requeued it, even when it ran alone in quarantine";
+pub const DELIVERIES_EXHAUSTED: &str = "every judgehost that started the job crashed or requeued it, even when it ran alone in quarantine";
 
 /// The availability of judgehosts for a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -145,7 +145,7 @@ pub enum Who {
 
 /// The next step for a job that was passed on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum NextStep {
     /// Hold the job for this long, then check again.
     Rest(Millis),
     /// Requeue the job.
@@ -175,7 +175,7 @@ impl Resting {
     }
 
     /// Decides the next step for the job.
-    pub fn next(&mut self, who: Who, now: Millis) -> Fate {
+    pub fn next(&mut self, who: Who, now: Millis) -> NextStep {
         let passed = &self.passed;
         let given_up = match passed.lack {
             Lack::Ability => false,
@@ -183,26 +183,26 @@ impl Resting {
             Lack::Gone => passed.missed >= GONE_MAX,
         };
         if given_up || passed.is_deadly() {
-            return Fate::End;
+            return NextStep::End;
         }
         let rested = now.saturating_sub(self.since);
         let left = passed.pause().saturating_sub(rested);
         if left > 0 {
-            return Fate::Rest(left.min(LOOK));
+            return NextStep::Rest(left.min(POLL_INTERVAL));
         }
         let everybody = passed.unable.len() >= UNABLE_MAX;
         match who {
-            _ if passed.lack != Lack::Ability => Fate::HandOver,
-            Who::Now if !everybody => Fate::HandOver,
+            _ if passed.lack != Lack::Ability => NextStep::HandOver,
+            Who::Now if !everybody => NextStep::HandOver,
             Who::Later if !everybody => {
                 self.nobody_since = None;
-                Fate::Rest(LOOK)
+                NextStep::Rest(POLL_INTERVAL)
             }
             _ => {
                 let since = *self.nobody_since.get_or_insert(now);
                 match now.saturating_sub(since) >= NOBODY_FOR {
-                    true => Fate::End,
-                    false => Fate::Rest(LOOK),
+                    true => NextStep::End,
+                    false => NextStep::Rest(POLL_INTERVAL),
                 }
             }
         }
@@ -223,11 +223,11 @@ mod tests {
 
     /// Advances the time until the job is requeued or fails. Returns the elapsed time and the
     /// outcome.
-    fn rest(passed: Passed, who: impl Fn(Millis) -> Who) -> (Millis, Fate) {
+    fn rest(passed: Passed, who: impl Fn(Millis) -> Who) -> (Millis, NextStep) {
         let (mut now, mut resting) = (7, Resting::new(passed, 7));
         loop {
             match resting.next(who(now - 7), now) {
-                Fate::Rest(pause) => now += pause.max(1),
+                NextStep::Rest(pause) => now += pause.max(1),
                 fate => return (now - 7, fate),
             }
         }
@@ -236,7 +236,7 @@ mod tests {
     #[test]
     fn what_one_cannot_judge_goes_to_another_at_once() {
         let now = |_| Who::Now;
-        assert_eq!(rest(passed(&[Lack::Ability]), now), (0, Fate::HandOver));
+        assert_eq!(rest(passed(&[Lack::Ability]), now), (0, NextStep::HandOver));
         let pause = |times| rest(passed(&vec![Lack::Ability; times]), now).0;
         assert_eq!([2, 3, 6, 7, 99].map(pause), [100, 200, 1_600, 2_000, 2_000]);
     }
@@ -244,22 +244,22 @@ mod tests {
     #[test]
     fn what_nobody_can_judge_ends_when_nobody_came_for_a_minute() {
         let one = || passed(&[Lack::Ability]);
-        assert_eq!(rest(one(), |_| Who::Nobody), (NOBODY_FOR, Fate::End));
+        assert_eq!(rest(one(), |_| Who::Nobody), (NOBODY_FOR, NextStep::End));
         // The only judgehost that can judge the job is restarting.
         let back = |now| if now < 40_000 { Who::Nobody } else { Who::Now };
-        assert_eq!(rest(one(), back), (40_000, Fate::HandOver));
+        assert_eq!(rest(one(), back), (40_000, NextStep::HandOver));
         let unfit = |now| match now {
             0..30_000 => Who::Nobody,
             30_000..600_000 => Who::Later,
             _ => Who::Nobody,
         };
-        assert_eq!(rest(one(), unfit), (600_000 + NOBODY_FOR, Fate::End));
+        assert_eq!(rest(one(), unfit), (600_000 + NOBODY_FOR, NextStep::End));
         let mut all = one();
         for host in 0..UNABLE_MAX {
             all.lacked(&format!("host-{host}"), Lack::Ability, "too small");
         }
         assert_eq!(all.unable.len(), UNABLE_MAX);
-        assert_eq!(rest(all, |_| Who::Now).1, Fate::End);
+        assert_eq!(rest(all, |_| Who::Now).1, NextStep::End);
     }
 
     /// A package that is unavailable for 20 s must not turn valid submissions into judge errors.
@@ -270,7 +270,7 @@ mod tests {
             loop {
                 passed.lacked("j1", lack, "no answer");
                 match rest(passed.clone(), |_| Who::Nobody) {
-                    (_, Fate::End) => return waited,
+                    (_, NextStep::End) => return waited,
                     (rested, _) => waited += rested,
                 }
             }
@@ -286,7 +286,7 @@ mod tests {
             assert!(turn < 2 * MISSED_MAX, "for ever");
             let lack = [Lack::Content, Lack::Ability][turn as usize % 2];
             passed.lacked("j1", lack, "");
-            if rest(passed.clone(), |_| Who::Now).1 == Fate::End {
+            if rest(passed.clone(), |_| Who::Now).1 == NextStep::End {
                 break;
             }
         }
@@ -298,21 +298,21 @@ mod tests {
         passed.deliveries = JOB_DELIVERIES - 1;
         assert_eq!((passed.next_queue(), passed.deliveries), (Origin::Job, 3));
         passed.deliveries += 1;
-        assert_eq!(rest(passed.clone(), |_| Who::Now), (0, Fate::HandOver));
+        assert_eq!(rest(passed.clone(), |_| Who::Now), (0, NextStep::HandOver));
         assert_eq!(
             (passed.next_queue(), passed.deliveries),
             (Origin::Quarantine, 0)
         );
         // The next judgehost counts four deliveries before the quarantine and three in it.
         passed.deliveries += JOB_DELIVERIES + QUARANTINE_DELIVERIES;
-        assert_eq!(rest(passed.clone(), |_| Who::Now), (0, Fate::End));
-        assert_eq!(passed.reason("c", true), DEADLY);
+        assert_eq!(rest(passed.clone(), |_| Who::Now), (0, NextStep::End));
+        assert_eq!(passed.reason("c", true), DELIVERIES_EXHAUSTED);
     }
 
     #[test]
     fn the_reason_says_what_was_lacking() {
-        let check = |lack, is_spoken, expected: &str| {
-            assert_eq!(passed(&[lack]).reason("haskell", is_spoken), expected);
+        let check = |lack, has_language, expected: &str| {
+            assert_eq!(passed(&[lack]).reason("haskell", has_language), expected);
         };
         check(
             Lack::Ability,

@@ -99,13 +99,13 @@ impl<T> Presence<T> {
 
     /// Returns the members that are live at `now`, gateways first, sorted by name.
     pub fn members(&self, now: Millis) -> impl Iterator<Item = Member<'_, T>> {
-        self.members.iter().filter_map(move |((role, name), said)| {
-            let silent_ms = now.saturating_sub(said.0);
+        self.members.iter().filter_map(move |((role, name), entry)| {
+            let silent_ms = now.saturating_sub(entry.0);
             (silent_ms < self.forget_after).then_some(Member {
                 name,
                 role: *role,
                 silent_ms,
-                state: &said.1,
+                state: &entry.1,
             })
         })
     }

@@ -43,8 +43,8 @@ impl<F: Clone + Eq + Hash> Repair<F> {
     }
 
     /// Records that this event was read at `offset`, and is folded and durable.
-    pub fn seen(&mut self, fact: &F, offset: u64) {
-        self.unseen.remove(fact);
+    pub fn seen(&mut self, event: &F, offset: u64) {
+        self.unseen.remove(event);
         self.passed(offset);
     }
 
@@ -63,7 +63,7 @@ impl<F: Clone + Eq + Hash> Repair<F> {
             return Vec::new();
         }
         self.published = Some(now);
-        let missing = self.own.iter().filter(|fact| self.unseen.contains(*fact));
+        let missing = self.own.iter().filter(|event| self.unseen.contains(*event));
         missing.cloned().collect()
     }
 

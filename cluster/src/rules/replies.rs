@@ -23,7 +23,7 @@ const ADDRESSES_MAX: usize = 4;
 const VERDICTS_MAX: usize = 50_000;
 /// How long to monitor the gateway that is responsible for a reply. A gateway counts as gone after
 /// 15 s, and then a new leader may be needed.
-const LOOK_AFTER: Millis = 60_000;
+const MONITOR_FOR: Millis = 60_000;
 
 /// A reply's destination and the gateway that sends it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ pub struct Address<T> {
 
 /// A verdict for which this gateway has not sent a reply.
 #[derive(Clone, Debug)]
-struct Untold<T> {
+struct PendingReply<T> {
     judgement: JudgementId,
     address: Address<T>,
     since: Millis,
@@ -53,7 +53,7 @@ pub struct Replies<T> {
     wanted: HashMap<SubmissionId, (u64, Vec<Address<T>>)>,
     order: BTreeMap<u64, SubmissionId>,
     next: u64,
-    untold: VecDeque<Untold<T>>,
+    pending: VecDeque<PendingReply<T>>,
 }
 
 impl<T: Clone + PartialEq> Replies<T> {
@@ -65,7 +65,7 @@ impl<T: Clone + PartialEq> Replies<T> {
             wanted: HashMap::new(),
             order: BTreeMap::new(),
             next: 0,
-            untold: VecDeque::new(),
+            pending: VecDeque::new(),
         }
     }
 
@@ -150,10 +150,10 @@ impl<T: Clone + PartialEq> Replies<T> {
         is_named: bool,
         since: Millis,
     ) {
-        if self.untold.len() >= VERDICTS_MAX {
-            self.untold.pop_front();
+        if self.pending.len() >= VERDICTS_MAX {
+            self.pending.pop_front();
         }
-        self.untold.push_back(Untold {
+        self.pending.push_back(PendingReply {
             judgement,
             address,
             since,
@@ -171,13 +171,13 @@ impl<T: Clone + PartialEq> Replies<T> {
     ) -> Vec<(JudgementId, T)> {
         let own = self.own.as_str();
         let mut due = Vec::new();
-        self.untold.retain(|untold| {
-            let Address { to, via } = &untold.address;
-            let is_due = via == own || (leads && (!untold.is_named || !is_there(via)));
+        self.pending.retain(|pending| {
+            let Address { to, via } = &pending.address;
+            let is_due = via == own || (leads && (!pending.is_named || !is_there(via)));
             if is_due {
-                due.push((untold.judgement, to.clone()));
+                due.push((pending.judgement, to.clone()));
             }
-            !is_due && now.saturating_sub(untold.since) < LOOK_AFTER
+            !is_due && now.saturating_sub(pending.since) < MONITOR_FOR
         });
         due
     }
@@ -229,9 +229,9 @@ mod tests {
         assert_eq!(two.due(true, |_| false, 20_000), [(first(1), "a")]);
         assert_eq!(two.due(true, |_| false, 21_000), [], "once");
         two.judged(first(2), Some(address("b", "g1")), 0);
-        two.due(true, |_| true, LOOK_AFTER);
+        two.due(true, |_| true, MONITOR_FOR);
         assert_eq!(
-            two.due(true, |_| false, LOOK_AFTER),
+            two.due(true, |_| false, MONITOR_FOR),
             [],
             "it was told long ago"
         );
@@ -287,6 +287,6 @@ mod tests {
         for n in 0..=VERDICTS_MAX as u128 {
             one.judged(first(n), Some(address("b", "g2")), 0);
         }
-        assert_eq!(one.untold.len(), VERDICTS_MAX);
+        assert_eq!(one.pending.len(), VERDICTS_MAX);
     }
 }

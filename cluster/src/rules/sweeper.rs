@@ -23,9 +23,9 @@ const WAITS: usize = 256;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SweeperConfig {
     /// The minimum time before a job counts as lost.
-    pub patience_floor: Millis,
+    pub min_timeout: Millis,
     /// The minimum time for a job in doubt, which was pending during a crash that may have lost it.
-    pub doubt_floor: Millis,
+    pub min_timeout_in_doubt: Millis,
     /// The maximum duration of one judgement.
     pub judgement_limit: Millis,
     /// How many times a job is requeued before the sweeper gives up.
@@ -37,8 +37,8 @@ pub struct SweeperConfig {
 impl Default for SweeperConfig {
     fn default() -> Self {
         Self {
-            patience_floor: 60_000,
-            doubt_floor: 10_000,
+            min_timeout: 60_000,
+            min_timeout_in_doubt: 10_000,
             judgement_limit: 120_000,
             resends_max: 5,
             host_silence: 15_000,
@@ -217,7 +217,7 @@ impl Sweeper {
         if !leader {
             return Vec::new();
         }
-        let least = self.config.doubt_floor.min(self.config.patience_floor);
+        let least = self.config.min_timeout_in_doubt.min(self.config.min_timeout);
         let Some(newest) = now.checked_sub(least) else {
             return Vec::new();
         };
@@ -226,7 +226,7 @@ impl Sweeper {
             .values()
             .flat_map(|host| host.running.iter().copied())
             .collect();
-        let patience: [Millis; 9] = std::array::from_fn(|queue| self.patience(queue));
+        let max_wait: [Millis; 9] = std::array::from_fn(|queue| self.max_wait(queue));
         let old: Vec<JudgementId> = self
             .by_age
             .range(..=(newest, LAST))
@@ -234,23 +234,23 @@ impl Sweeper {
             .filter(|id| !running.contains(id))
             .collect();
         old.into_iter()
-            .filter_map(|id| self.sweep(id, now, &patience))
+            .filter_map(|id| self.sweep(id, now, &max_wait))
             .collect()
     }
 
     /// Returns the number of judgements without a verdict.
     #[must_use]
-    pub fn owed(&self) -> usize {
+    pub fn due(&self) -> usize {
         self.open.len()
     }
 
-    fn sweep(&mut self, id: JudgementId, now: Millis, patience: &[Millis; 9]) -> Option<Sweep> {
+    fn sweep(&mut self, id: JudgementId, now: Millis, max_wait: &[Millis; 9]) -> Option<Sweep> {
         let open = self.open.get_mut(&id)?;
-        let patience = match open.in_doubt && open.resends == 0 {
-            true => self.config.doubt_floor.min(patience[open.queue]),
-            false => patience[open.queue],
+        let max_wait = match open.in_doubt && open.resends == 0 {
+            true => self.config.min_timeout_in_doubt.min(max_wait[open.queue]),
+            false => max_wait[open.queue],
         };
-        if now.saturating_sub(open.sent) < patience {
+        if now.saturating_sub(open.sent) < max_wait {
             return None;
         }
         self.by_age.remove(&(open.sent, id));
@@ -264,12 +264,12 @@ impl Sweeper {
     }
 
     /// Returns the timeout of a queue: `max(minimum, 3 x p99 of the waits + judgement limit)`.
-    fn patience(&self, queue: usize) -> Millis {
+    fn max_wait(&self, queue: usize) -> Millis {
         let mut waits: Vec<Millis> = self.waits[queue].iter().copied().collect();
         waits.sort_unstable();
         let p99 = waits.get((waits.len() * 99).div_ceil(100).saturating_sub(1));
         let waits = 3 * p99.copied().unwrap_or(0) + self.config.judgement_limit;
-        waits.max(self.config.patience_floor)
+        waits.max(self.config.min_timeout)
     }
 
     /// Records a wait time. The wait of a lost job is ignored, because it is not representative and
@@ -354,7 +354,7 @@ mod tests {
         assert_eq!(sweeper.due(500_000, true), [Sweep::Resend(id(2))]);
         sweeper.judged(id(2), 500_000);
         sweeper.judged(id(2), 500_001);
-        assert_eq!((sweeper.owed(), sweeper.by_age.len()), (0, 0));
+        assert_eq!((sweeper.due(), sweeper.by_age.len()), (0, 0));
     }
 
     #[test]
@@ -394,7 +394,7 @@ mod tests {
         assert_eq!(sweeper.due(159_999, true), [Sweep::Resend(id(3))]);
         assert_eq!(sweeper.due(160_000, true), [Sweep::Resend(id(2))]);
         sweeper.judged(id(2), 1_000_000);
-        assert_eq!(sweeper.patience(1), 160_000, "a lost job is no wait");
+        assert_eq!(sweeper.max_wait(1), 160_000, "a lost job is no wait");
     }
 
     #[test]
@@ -419,14 +419,14 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_its_turn_is_owed_from_then_on() {
+    fn what_waits_for_its_turn_is_queued_from_then_on() {
         let mut sweeper = owing(&[1]);
         sweeper.forget(id(1));
-        assert_eq!((sweeper.owed(), sweeper.due(100_000, true)), (0, vec![]));
+        assert_eq!((sweeper.due(), sweeper.due(100_000, true)), (0, vec![]));
         sweeper.accepted(id(1), Priority::Normal, PoolKind::Container, 100_000);
         assert_eq!(sweeper.due(159_999, true), []);
         assert_eq!(sweeper.due(160_000, true), [Sweep::Resend(id(1))]);
-        assert_eq!(sweeper.patience(1), 60_000, "it waited for nobody here");
+        assert_eq!(sweeper.max_wait(1), 60_000, "it waited for nobody here");
     }
 
     #[test]

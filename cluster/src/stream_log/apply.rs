@@ -96,7 +96,7 @@ async fn attached(
     shared.note_unusable(None);
     let mut repair = None;
     match finding {
-        Finding::Resumed if rereading::make_up(shared, connection).await? => {
+        Finding::Resumed if rereading::reread_records(shared, connection).await? => {
             return Err(Detached::ReadAgain);
         }
         Finding::Resumed => {}
@@ -129,7 +129,7 @@ async fn attached(
             }
             // If this process was suspended meanwhile, the stream may not have been idle.
             if asked.elapsed() < QUIET * 2 {
-                shared.is_current();
+                shared.mark_caught_up();
             }
             reader.acknowledge().await?;
             continue;
@@ -139,7 +139,7 @@ async fn attached(
         if let Some(newest) = group.last() {
             // This check uses offsets, so it does not depend on the writers' timestamps.
             if Some(newest.position.offset) >= last && reader.has_all() {
-                shared.is_current();
+                shared.mark_caught_up();
             }
         }
         reader.done_with(group).await?;

@@ -136,11 +136,11 @@ fn text(text: &str) -> AMQPValue {
 async fn last_offset(shared: &Shared, connection: &Connection) -> Result<Option<u64>, Detached> {
     let mut probe = open(shared, connection, text("last"), PREFETCH).await?;
     let mut last = None;
-    let mut patience = PROBE;
-    while let Ok(next) = tokio::time::timeout(patience, probe.next()).await {
+    let mut max_wait = PROBE;
+    while let Ok(next) = tokio::time::timeout(max_wait, probe.next()).await {
         let delivery = next.ok_or(Detached::Cancelled)??;
         last = Some(position(&delivery)?.offset);
-        patience = PROBE_MORE;
+        max_wait = PROBE_MORE;
     }
     Ok(last)
 }

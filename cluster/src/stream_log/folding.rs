@@ -39,7 +39,7 @@ pub(super) async fn replicate(
     let mut tries = 0;
     loop {
         let (waiting, ids) = (Arc::clone(shared), Arc::clone(&ids));
-        let tell = move |folded: &[Folded]| {
+        let notify = move |folded: &[Folded]| {
             for (id, folded) in ids.iter().zip(folded) {
                 if let Some(id) = id {
                     waiting.echoes.arrived(id, folded.seq);
@@ -47,7 +47,7 @@ pub(super) async fn replicate(
             }
         };
         let entries = prepared.entries(shared)?;
-        let folded = shared.store.replicate_telling(entries, tell);
+        let folded = shared.store.replicate_with_callback(entries, notify);
         match folded.await {
             Ok(folded) => return Ok(folded),
             // The store's thread is restarting after a failure, or is overloaded.
@@ -81,7 +81,7 @@ impl Shared {
         let newest = group.last().map(|received| received.written_at(self));
         let now = self.clock.now();
         if newest.is_some_and(|newest| now.0.saturating_sub(newest.0) < 1000) {
-            self.is_current();
+            self.mark_caught_up();
         }
     }
 }

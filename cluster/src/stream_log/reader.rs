@@ -28,7 +28,7 @@ const GROUP_BYTES: usize = 4 << 20;
 const ACKNOWLEDGED: usize = PREFETCH as usize / 4;
 /// Maximum delay of an acknowledgement. The broker closes the channel of a consumer that does not
 /// acknowledge.
-const UNTOLD: Duration = Duration::from_secs(5);
+const MAX_ACK_DELAY: Duration = Duration::from_secs(5);
 /// After this long without a message, the replica counts as being at the end of the stream.
 pub(super) const QUIET: Duration = Duration::from_millis(500);
 
@@ -124,7 +124,7 @@ pub(super) struct Reader {
     /// them.
     done: usize,
     newest: Option<lapin::Acker>,
-    told: Instant,
+    acknowledged_at: Instant,
 }
 
 impl Reader {
@@ -141,7 +141,7 @@ impl Reader {
             ended: None,
             done: 0,
             newest: None,
-            told: Instant::now(),
+            acknowledged_at: Instant::now(),
         }
     }
 
@@ -176,7 +176,7 @@ impl Reader {
     pub(super) async fn done_with(&mut self, mut group: Vec<Received>) -> Result<(), Detached> {
         self.done += group.len();
         self.newest = group.pop().and_then(|newest| newest.delivery);
-        if self.done < ACKNOWLEDGED && self.told.elapsed() < UNTOLD {
+        if self.done < ACKNOWLEDGED && self.acknowledged_at.elapsed() < MAX_ACK_DELAY {
             return Ok(());
         }
         self.acknowledge().await
@@ -185,7 +185,7 @@ impl Reader {
     /// Acknowledges all processed messages.
     pub(super) async fn acknowledge(&mut self) -> Result<(), Detached> {
         self.done = 0;
-        self.told = Instant::now();
+        self.acknowledged_at = Instant::now();
         if let Some(newest) = self.newest.take() {
             let all = BasicAckOptions { multiple: true };
             newest.ack(all).await?;

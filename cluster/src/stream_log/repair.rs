@@ -20,16 +20,16 @@ use judging::records::RecordSet;
 
 use super::Shared;
 use super::detached::Detached;
-use super::shown::{Fact, Shown};
+use super::shown::{EventKey, SeenEvents};
 use crate::messages::{Envelope, Judged, StreamMessage};
 use crate::publisher::Message;
 
 /// Events read from the store per batch.
 const CHUNK: usize = 256;
 /// Timeout for publishing one event.
-const PATIENCE: Duration = Duration::from_secs(30);
+const REPUBLISH_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum events in flight.
-const AT_ONCE: usize = 32;
+const MAX_IN_FLIGHT: usize = 32;
 /// The repair restarts if a confirmed event is not read back within this time.
 const COMES_BACK: Duration = Duration::from_secs(30);
 
@@ -38,12 +38,12 @@ pub(super) struct Repair {
     /// The last offset when the repair started, or `None` for an empty stream.
     until: Option<u64>,
     reached: Option<u64>,
-    shown: Shown,
+    shown: SeenEvents,
     /// The time of the last republish, and its events that have not been read back yet.
-    awaited: Option<(Instant, HashSet<Fact>)>,
+    awaited: Option<(Instant, HashSet<EventKey>)>,
     /// Whether a verdict has since arrived whose submission was not valid yet, so that other
     /// replicas skipped it.
-    passed_over: bool,
+    has_skipped_verdict: bool,
 }
 
 impl Repair {
@@ -51,9 +51,9 @@ impl Repair {
         Self {
             until,
             reached: None,
-            shown: Shown::default(),
+            shown: SeenEvents::default(),
             awaited: None,
-            passed_over: false,
+            has_skipped_verdict: false,
         }
     }
 
@@ -62,21 +62,21 @@ impl Repair {
     pub(super) fn saw(&mut self, message: &StreamMessage, offset: u64) -> bool {
         self.reached = Some(offset);
         let Some(new) = self.shown.take(message) else {
-            self.passed_over |= matches!(message, StreamMessage::Judged(_));
+            self.has_skipped_verdict |= matches!(message, StreamMessage::Judged(_));
             return false;
         };
         if let Some((_, awaited)) = &mut self.awaited {
-            for fact in &new {
-                awaited.remove(fact);
+            for event_key in &new {
+                awaited.remove(event_key);
             }
         }
-        new.iter().any(|fact| matches!(fact, Fact::Judged(_)))
+        new.iter().any(|event_key| matches!(event_key, EventKey::Judged(_)))
     }
 
     /// Returns whether a replica that has read only this stream would lack the submission at this
     /// point.
     pub(super) fn lacks(&self, submission: SubmissionId) -> bool {
-        !self.shown.has(Fact::Accepted(submission))
+        !self.shown.has(EventKey::Accepted(submission))
     }
 
     /// Republishes the missing events once the stream has been read to its former end. Returns
@@ -93,26 +93,26 @@ impl Repair {
                 long if long > COMES_BACK => Err(Detached::Silent),
                 _ => Ok(false),
             },
-            Some(_) if !self.passed_over => Ok(true),
+            Some(_) if !self.has_skipped_verdict => Ok(true),
             _ => {
                 let missing = self.publish(shared).await?;
                 let is_done = missing.is_empty();
                 self.awaited = Some((Instant::now(), missing));
-                self.passed_over = false;
+                self.has_skipped_verdict = false;
                 Ok(is_done)
             }
         }
     }
 
     /// Republishes the events that were not seen in the stream, and returns them.
-    async fn publish(&self, shared: &Arc<Shared>) -> Result<HashSet<Fact>, Detached> {
+    async fn publish(&self, shared: &Arc<Shared>) -> Result<HashSet<EventKey>, Detached> {
         let log = shared.store.log();
         // Records go first, because they control access to the other events.
         let records = shared.store.records(None);
         let mut records = records.map_err(|error| Detached::Store(error.to_string()))?;
-        let fact = |set: &RecordSet| Fact::Record(set.hash());
-        records.retain(|set| !self.shown.has(fact(set)));
-        let mut missing: HashSet<Fact> = records.iter().map(fact).collect();
+        let event_key = |set: &RecordSet| EventKey::Record(set.hash());
+        records.retain(|set| !self.shown.has(event_key(set)));
+        let mut missing: HashSet<EventKey> = records.iter().map(event_key).collect();
         publish_records(shared, records).await?;
         let mut cursor = 0;
         loop {
@@ -122,12 +122,12 @@ impl Repair {
             cursor = last.seq;
             let mut sending = Vec::new();
             for event in &events {
-                if let Some((fact, messages)) = self.lacking(shared, &event.event)? {
-                    missing.insert(fact);
+                if let Some((event_key, messages)) = self.lacking(shared, &event.event)? {
+                    missing.insert(event_key);
                     sending.push(publish_all(shared, messages, event.at));
                 }
             }
-            let mut sent = stream::iter(sending).buffered(AT_ONCE);
+            let mut sent = stream::iter(sending).buffered(MAX_IN_FLIGHT);
             while let Some(sent) = sent.next().await {
                 sent?;
             }
@@ -143,13 +143,13 @@ impl Repair {
         &self,
         shared: &Shared,
         event: &Event,
-    ) -> Result<Option<(Fact, Vec<StreamMessage>)>, Detached> {
-        let fact = match event {
-            Event::SubmissionAccepted(submission) => Fact::Accepted(submission.id),
-            Event::Judged(report) => Fact::Judged(report.judgement),
+    ) -> Result<Option<(EventKey, Vec<StreamMessage>)>, Detached> {
+        let event_key = match event {
+            Event::SubmissionAccepted(submission) => EventKey::Accepted(submission.id),
+            Event::Judged(report) => EventKey::Judged(report.judgement),
             _ => return Ok(None),
         };
-        if self.shown.has(fact) {
+        if self.shown.has(event_key) {
             return Ok(None);
         }
         let (large, message) = match event {
@@ -179,7 +179,7 @@ impl Repair {
             _ => return Ok(None),
         };
         let artifacts = large.into_iter().map(StreamMessage::Artifact);
-        Ok(Some((fact, artifacts.chain([message]).collect())))
+        Ok(Some((event_key, artifacts.chain([message]).collect())))
     }
 }
 
@@ -189,7 +189,7 @@ pub(crate) async fn publish_records(shared: &Shared, sets: Vec<RecordSet>) -> Re
     let send = |set| publish_all(shared, vec![StreamMessage::Record(set)], now);
     stream::iter(sets)
         .map(send)
-        .buffered(AT_ONCE)
+        .buffered(MAX_IN_FLIGHT)
         .try_collect()
         .await
 }
@@ -218,6 +218,6 @@ pub(crate) async fn publish(
         body: message.body(),
         properties: message.properties(at),
     };
-    let published = shared.publisher.publish(message, PATIENCE).await;
+    let published = shared.publisher.publish(message, REPUBLISH_TIMEOUT).await;
     published.map_err(|error| Detached::Repair(error.to_string()))
 }

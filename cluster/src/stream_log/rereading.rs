@@ -17,8 +17,8 @@ use crate::rules::replica::Attach;
 const SILENCE: Duration = Duration::from_secs(10);
 
 /// Rereads the stream if necessary, and returns whether it did.
-pub(super) async fn make_up(shared: &Shared, connection: &Connection) -> Result<bool, Detached> {
-    let is_needed = shared.store.has_passed_over().map_err(of_store)?;
+pub(super) async fn reread_records(shared: &Shared, connection: &Connection) -> Result<bool, Detached> {
+    let is_needed = shared.store.has_skipped_entries().map_err(of_store)?;
     let Some(position) = reached(shared)?.filter(|_| is_needed) else {
         return Ok(false);
     };

@@ -12,7 +12,7 @@ use crate::messages::{Envelope, StreamMessage};
 
 /// Identifies an event. It is the same for every publish of that event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Fact {
+pub(super) enum EventKey {
     Accepted(SubmissionId),
     Judged(JudgementId),
     Record(ContentHash),
@@ -20,7 +20,7 @@ pub(super) enum Fact {
 
 /// The events seen in the stream so far.
 #[derive(Default)]
-pub(super) struct Shown {
+pub(super) struct SeenEvents {
     /// The content hash of the first submission accepted with each id.
     accepted: HashMap<SubmissionId, ContentHash>,
     judged: HashSet<JudgementId>,
@@ -33,10 +33,10 @@ pub(super) struct Shown {
     repetitions: HashSet<SubmissionId>,
 }
 
-impl Shown {
+impl SeenEvents {
     /// Processes the next message. Returns the events that first appear in it, or `None` if the
     /// message is ignored.
-    pub(super) fn take(&mut self, message: &StreamMessage) -> Option<Vec<Fact>> {
+    pub(super) fn take(&mut self, message: &StreamMessage) -> Option<Vec<EventKey>> {
         match message {
             StreamMessage::Accepted(envelope) => self.accept(envelope, envelope.restored),
             StreamMessage::Judged(judged) => {
@@ -48,7 +48,7 @@ impl Shown {
                     return Some(new);
                 }
                 let first = self.judged.insert(judgement);
-                new.extend(first.then_some(Fact::Judged(judgement)));
+                new.extend(first.then_some(EventKey::Judged(judgement)));
                 Some(new)
             }
             StreamMessage::Artifact(content) => {
@@ -58,18 +58,18 @@ impl Shown {
             StreamMessage::Record(set) => {
                 let hash = set.hash();
                 let first = self.records.insert(hash);
-                Some(Vec::from_iter(first.then_some(Fact::Record(hash))))
+                Some(Vec::from_iter(first.then_some(EventKey::Record(hash))))
             }
             StreamMessage::Released(_) | StreamMessage::Progress(_) => Some(Vec::new()),
         }
     }
 
     /// Returns whether an event was seen and accepted.
-    pub(super) fn has(&self, fact: Fact) -> bool {
-        match fact {
-            Fact::Accepted(id) => self.accepted.contains_key(&id),
-            Fact::Record(hash) => self.records.contains(&hash),
-            Fact::Judged(id) => self.judged.contains(&id),
+    pub(super) fn has(&self, event_key: EventKey) -> bool {
+        match event_key {
+            EventKey::Accepted(id) => self.accepted.contains_key(&id),
+            EventKey::Record(hash) => self.records.contains(&hash),
+            EventKey::Judged(id) => self.judged.contains(&id),
         }
     }
 
@@ -82,7 +82,7 @@ impl Shown {
 
     /// Accepts a submission unless its id is taken. With `anyway`, accepts it even if another one
     /// has its idempotency key. Returns `None` if it is ignored.
-    fn accept(&mut self, envelope: &Envelope, anyway: bool) -> Option<Vec<Fact>> {
+    fn accept(&mut self, envelope: &Envelope, anyway: bool) -> Option<Vec<EventKey>> {
         let (id, head) = (envelope.id(), envelope.head());
         if self.accepted.contains_key(&id) {
             return Some(Vec::new());
@@ -100,6 +100,6 @@ impl Shown {
             }
         }
         self.accepted.insert(id, envelope.content());
-        Some(vec![Fact::Accepted(id)])
+        Some(vec![EventKey::Accepted(id)])
     }
 }

@@ -167,10 +167,10 @@ async fn read(
 
 /// Returns the messages that a repair would publish, in reverse order. Events are republished
 /// concurrently, so a verdict may come first.
-fn given_back(log: &StreamLog, repair: &repair::Repair) -> Vec<StreamMessage> {
-    let facts = log.shared.store.log().read(0, usize::MAX).unwrap();
-    let lacking = |fact: &Arc<Sequenced>| repair.lacking(&log.shared, &fact.event).unwrap();
-    let lacking = facts.iter().rev().filter_map(lacking);
+fn republished(log: &StreamLog, repair: &repair::Repair) -> Vec<StreamMessage> {
+    let events = log.shared.store.log().read(0, usize::MAX).unwrap();
+    let lacking = |event: &Arc<Sequenced>| repair.lacking(&log.shared, &event.event).unwrap();
+    let lacking = events.iter().rev().filter_map(lacking);
     lacking.flat_map(|(_, messages)| messages).collect()
 }
 
@@ -198,12 +198,12 @@ async fn replicas_of_a_repaired_stream_count_the_same() {
     let mut repair = repair::Repair::new(None);
     read(&holder, 0, &stream, Some(&mut repair)).await;
     read(&other, 0, &stream, None).await;
-    let missing = given_back(&holder, &repair);
+    let missing = republished(&holder, &repair);
     assert!(!missing.is_empty());
     let end = stream.len() as u64;
     read(&holder, end, &missing, Some(&mut repair)).await;
     read(&other, end, &missing, None).await;
-    assert!(given_back(&holder, &repair).is_empty());
+    assert!(republished(&holder, &repair).is_empty());
     for number in 0..keys * 3 {
         let submission = SubmissionId(Uuid::from_u128(number));
         let judgement = JudgementId {

@@ -13,7 +13,7 @@ use crate::broker::{Broker, BrokerError, Purpose};
 
 /// The result of checking the broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BrokerFacts {
+pub struct BrokerInfo {
     /// The broker's version, for example `3.10.8`, or `unknown` if it reports none.
     pub version: String,
     /// The node that responded, as `host:port`.
@@ -28,11 +28,11 @@ pub struct BrokerFacts {
 pub(super) async fn check(
     topology: &Topology,
     broker: &Broker,
-) -> Result<BrokerFacts, BrokerError> {
+) -> Result<BrokerInfo, BrokerError> {
     // Only a full connection verifies the user, password and virtual host.
     let connection = broker.connect_once(Purpose::Consume).await?;
     let (version, node) = broker.version().await;
-    let mut facts = BrokerFacts {
+    let mut info = BrokerInfo {
         version,
         node,
         queues: 0,
@@ -47,14 +47,14 @@ pub(super) async fn check(
                 .map_err(|e| failed("open a channel", e))?;
             match declare_queue(&channel, queue).await {
                 // A user that may not declare cannot compare arguments either. A gateway does that.
-                Ok(()) | Err(BrokerError::Permission { .. }) => facts.queues += 1,
+                Ok(()) | Err(BrokerError::Permission { .. }) => info.queues += 1,
                 Err(error) => return Err(error),
             }
         } else {
-            facts.missing += 1;
+            info.missing += 1;
         }
     }
-    if facts.missing > 0 {
+    if info.missing > 0 {
         for (kind, what) in [("quorum", "quorum queues"), ("stream", "streams")] {
             match probe(&connection, topology, kind, what).await {
                 Ok(()) | Err(BrokerError::Permission { .. }) => {}
@@ -68,7 +68,7 @@ pub(super) async fn check(
         connection.close(200, "checked".into()),
     )
     .await;
-    Ok(facts)
+    Ok(info)
 }
 
 fn failed(action: &str, source: lapin::Error) -> BrokerError {

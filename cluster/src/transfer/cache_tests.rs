@@ -7,14 +7,14 @@ use std::time::Duration;
 use super::super::entry::check_id;
 use super::*;
 
-struct Stand {
+struct Fixture {
     dir: tempfile::TempDir,
 }
 
-/// The size of an entry from [`Stand::add`].
+/// The size of an entry from [`Fixture::add`].
 const BYTES: u64 = 100;
 
-impl Stand {
+impl Fixture {
     fn new() -> Self {
         Self {
             dir: tempfile::tempdir().unwrap(),
@@ -47,9 +47,9 @@ fn id(name: &str) -> ProblemId {
 
 #[test]
 fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
-    let stand = Stand::new();
-    let cache = stand.open(3);
-    let hash = |name| stand.add(&cache, name).unwrap().hash;
+    let fixture = Fixture::new();
+    let cache = fixture.open(3);
+    let hash = |name| fixture.add(&cache, name).unwrap().hash;
     let (a, b, c) = (hash("a"), hash("b"), hash("c"));
     let used = cache.get(a).unwrap();
     drop(used);
@@ -71,7 +71,7 @@ fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
         cache.pin(cache.get(e).unwrap(), &id("x")).unwrap(),
         held[0].clone(),
     );
-    let full = stand.add(&cache, "f").unwrap_err();
+    let full = fixture.add(&cache, "f").unwrap_err();
     assert!(matches!(
         full,
         TransferError::Full {
@@ -85,21 +85,21 @@ fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
             .all(|package| package.path().join("problem.yaml").exists())
     );
     drop(held);
-    stand.add(&cache, "f").unwrap();
+    fixture.add(&cache, "f").unwrap();
     assert!(cache.has(a) && cache.has(e), "a clone pins too");
     assert!(!cache.has(c));
     drop((third, clone));
     assert_eq!(
-        (stand.on_disk("packages"), stand.on_disk("incoming")),
+        (fixture.on_disk("packages"), fixture.on_disk("incoming")),
         (3, 0)
     );
 }
 
 #[test]
 fn a_package_is_called_by_every_name_it_is_asked_for_by() {
-    let stand = Stand::new();
-    let cache = stand.open(1);
-    let entry = stand.add(&cache, "name: Sum\n").unwrap();
+    let fixture = Fixture::new();
+    let cache = fixture.open(1);
+    let entry = fixture.add(&cache, "name: Sum\n").unwrap();
     for name in ["sum", "sum", "A+B (2024)"] {
         let pinned = cache.pin(Arc::clone(&entry), &id(name)).unwrap();
         assert!(pinned.path().ends_with(name));
@@ -116,23 +116,23 @@ fn a_package_is_called_by_every_name_it_is_asked_for_by() {
 
 #[test]
 fn what_was_not_committed_leaves_nothing() {
-    let stand = Stand::new();
-    let cache = stand.open(2);
-    let kept = stand.add(&cache, "a").unwrap().hash;
+    let fixture = Fixture::new();
+    let cache = fixture.open(2);
+    let kept = fixture.add(&cache, "a").unwrap().hash;
     let mut room = cache.reserve().unwrap();
     room.take(BYTES).unwrap();
     fs::create_dir(room.files()).unwrap();
     drop(room);
-    assert_eq!(stand.on_disk("incoming"), 0);
-    stand.add(&cache, "b").unwrap();
+    assert_eq!(fixture.on_disk("incoming"), 0);
+    fixture.add(&cache, "b").unwrap();
     assert!(cache.has(kept), "the room was given back");
 }
 
 #[test]
 fn a_restart_finds_what_was_whole_and_checks_it_before_use() {
-    let stand = Stand::new();
-    let cache = stand.open(4);
-    let [a, b, c] = ["a", "b", "c"].map(|name| stand.add(&cache, name).unwrap());
+    let fixture = Fixture::new();
+    let cache = fixture.open(4);
+    let [a, b, c] = ["a", "b", "c"].map(|name| fixture.add(&cache, name).unwrap());
     // Simulate last uses an hour, a day and a minute ago.
     for (entry, seconds) in [(&a, 3600), (&b, 86_400), (&c, 60)] {
         let file = File::options()
@@ -142,26 +142,26 @@ fn a_restart_finds_what_was_whole_and_checks_it_before_use() {
         file.set_modified(SystemTime::now() - Duration::from_secs(seconds))
             .unwrap();
     }
-    let packages = stand.dir.path().join("packages");
+    let packages = fixture.dir.path().join("packages");
     assert!(matches!(
-        Cache::open(stand.dir.path(), 100),
+        Cache::open(fixture.dir.path(), 100),
         Err(TransferError::InUse { .. })
     ));
     drop(cache);
     // Simulate leftovers from a crash or a manual change.
-    fs::create_dir(stand.dir.path().join("incoming/7")).unwrap();
+    fs::create_dir(fixture.dir.path().join("incoming/7")).unwrap();
     fs::create_dir(packages.join(ContentHash::of(b"x").to_string())).unwrap();
     fs::write(packages.join("notes.txt"), "mine").unwrap();
     // Simulate a power cut: the file exists but is empty.
     fs::write(c.dir.join("files/problem.yaml"), "").unwrap();
-    let cache = stand.open(2);
+    let cache = fixture.open(2);
     assert_eq!(
         [&a, &b, &c].map(|entry| cache.has(entry.hash)),
         [true, false, true],
         "the bound became smaller"
     );
     assert_eq!(
-        (stand.on_disk("packages"), stand.on_disk("incoming")),
+        (fixture.on_disk("packages"), fixture.on_disk("incoming")),
         (2, 0)
     );
     assert!(cache.get(a.hash).is_none(), "nobody has checked it");
@@ -171,5 +171,5 @@ fn a_restart_finds_what_was_whole_and_checks_it_before_use() {
     assert!(cache.get(a.hash).is_some());
     assert!(cache.get_checked(c.hash).is_none());
     assert!(!cache.has(c.hash));
-    assert_eq!(stand.on_disk("packages"), 1);
+    assert_eq!(fixture.on_disk("packages"), 1);
 }

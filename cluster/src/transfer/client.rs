@@ -217,8 +217,8 @@ impl Shared {
     }
 
     fn package_from(&self, gateway: &str, hash: ContentHash) -> Result<Arc<Entry>, Failure> {
-        let answer = self.fetch.get(gateway, &wire::package(hash), None)?;
-        let length = number(&answer, "content-length").unwrap_or_default();
+        let response = self.fetch.get(gateway, &wire::package(hash), None)?;
+        let length = number(&response, "content-length").unwrap_or_default();
         if length > self.cache.limit() {
             // Fail before evicting entries for a package that cannot fit anyway.
             return Err(Failure::Own(TransferError::Full {
@@ -228,11 +228,11 @@ impl Shared {
             }));
         }
         // Without this header, the time limits are measured locally.
-        let measured = header(&answer, wire::TIME_LIMITS);
+        let measured = header(&response, wire::TIME_LIMITS);
         let measured = measured.and_then(|text| serde_json::from_str(text).ok());
         let mut room = self.cache.reserve()?;
         let files = room.files();
-        let reader = answer.into_body().into_reader();
+        let reader = response.into_body().into_reader();
         match unpack(reader, &files, |bytes| room.take(bytes)) {
             Ok(()) => {}
             Err(UnpackError::NoRoom(error)) => return Err(Failure::Own(error)),
@@ -252,8 +252,8 @@ impl Shared {
     }
 
     fn artifact(&self, gateway: &str, hash: ContentHash) -> Result<Vec<u8>, Failure> {
-        let mut answer = self.fetch.get(gateway, &wire::artifact(hash), None)?;
-        let body = answer.body_mut().with_config().limit(MAX_ARTIFACT);
+        let mut response = self.fetch.get(gateway, &wire::artifact(hash), None)?;
+        let body = response.body_mut().with_config().limit(MAX_ARTIFACT);
         let bytes = body.read_to_vec().map_err(broke_off)?;
         match ContentHash::of(&bytes) {
             found if found == hash => Ok(bytes),
@@ -262,8 +262,8 @@ impl Shared {
     }
 
     fn inventory(&self, gateway: &str) -> Result<Inventory, Failure> {
-        let mut answer = self.fetch.get(gateway, &wire::inventory(), None)?;
-        let body = answer.body_mut().with_config().limit(MAX_INVENTORY);
+        let mut response = self.fetch.get(gateway, &wire::inventory(), None)?;
+        let body = response.body_mut().with_config().limit(MAX_INVENTORY);
         let text = body.read_to_vec().map_err(broke_off)?;
         let inventory: Inventory = serde_json::from_slice(&text)
             .map_err(|error| Failure::Gateway(format!("sent no list of packages: {error}")))?;
@@ -274,19 +274,19 @@ impl Shared {
     }
 
     fn snapshot(&self, gateway: &str, to: &Path) -> Result<(), Failure> {
-        let answer = self
+        let response = self
             .fetch
             .get(gateway, &wire::snapshot(), Some(EXPORTING))?;
-        let promised = answer.headers().get(wire::BLAKE3);
-        let promised = promised.and_then(|value| value.to_str().ok()?.parse().ok());
-        let Some(promised) = promised else {
+        let expected = response.headers().get(wire::BLAKE3);
+        let expected = expected.and_then(|value| value.to_str().ok()?.parse().ok());
+        let Some(expected) = expected else {
             return Err(Failure::Gateway("did not send the hash of its snapshot".to_owned()));
         };
         let mut staged = to.as_os_str().to_owned();
         staged.push(".part");
         let staged = PathBuf::from(staged);
-        let copied = copy(answer.into_body().into_reader(), &staged);
-        let kept = copied.and_then(|found| match found == promised {
+        let copied = copy(response.into_body().into_reader(), &staged);
+        let kept = copied.and_then(|found| match found == expected {
             true => rename(&staged, to).map_err(Failure::Own),
             false => Err(wrong(gateway, Wanted::Snapshot, found)),
         });
@@ -325,12 +325,12 @@ fn rename(staged: &Path, to: &Path) -> Result<(), TransferError> {
     dir_handle.map_err(TransferError::disk("sync", dir))
 }
 
-fn number(answer: &Response<Body>, header: &str) -> Option<u64> {
-    self::header(answer, header)?.parse().ok()
+fn number(response: &Response<Body>, header: &str) -> Option<u64> {
+    self::header(response, header)?.parse().ok()
 }
 
-fn header<'a>(answer: &'a Response<Body>, name: &str) -> Option<&'a str> {
-    answer.headers().get(name)?.to_str().ok()
+fn header<'a>(response: &'a Response<Body>, name: &str) -> Option<&'a str> {
+    response.headers().get(name)?.to_str().ok()
 }
 
 fn broke_off(error: ureq::Error) -> Failure {

@@ -98,7 +98,7 @@ impl TransferError {
     /// Returns whether a retry may succeed, for example after a network error or a full cache. An
     /// object that no gateway has will not appear later.
     #[must_use]
-    pub fn is_passing(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         !matches!(self, Self::NotFound(_) | Self::ProblemId(_))
     }
 

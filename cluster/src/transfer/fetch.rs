@@ -79,31 +79,31 @@ impl Fetch {
         }
         let url = format!("{}{path}", gateway.trim_end_matches('/'));
         let request = self.agent.get(&url);
-        let proof = match path == wire::snapshot() {
+        let credentials = match path == wire::snapshot() {
             true => self.secret.gateways_bearer(),
             false => self.secret.bearer(),
         };
-        let request = request.header("authorization", proof);
-        let answer = match stalled {
+        let request = request.header("authorization", credentials);
+        let response = match stalled {
             None => request.call(),
             Some(stalled) => {
                 let request = request.config().timeout_per_read(Some(stalled));
                 request.build().call()
             }
         };
-        let answer =
-            answer.map_err(|error| Failure::Gateway(format!("could not be reached: {error}")))?;
-        match answer.status().as_u16() {
-            200 => Ok(answer),
-            status => Err(refused(status, answer)),
+        let response =
+            response.map_err(|error| Failure::Gateway(format!("could not be reached: {error}")))?;
+        match response.status().as_u16() {
+            200 => Ok(response),
+            status => Err(refused(status, response)),
         }
     }
 }
 
 /// Classifies an error response. A 404 counts as "not found" only if it has a gateway's error code.
-fn refused(status: u16, mut answer: Response<Body>) -> Failure {
+fn refused(status: u16, mut response: Response<Body>) -> Failure {
     let mut text = Vec::new();
-    let reader = answer.body_mut().as_reader();
+    let reader = response.body_mut().as_reader();
     let read = reader.take(REFUSAL).read_to_end(&mut text);
     let refusal = read.map(|_| serde_json::from_slice(&text).unwrap_or_default());
     let Refusal { code, message } = refusal.unwrap_or_default();

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use ureq::http::HeaderValue;
 
 /// A shorter secret could be guessed.
-const MIN_LETTERS: usize = 16;
+const MIN_CHARACTERS: usize = 16;
 /// A longer secret probably means that the wrong file is configured.
-const MAX_LETTERS: usize = 1024;
+const MAX_CHARACTERS: usize = 1024;
 
 /// The secret of a cluster.
 #[derive(Clone)]
@@ -35,7 +35,7 @@ pub enum SecretError {
     },
     /// The secret is too short or too long.
     #[error(
-        "the cluster's secret in {place} has {found} characters: it needs {MIN_LETTERS} to {MAX_LETTERS}"
+        "the cluster's secret in {place} has {found} characters: it needs {MIN_CHARACTERS} to {MAX_CHARACTERS}"
     )]
     Length {
         /// The source of the secret.
@@ -81,7 +81,7 @@ impl Secret {
             return Err(SecretError::Letters { place });
         }
         let found = text.len();
-        if !(MIN_LETTERS..=MAX_LETTERS).contains(&found) {
+        if !(MIN_CHARACTERS..=MAX_CHARACTERS).contains(&found) {
             return Err(SecretError::Length { place, found });
         }
         let shared: Arc<str> = text.into();
@@ -106,13 +106,13 @@ impl Secret {
 
     /// Returns whether an `Authorization` header authenticates a member of the cluster.
     #[must_use]
-    pub fn is_proved_by(&self, authorization: &[u8]) -> bool {
+    pub fn authenticates_member(&self, authorization: &[u8]) -> bool {
         is_bearer(authorization, &self.shared) | is_bearer(authorization, &self.gateways)
     }
 
     /// Returns whether an `Authorization` header authenticates a gateway.
     #[must_use]
-    pub fn is_proved_by_gateway(&self, authorization: &[u8]) -> bool {
+    pub fn authenticates_gateway(&self, authorization: &[u8]) -> bool {
         is_bearer(authorization, &self.gateways)
     }
 
@@ -163,7 +163,7 @@ mod tests {
         let secret = Secret::parse(&format!(" {TEXT}\n"), "here").unwrap();
         let check = |header: &str, expected| {
             assert_eq!(
-                secret.is_proved_by(header.as_bytes()),
+                secret.authenticates_member(header.as_bytes()),
                 expected,
                 "{header:?}"
             );
@@ -176,28 +176,28 @@ mod tests {
         check("Bearer ", false);
         check("", false);
         check(TEXT, false);
-        assert!(secret.is_proved_by(secret.bearer().as_bytes()));
+        assert!(secret.authenticates_member(secret.bearer().as_bytes()));
         for shown in [format!("{secret:?}"), format!("{:?}", secret.bearer())] {
             assert!(!shown.contains(TEXT), "{shown}");
         }
     }
 
     #[test]
-    fn what_judgehosts_know_is_no_proof_of_a_gateway() {
+    fn what_judgehosts_know_is_no_credential_of_a_gateway() {
         let one = Secret::parse(TEXT, "here").unwrap();
         assert!(
-            one.is_proved_by_gateway(one.bearer().as_bytes()),
+            one.authenticates_gateway(one.bearer().as_bytes()),
             "only one"
         );
         let other = Secret::parse("fedcba9876543210", "there").unwrap();
         let both = one.clone().with_gateways(&other);
-        assert!(!both.is_proved_by_gateway(one.bearer().as_bytes()));
-        assert!(both.is_proved_by_gateway(both.gateways_bearer().as_bytes()));
+        assert!(!both.authenticates_gateway(one.bearer().as_bytes()));
+        assert!(both.authenticates_gateway(both.gateways_bearer().as_bytes()));
         assert_eq!(both.gateways_bearer(), other.bearer());
         for header in [both.bearer(), both.gateways_bearer()] {
-            assert!(both.is_proved_by(header.as_bytes()));
+            assert!(both.authenticates_member(header.as_bytes()));
         }
-        assert!(!one.is_proved_by(other.bearer().as_bytes()));
+        assert!(!one.authenticates_member(other.bearer().as_bytes()));
     }
 
     #[test]

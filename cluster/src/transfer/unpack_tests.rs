@@ -53,16 +53,16 @@ fn archive(entries: &[Entry]) -> Vec<u8> {
 /// Unpacks into a subdirectory. Returns the result and the entries of the parent directory.
 fn try_unpack(bytes: &[u8]) -> (Result<(), UnpackError>, Vec<String>) {
     let dir = tempfile::tempdir().unwrap();
-    let said = unpack(bytes, &dir.path().join("files"), |_| Ok(()));
+    let result = unpack(bytes, &dir.path().join("files"), |_| Ok(()));
     let found = fs::read_dir(dir.path()).unwrap();
     let found = found.map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    (said, found.collect())
+    (result, found.collect())
 }
 
 fn check_refused(entries: &[Entry], expected: &str) {
-    let (said, outside) = try_unpack(&archive(entries));
-    let said = said.unwrap_err().to_string();
-    assert!(said.contains(expected), "{said}");
+    let (result, outside) = try_unpack(&archive(entries));
+    let result = result.unwrap_err().to_string();
+    assert!(result.contains(expected), "{result}");
     assert_eq!(outside, ["files"], "{expected}");
 }
 
@@ -109,16 +109,16 @@ fn a_long_name_is_bounded_and_checked_like_others() {
         archive(&[name, file("x", "content")])
     };
     let part = "n".repeat(200);
-    let (said, _) = try_unpack(&long(&format!("{part}\0")));
-    said.unwrap();
+    let (result, _) = try_unpack(&long(&format!("{part}\0")));
+    result.unwrap();
     for (name, expected) in [
         (format!("../{part}"), "leads out"),
         ("n".repeat(300), "too long or too deep"),
         ("n/".repeat(3000), "a name that is too long"),
     ] {
-        let (said, outside) = try_unpack(&long(&name));
-        let said = said.unwrap_err().to_string();
-        assert!(said.contains(expected), "{said}");
+        let (result, outside) = try_unpack(&long(&name));
+        let result = result.unwrap_err().to_string();
+        assert!(result.contains(expected), "{result}");
         assert_eq!(outside, ["files"]);
     }
 }
@@ -134,11 +134,11 @@ fn room_is_asked_for_before_it_is_used() {
     header.set_cksum();
     let full = super::super::TransferError::Ended;
     let mut asked = 0;
-    let said = unpack(&header.as_bytes()[..], &into, |bytes| {
+    let result = unpack(&header.as_bytes()[..], &into, |bytes| {
         asked = bytes;
         Err(full.clone())
     });
-    assert!(matches!(said, Err(UnpackError::NoRoom(_))), "{said:?}");
+    assert!(matches!(result, Err(UnpackError::NoRoom(_))), "{result:?}");
     assert_eq!(asked, (1 << 40) + FILE_COST);
     assert!(!into.join("huge").exists());
 }
@@ -147,8 +147,8 @@ fn room_is_asked_for_before_it_is_used() {
 fn what_breaks_off_or_is_no_archive_is_the_senders_fault() {
     let whole = archive(&[file("problem.yaml", &"name: x\n".repeat(1000))]);
     for bytes in [&whole[..600], &whole[..4000], &[7u8; 2048]] {
-        let (said, _) = try_unpack(bytes);
-        assert!(matches!(said, Err(UnpackError::Stream(_))), "{said:?}");
+        let (result, _) = try_unpack(bytes);
+        assert!(matches!(result, Err(UnpackError::Stream(_))), "{result:?}");
     }
 }
 

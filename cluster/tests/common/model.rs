@@ -19,7 +19,7 @@ use judging::ids::{JudgementId, SubmissionId};
 
 /// A stream event, reduced to the fields that affect the fold. `V` is a verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Fact<V> {
+pub(crate) enum StreamEvent<V> {
     /// A submission passed admission. `payload` stands for its content.
     Accepted {
         /// The submission's id.
@@ -45,7 +45,7 @@ pub(crate) enum Fact<V> {
     },
 }
 
-impl<V> Fact<V> {
+impl<V> StreamEvent<V> {
     /// The submission this is about.
     pub(crate) fn submission(&self) -> SubmissionId {
         match self {
@@ -97,12 +97,12 @@ impl<V> Default for State<V> {
 
 impl<V: Clone + PartialEq> State<V> {
     /// Folds one event.
-    pub(crate) fn fold(&mut self, fact: &Fact<V>) -> Folded {
-        let (Fact::Accepted { payload, .. }
-        | Fact::Judged { payload, .. }
-        | Fact::Rejudge { payload, .. }) = fact;
+    pub(crate) fn fold(&mut self, stream_event: &StreamEvent<V>) -> Folded {
+        let (StreamEvent::Accepted { payload, .. }
+        | StreamEvent::Judged { payload, .. }
+        | StreamEvent::Rejudge { payload, .. }) = stream_event;
         let mut folded = Folded::Duplicate;
-        let entry = self.submissions.entry(fact.submission());
+        let entry = self.submissions.entry(stream_event.submission());
         let entry = entry.or_insert_with(|| {
             folded = Folded::Applied;
             Entry {
@@ -113,9 +113,9 @@ impl<V: Clone + PartialEq> State<V> {
         if entry.payload != *payload {
             return Folded::Conflict;
         }
-        match fact {
-            Fact::Accepted { .. } => {}
-            Fact::Rejudge { judgement, .. } => {
+        match stream_event {
+            StreamEvent::Accepted { .. } => {}
+            StreamEvent::Rejudge { judgement, .. } => {
                 entry
                     .verdicts
                     .entry(judgement.generation)
@@ -124,7 +124,7 @@ impl<V: Clone + PartialEq> State<V> {
                         None
                     });
             }
-            Fact::Judged {
+            StreamEvent::Judged {
                 judgement, verdict, ..
             } => {
                 let slot = entry.verdicts.entry(judgement.generation).or_insert(None);
@@ -141,14 +141,14 @@ impl<V: Clone + PartialEq> State<V> {
 
     /// Returns whether the event's effect is already in the state.
     #[must_use]
-    pub(crate) fn has(&self, fact: &Fact<V>) -> bool {
-        let entry = self.submissions.get(&fact.submission());
-        match fact {
-            Fact::Accepted { .. } => entry.is_some(),
-            Fact::Rejudge { judgement, .. } => {
+    pub(crate) fn has(&self, stream_event: &StreamEvent<V>) -> bool {
+        let entry = self.submissions.get(&stream_event.submission());
+        match stream_event {
+            StreamEvent::Accepted { .. } => entry.is_some(),
+            StreamEvent::Rejudge { judgement, .. } => {
                 entry.is_some_and(|entry| entry.verdicts.contains_key(&judgement.generation))
             }
-            Fact::Judged { judgement, .. } => entry
+            StreamEvent::Judged { judgement, .. } => entry
                 .and_then(|entry| entry.verdicts.get(&judgement.generation))
                 .is_some_and(Option::is_some),
         }
@@ -189,15 +189,15 @@ mod tests {
         }
     }
 
-    fn accepted(number: u8, payload: u64) -> Fact<u8> {
-        Fact::Accepted {
+    fn accepted(number: u8, payload: u64) -> StreamEvent<u8> {
+        StreamEvent::Accepted {
             submission: judgement(number, 1).submission,
             payload,
         }
     }
 
-    fn judged(number: u8, generation: u32, verdict: u8) -> Fact<u8> {
-        Fact::Judged {
+    fn judged(number: u8, generation: u32, verdict: u8) -> StreamEvent<u8> {
+        StreamEvent::Judged {
             judgement: judgement(number, generation),
             payload: 7,
             verdict,
@@ -233,10 +233,10 @@ mod tests {
     }
 
     #[test]
-    fn a_rejudge_is_owed_anew_and_keeps_history() {
+    fn a_rejudge_is_queued_anew_and_keeps_history() {
         let mut state = State::default();
         state.fold(&judged(1, 1, 3));
-        let rejudge = Fact::Rejudge {
+        let rejudge = StreamEvent::Rejudge {
             judgement: judgement(1, 2),
             payload: 7,
         };
@@ -251,24 +251,24 @@ mod tests {
         /// Folding a stream a second time changes nothing that a client can see.
         #[test]
         fn folding_twice_is_folding_once(
-            facts in prop::collection::vec((0u8..3, 0u8..4, 1u32..3, any::<u8>()), 0..40),
+            stream_events in prop::collection::vec((0u8..3, 0u8..4, 1u32..3, any::<u8>()), 0..40),
         ) {
             let mut state = State::default();
-            let facts: Vec<Fact<u8>> = facts
+            let stream_events: Vec<StreamEvent<u8>> = stream_events
                 .into_iter()
                 .map(|(kind, number, generation, verdict)| match kind {
                     0 => accepted(number, 7),
-                    1 => Fact::Rejudge { judgement: judgement(number, generation), payload: 7 },
+                    1 => StreamEvent::Rejudge { judgement: judgement(number, generation), payload: 7 },
                     _ => judged(number, generation, verdict),
                 })
                 .collect();
-            for fact in &facts {
-                state.fold(fact);
+            for stream_event in &stream_events {
+                state.fold(stream_event);
             }
             let once = state.submissions.clone();
-            for fact in &facts {
-                prop_assert!(state.has(fact));
-                state.fold(fact);
+            for stream_event in &stream_events {
+                prop_assert!(state.has(stream_event));
+                state.fold(stream_event);
             }
             prop_assert_eq!(once, state.submissions);
         }

@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 /// The timeout for every operation.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 type Answer = dyn Fn(&SubmissionRequest, usize) -> Result<Accepted, Refused> + Send + Sync;
 
@@ -184,7 +184,7 @@ impl Bench {
             body: body.to_vec(),
             properties,
         };
-        self.publisher.publish(message, PATIENCE).await.unwrap();
+        self.publisher.publish(message, TEST_TIMEOUT).await.unwrap();
     }
 
     /// Returns the type, body and properties of the next reply.
@@ -212,7 +212,7 @@ impl Bench {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, taken)
+        tokio::time::timeout(TEST_TIMEOUT, taken)
             .await
             .unwrap_or_else(|_| panic!("nothing comes to {queue}"))
     }
@@ -227,7 +227,7 @@ impl Bench {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, waiting)
+        tokio::time::timeout(TEST_TIMEOUT, waiting)
             .await
             .unwrap_or_else(|_| {
                 panic!("it does not come to pass: {} orders", self.requests().len())
@@ -251,7 +251,7 @@ impl Bench {
     pub(crate) async fn end(mut self, left: u32, set_aside: u32) {
         self.stop.send(true).unwrap();
         let running = &mut self.running;
-        tokio::time::timeout(PATIENCE, running)
+        tokio::time::timeout(TEST_TIMEOUT, running)
             .await
             .unwrap()
             .unwrap();

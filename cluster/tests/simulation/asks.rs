@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 
-use crate::client::Answer;
+use crate::client::Response;
 use crate::core::Core;
-use crate::facts::{Fact, FactId};
+use crate::stream_events::{StreamEvent, EventId};
 use crate::replica::Replica;
 
 /// How long a gateway tries before it responds with 503.
@@ -19,7 +19,7 @@ const CONFIRM_WITHIN: Millis = 2000;
 /// A pending request.
 #[derive(Clone, Debug)]
 pub(crate) struct Ask {
-    pub(crate) fact: Fact,
+    pub(crate) stream_event: StreamEvent,
     pub(crate) confirmed: bool,
     /// The time of the publish that is waiting for a confirm.
     pub(crate) sent: Option<Millis>,
@@ -30,9 +30,9 @@ pub(crate) struct Ask {
 }
 
 impl Ask {
-    pub(crate) fn new(fact: Fact, client: usize, own: bool, now: Millis) -> Self {
+    pub(crate) fn new(stream_event: StreamEvent, client: usize, own: bool, now: Millis) -> Self {
         Self {
-            fact,
+            stream_event,
             confirmed: false,
             sent: None,
             begun: now,
@@ -42,46 +42,46 @@ impl Ask {
     }
 
     /// Responds to all waiting clients, based on the replica's state.
-    pub(crate) fn answer(self, gateway: usize, replica: &Replica, core: &mut Core) {
-        let there = replica.payload(self.fact.submission());
-        let answer = match &self.fact {
-            Fact::Accepted {
+    pub(crate) fn reply(self, gateway: usize, replica: &Replica, core: &mut Core) {
+        let there = replica.payload(self.stream_event.submission());
+        let reply = match &self.stream_event {
+            StreamEvent::Accepted {
                 submission,
                 payload,
             } => match there {
-                Some(other) if other != *payload => Answer::Conflict,
+                Some(other) if other != *payload => Response::Conflict,
                 there => {
                     core.check.answered(*submission, *payload, there, self.own);
-                    Answer::Accepted
+                    Response::Accepted
                 }
             },
-            Fact::Rejudge { judgement, .. } => {
+            StreamEvent::Rejudge { judgement, .. } => {
                 core.check.rejudges.insert(*judgement);
-                Answer::Accepted
+                Response::Accepted
             }
-            Fact::Judged { .. } => Answer::Unavailable,
+            StreamEvent::Judged { .. } => Response::Unavailable,
         };
         for client in self.clients {
-            core.answer(gateway, client, answer.clone());
+            core.reply(gateway, client, reply.clone());
         }
     }
 }
 
 /// All pending requests of a gateway.
 #[derive(Debug, Default)]
-pub(crate) struct Asks(BTreeMap<FactId, Ask>);
+pub(crate) struct Asks(BTreeMap<EventId, Ask>);
 
 impl Asks {
     /// Starts a request or joins an identical pending one. Returns `false` if a pending request has
     /// the same id but different content.
-    pub(crate) fn begin(&mut self, fact: Fact, client: usize, now: Millis) -> bool {
-        let id = FactId::of(&fact);
+    pub(crate) fn begin(&mut self, stream_event: StreamEvent, client: usize, now: Millis) -> bool {
+        let id = EventId::of(&stream_event);
         match self.0.get_mut(&id) {
             None => {
-                self.0.insert(id, Ask::new(fact, client, true, now));
+                self.0.insert(id, Ask::new(stream_event, client, true, now));
                 true
             }
-            Some(ask) if ask.fact == fact => {
+            Some(ask) if ask.stream_event == stream_event => {
                 ask.clients.push(client);
                 true
             }
@@ -90,14 +90,14 @@ impl Asks {
     }
 
     pub(crate) fn refuse(&self, gateway: usize, client: usize, core: &mut Core) {
-        core.answer(gateway, client, Answer::Unavailable);
+        core.reply(gateway, client, Response::Unavailable);
     }
 
-    pub(crate) fn get_mut(&mut self, id: FactId) -> Option<&mut Ask> {
+    pub(crate) fn get_mut(&mut self, id: EventId) -> Option<&mut Ask> {
         self.0.get_mut(&id)
     }
 
-    pub(crate) fn remove(&mut self, id: FactId) -> Option<Ask> {
+    pub(crate) fn remove(&mut self, id: EventId) -> Option<Ask> {
         self.0.remove(&id)
     }
 
@@ -106,12 +106,12 @@ impl Asks {
     }
 
     /// Responds with 503 to requests that timed out, and returns those to republish.
-    pub(crate) fn due(&mut self, gateway: usize, core: &mut Core) -> Vec<FactId> {
+    pub(crate) fn due(&mut self, gateway: usize, core: &mut Core) -> Vec<EventId> {
         let now = core.now;
         let late = |ask: &Ask| now.saturating_sub(ask.begun) >= DEADLINE;
         for (_, ask) in self.0.extract_if(.., |_, ask| late(ask)) {
             for client in ask.clients {
-                core.answer(gateway, client, Answer::Unavailable);
+                core.reply(gateway, client, Response::Unavailable);
             }
         }
         let unknown = |ask: &Ask| {

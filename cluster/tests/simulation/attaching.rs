@@ -5,7 +5,7 @@ use cluster::rules::replica::{Attach, Finding, attach, confirm_gap, first_delive
 
 use crate::broker::{Entry, Op, Route};
 use crate::core::Core;
-use crate::facts::Body;
+use crate::stream_events::Body;
 use crate::gateway::{Gateway, GatewayTimer, Reading};
 use crate::mutation::Mutation;
 use crate::replica::Replica;

@@ -13,13 +13,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use cluster::rules::Millis;
-use cluster::rules::delivery::put_away_early;
+use cluster::rules::delivery::dead_lettered_early;
 use cluster::rules::replica::Attach;
 use judging::ids::JudgementId;
 use judging::submissions::Priority;
 
 use crate::core::{Core, Who};
-use crate::facts::{FactId, Shared};
+use crate::stream_events::{EventId, Shared};
 use crate::mutation::Mutation;
 
 /// The quorum queues.
@@ -113,7 +113,7 @@ pub(crate) struct Entry {
 
 /// A message from the broker to a process.
 #[derive(Clone, Debug)]
-pub(crate) enum Word {
+pub(crate) enum BrokerMessage {
     Confirm(u64),
     Nack(u64),
     Delivered {
@@ -213,7 +213,7 @@ impl Broker {
             returned.extend(self.unacked.remove(&key));
         }
         for (queue, stored) in returned {
-            self.give_back(queue, stored, core);
+            self.requeue(queue, stored, core);
         }
     }
 
@@ -240,12 +240,12 @@ impl Broker {
             }
             Op::Requeue(tag) => {
                 if let Some((queue, stored)) = self.unacked.remove(&(session, tag)) {
-                    self.give_back(queue, stored, core);
+                    self.requeue(queue, stored, core);
                 }
             }
             Op::Get(queue) => {
                 if !self.deliver(queue, session, who, core) {
-                    core.tell(who, session, Word::Empty(queue));
+                    core.send_to(who, session, BrokerMessage::Empty(queue));
                 }
             }
             Op::Depths => {
@@ -255,7 +255,7 @@ impl Broker {
                         .is_some_and(|ready| !ready.is_empty())
                 };
                 let depths = [Queue::High, Queue::Normal, Queue::Low, Queue::Quarantine].map(waits);
-                core.tell(who, session, Word::Depths(depths));
+                core.send_to(who, session, BrokerMessage::Depths(depths));
             }
             Op::Consume => {
                 of.consumes = true;
@@ -265,7 +265,7 @@ impl Broker {
             }
             Op::Probe => {
                 let last = self.stream.last().map(|entry| entry.offset);
-                core.tell(who, session, Word::Last(last));
+                core.send_to(who, session, BrokerMessage::Last(last));
             }
             Op::ReadStream { consumer, from } => {
                 of.stream = Some(StreamConsumer {
@@ -289,7 +289,7 @@ impl Broker {
             Op::Tick => {
                 // Only the single active consumer, which is the oldest, receives the tick.
                 if let Some((session, of)) = self.sessions.iter().find(|(_, of)| of.consumes) {
-                    core.tell(of.who, *session, Word::Ticked);
+                    core.send_to(of.who, *session, BrokerMessage::Ticked);
                 }
             }
             Op::Heartbeat(running) => self.broadcast(who, &running, core),
@@ -347,7 +347,7 @@ impl Broker {
             Route::Repair => None,
         };
         let (mut to_queue, mut to_stream) = (queue.is_some(), route.leads_to_the_stream());
-        let mut answer = Some(Word::Confirm(token));
+        let mut reply = Some(BrokerMessage::Confirm(token));
         if core.random.permille(self.trouble) {
             match core.random.below(4) {
                 0 => to_queue = false,
@@ -355,7 +355,7 @@ impl Broker {
                 2 => (to_queue, to_stream) = (false, false),
                 _ => {}
             }
-            answer = core.random.permille(500).then_some(Word::Nack(token));
+            reply = core.random.permille(500).then_some(BrokerMessage::Nack(token));
         }
         if to_stream {
             // Occasionally skip an offset, as happens when a segment rolls over. The first message
@@ -376,8 +376,8 @@ impl Broker {
             core.check.queued(&message);
             self.enqueue(queue, Stored { message, count: 0 }, core);
         }
-        if let Some(answer) = answer {
-            core.tell(who, session, answer);
+        if let Some(reply) = reply {
+            core.send_to(who, session, reply);
         }
     }
 
@@ -394,12 +394,12 @@ impl Broker {
         for (session, who) in self.sessions() {
             // Transient, so it may be lost.
             if matches!(who, Who::Host(_)) && !core.random.permille(100) {
-                core.tell(who, session, Word::Wake);
+                core.send_to(who, session, BrokerMessage::Wake);
             }
         }
     }
 
-    fn give_back(&mut self, queue: Queue, stored: Stored, core: &mut Core) {
+    fn requeue(&mut self, queue: Queue, stored: Stored, core: &mut Core) {
         let stored = Stored {
             count: stored.count + 1,
             ..stored
@@ -415,7 +415,7 @@ impl Broker {
             _ => Queue::Quarantine,
         };
         let count = if core.keeps_counts { stored.count } else { 0 };
-        if next == Queue::Dead && put_away_early(Some(count.into())).is_none() {
+        if next == Queue::Dead && dead_lettered_early(Some(count.into())).is_none() {
             core.check.dead_lettered(&stored.message);
         }
         self.enqueue(next, Stored { count, ..stored }, core);
@@ -437,14 +437,14 @@ impl Broker {
             Some(((_, last), _)) => last + 1,
             None => 1,
         };
-        let word = Word::Delivered {
+        let word = BrokerMessage::Delivered {
             queue,
             tag,
             count: stored.count,
             message: stored.message.clone(),
         };
         self.unacked.insert((session, tag), (queue, stored));
-        core.tell(who, session, word);
+        core.send_to(who, session, word);
         true
     }
 
@@ -487,22 +487,22 @@ impl Broker {
         reading.next = last.offset + 1;
         reading.awaiting_credit = true;
         let consumer = reading.consumer;
-        core.tell(of.who, session, Word::Batch { consumer, entries });
+        core.send_to(of.who, session, BrokerMessage::Batch { consumer, entries });
     }
 
     fn broadcast(&self, host: Who, running: &[JudgementId], core: &mut Core) {
         for (session, of) in &self.sessions {
             if of.consumes && !core.random.permille(100) {
                 let running = running.to_vec();
-                core.tell(of.who, *session, Word::Heartbeat { host, running });
+                core.send_to(of.who, *session, BrokerMessage::Heartbeat { host, running });
             }
         }
     }
 }
 
 /// Returns the ids of the events in a stream, including the submissions that other events imply.
-pub(crate) fn facts_of(stream: &[Entry]) -> std::collections::HashSet<FactId> {
-    let each = stream.iter().filter_map(|entry| entry.message.fact());
-    each.flat_map(|fact| [FactId::of(&fact), FactId::accepted(fact.submission())])
+pub(crate) fn events_of(stream: &[Entry]) -> std::collections::HashSet<EventId> {
+    let each = stream.iter().filter_map(|entry| entry.message.stream_event());
+    each.flat_map(|stream_event| [EventId::of(&stream_event), EventId::accepted(stream_event.submission())])
         .collect()
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use judging::ids::{JudgementId, SubmissionId};
 
 use crate::broker::Queue;
-use crate::facts::{Body, Fact, FactId, INTERNAL_ERROR, Message, Verdict, is_hopeless, is_poison};
+use crate::stream_events::{Body, StreamEvent, EventId, INTERNAL_ERROR, Message, Verdict, is_hopeless, is_poison};
 
 /// Records the ground truth of a run and detects violations.
 #[derive(Debug, Default)]
@@ -19,7 +19,7 @@ pub(crate) struct Check {
     /// The first verdict any client could see.
     pub(crate) visible: BTreeMap<JudgementId, Verdict>,
     /// Events that some replica has had on disk at some point.
-    pub(crate) ever_durable: BTreeSet<FactId>,
+    pub(crate) ever_durable: BTreeSet<EventId>,
     /// Judgements whose verdict was stored in a queue or the stream, with the judged content.
     judged: BTreeSet<(JudgementId, u64)>,
     /// Jobs that were stored in a job queue, by submission and content.
@@ -56,12 +56,12 @@ impl Check {
     /// The broker stored a message in a queue or in the stream.
     pub(crate) fn stored(&mut self, message: &Message) {
         match &message.body {
-            Body::Fact(Fact::Judged {
+            Body::StreamEvent(StreamEvent::Judged {
                 judgement, payload, ..
             }) => {
                 self.judged.insert((*judgement, *payload));
             }
-            Body::Fact(_) | Body::Job(_) | Body::Record(_) => {}
+            Body::StreamEvent(_) | Body::Job(_) | Body::Record(_) => {}
         }
     }
 

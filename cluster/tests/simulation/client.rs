@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use judging::ids::SubmissionId;
 
 use crate::core::{Core, Event};
-use crate::facts::FactId;
+use crate::stream_events::EventId;
 
 /// A watcher's request.
 #[derive(Clone, Copy, Debug)]
@@ -30,7 +30,7 @@ pub(crate) enum Request {
 
 /// A gateway's response.
 #[derive(Clone, Debug)]
-pub(crate) enum Answer {
+pub(crate) enum Response {
     /// 202.
     Accepted,
     /// 409.
@@ -38,14 +38,14 @@ pub(crate) enum Answer {
     /// 503, or the gateway is down.
     Unavailable,
     /// The watcher's connection, the events, and the sequence number of the last one.
-    Events(u64, Vec<FactId>, u64),
+    Events(u64, Vec<EventId>, u64),
     /// The watcher's connection broke.
     Dropped(u64),
 }
 
 /// A client's task.
 #[derive(Clone, Debug)]
-pub(crate) enum Errand {
+pub(crate) enum ClientTask {
     Submit {
         submission: SubmissionId,
         payload: u64,
@@ -59,16 +59,16 @@ pub(crate) enum Errand {
 #[derive(Debug)]
 pub(crate) struct Client {
     index: usize,
-    errand: Errand,
+    errand: ClientTask,
     attempt: u64,
     pub(crate) done: bool,
     since: u64,
     /// The events that a watcher has received.
-    pub(crate) seen: BTreeSet<FactId>,
+    pub(crate) seen: BTreeSet<EventId>,
 }
 
 impl Client {
-    pub(crate) fn new(index: usize, errand: Errand) -> Self {
+    pub(crate) fn new(index: usize, errand: ClientTask) -> Self {
         Self {
             index,
             errand,
@@ -80,7 +80,7 @@ impl Client {
     }
 
     pub(crate) fn watches(&self) -> bool {
-        matches!(self.errand, Errand::Watch)
+        matches!(self.errand, ClientTask::Watch)
     }
 
     /// Sends the request, or resends it because the previous attempt got no response.
@@ -91,7 +91,7 @@ impl Client {
         self.attempt += 1;
         let gateway = core.random.below(gateways);
         let request = match &self.errand {
-            Errand::Submit {
+            ClientTask::Submit {
                 submission,
                 payload,
                 ..
@@ -99,16 +99,16 @@ impl Client {
                 submission: *submission,
                 payload: *payload,
             },
-            Errand::Rejudge(submission) => Request::Rejudge(*submission),
-            Errand::Watch => Request::Watch(Watch {
+            ClientTask::Rejudge(submission) => Request::Rejudge(*submission),
+            ClientTask::Watch => Request::Watch(Watch {
                 since: self.since,
                 connection: self.attempt,
             }),
         };
         core.request(self.index, gateway, request);
         // A watcher also reconnects after this time, possibly to another gateway.
-        let patience = core.random.between(3000, 9000);
-        core.after(patience, Event::ClientWakes(self.index, self.attempt));
+        let max_wait = core.random.between(3000, 9000);
+        core.after(max_wait, Event::ClientWakes(self.index, self.attempt));
     }
 
     fn retry(&mut self, core: &mut Core) {
@@ -117,34 +117,34 @@ impl Client {
         core.after(pause, Event::ClientWakes(self.index, self.attempt));
     }
 
-    pub(crate) fn hear(&mut self, answer: Answer, core: &mut Core) {
+    pub(crate) fn hear(&mut self, reply: Response, core: &mut Core) {
         if self.done {
             return;
         }
-        match (answer, &self.errand) {
-            (Answer::Events(connection, events, last), Errand::Watch) => {
+        match (reply, &self.errand) {
+            (Response::Events(connection, events, last), ClientTask::Watch) => {
                 if connection == self.attempt {
                     self.seen.extend(events);
                     self.since = self.since.max(last);
                 }
             }
-            (Answer::Dropped(connection), _) if connection != self.attempt => {}
-            (Answer::Dropped(_) | Answer::Unavailable, _) => self.retry(core),
+            (Response::Dropped(connection), _) if connection != self.attempt => {}
+            (Response::Dropped(_) | Response::Unavailable, _) => self.retry(core),
             (
-                Answer::Accepted,
-                Errand::Submit {
+                Response::Accepted,
+                ClientTask::Submit {
                     submission,
                     then_rejudge: true,
                     ..
                 },
             ) => {
-                self.errand = Errand::Rejudge(*submission);
+                self.errand = ClientTask::Rejudge(*submission);
                 self.retry(core);
             }
-            (Answer::Accepted | Answer::Conflict, Errand::Submit { .. } | Errand::Rejudge(_)) => {
+            (Response::Accepted | Response::Conflict, ClientTask::Submit { .. } | ClientTask::Rejudge(_)) => {
                 self.done = true;
             }
-            (Answer::Accepted | Answer::Conflict | Answer::Events(..), _) => {}
+            (Response::Accepted | Response::Conflict | Response::Events(..), _) => {}
         }
     }
 }

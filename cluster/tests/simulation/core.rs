@@ -7,9 +7,9 @@ use std::collections::{BinaryHeap, HashMap};
 
 use cluster::rules::Millis;
 
-use crate::broker::{Op, Word};
+use crate::broker::{Op, BrokerMessage};
 use crate::check::Check;
-use crate::client::{Answer, Request};
+use crate::client::{Response, Request};
 use crate::faults::Fault;
 use crate::gateway::GatewayTimer;
 use crate::judgehost::HostTimer;
@@ -35,7 +35,7 @@ pub(crate) enum Event {
     AtProcess {
         to: Who,
         session: u64,
-        word: Word,
+        word: BrokerMessage,
     },
     /// Each end of a session notices its death independently.
     SessionDiesAtBroker(u64),
@@ -55,9 +55,9 @@ pub(crate) enum Event {
         client: usize,
         request: Request,
     },
-    Answer {
+    Response {
         client: usize,
-        answer: Answer,
+        reply: Response,
     },
     ClientWakes(usize, u64),
     Start(Who),
@@ -195,7 +195,7 @@ impl Core {
     }
 
     /// Sends a message from the broker to a process.
-    pub(crate) fn tell(&mut self, to: Who, session: u64, word: Word) {
+    pub(crate) fn send_to(&mut self, to: Who, session: u64, word: BrokerMessage) {
         let at = self.wire(to, to, false);
         self.at(at, Event::AtProcess { to, session, word });
     }
@@ -218,9 +218,9 @@ impl Core {
         );
     }
 
-    pub(crate) fn answer(&mut self, gateway: usize, client: usize, answer: Answer) {
+    pub(crate) fn reply(&mut self, gateway: usize, client: usize, reply: Response) {
         let at = self.wire(Who::Gateway(gateway), Who::Client(client), true);
-        self.at(at, Event::Answer { client, answer });
+        self.at(at, Event::Response { client, reply });
     }
 
     pub(crate) fn is_cut(&self, who: Who) -> Option<Millis> {

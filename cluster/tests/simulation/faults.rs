@@ -120,9 +120,9 @@ impl World {
         let begins = self.broker.stream.first().map_or(0, |entry| entry.offset);
         let (spared, others): (Vec<_>, Vec<_>) =
             self.gateways.iter().partition(|it| it.index == gateway);
-        let mut facts = spared.iter().flat_map(|it| it.replica.facts.keys());
+        let mut stream_events = spared.iter().flat_map(|it| it.replica.stream_events.keys());
         let kept = if self.core.profile.power_cuts {
-            facts.all(|id| others.iter().any(|it| it.replica.facts.contains_key(id)))
+            stream_events.all(|id| others.iter().any(|it| it.replica.stream_events.contains_key(id)))
                 && self.records_are_kept(Some(gateway))
         } else {
             let reached = |it: &&crate::gateway::Gateway| it.replica.position.clone();
@@ -170,7 +170,7 @@ impl World {
         let on_disk = |id| {
             self.gateways
                 .iter()
-                .any(|it| it.replica.facts.contains_key(id))
+                .any(|it| it.replica.stream_events.contains_key(id))
         };
         if !self.core.check.ever_durable.iter().all(on_disk) || !self.records_are_kept(None) {
             return; // a wiped gateway has not come back: the stream is the last copy

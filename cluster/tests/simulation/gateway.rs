@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use crate::model::{Folded, State};
 use actors::pool::PoolKind;
 use cluster::rules::Millis;
-use cluster::rules::delivery::put_away_early;
+use cluster::rules::delivery::dead_lettered_early;
 use cluster::rules::journal::Journal;
 use cluster::rules::leadership::{Leadership, TICK_EVERY};
 use cluster::rules::passing::Resting;
@@ -17,9 +17,9 @@ use judging::ids::JudgementId;
 use judging::records::RecordSet;
 
 use crate::asks::Asks;
-use crate::broker::{Entry, Op, Queue, Route, Word};
+use crate::broker::{Entry, Op, Queue, Route, BrokerMessage};
 use crate::core::{Core, Event, Who};
-use crate::facts::{Body, Fact, FactId, Job, Message, Shared, Verdict, internal_error, priority};
+use crate::stream_events::{Body, StreamEvent, EventId, Job, Message, Shared, Verdict, internal_error, priority};
 use crate::mutation::Mutation;
 use crate::replica::Replica;
 use crate::watching::Watchers;
@@ -65,7 +65,7 @@ pub(crate) enum Reading {
 /// The purpose of a publish.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Purpose {
-    Ask(FactId),
+    Ask(EventId),
     /// The verdict for a dead letter, whose delivery is then acknowledged in this session.
     Burial {
         session: u64,
@@ -84,7 +84,7 @@ pub(crate) struct Gateway {
     pub(crate) consumer: u64,
     /// The stream starts after this replica's position, so it needs a peer's snapshot.
     pub(crate) gap: bool,
-    pub(crate) repair: Option<Repair<FactId>>,
+    pub(crate) repair: Option<Repair<EventId>>,
     /// The repair of records, which runs alongside `repair`.
     pub(crate) repair_of_records: Repair<RecordSet>,
     pub(crate) asks: Asks,
@@ -191,16 +191,16 @@ impl Gateway {
         self.wake(GatewayTimer::Connect, delay, core);
     }
 
-    pub(crate) fn hear(&mut self, word: Word, core: &mut Core) {
+    pub(crate) fn hear(&mut self, word: BrokerMessage, core: &mut Core) {
         match word {
-            Word::Confirm(token) => self.answered(token, true, core),
-            Word::Nack(token) => self.answered(token, false, core),
-            Word::Delivered {
+            BrokerMessage::Confirm(token) => self.answered(token, true, core),
+            BrokerMessage::Nack(token) => self.answered(token, false, core),
+            BrokerMessage::Delivered {
                 queue: Queue::Dead,
                 tag,
                 count,
                 message,
-            } => match put_away_early(Some(count.into())) {
+            } => match dead_lettered_early(Some(count.into())) {
                 None => self.bury(tag, &message, core),
                 Some(deliveries) => {
                     let mut message = Message::clone(&message);
@@ -208,23 +208,23 @@ impl Gateway {
                     self.take_over(tag, &message, core);
                 }
             },
-            Word::Delivered {
+            BrokerMessage::Delivered {
                 queue: Queue::Passed,
                 tag,
                 message,
                 ..
             } => self.take_over(tag, &message, core),
-            Word::Delivered { tag, message, .. } => self.journaled(tag, message, core),
-            Word::Last(last) => self.probed(last, core),
-            Word::Batch { consumer, entries } => self.batch(consumer, entries, core),
-            Word::Ticked => self.leadership.ticked(core.now),
-            Word::Heartbeat { host, running } => {
+            BrokerMessage::Delivered { tag, message, .. } => self.journaled(tag, message, core),
+            BrokerMessage::Last(last) => self.probed(last, core),
+            BrokerMessage::Batch { consumer, entries } => self.batch(consumer, entries, core),
+            BrokerMessage::Ticked => self.leadership.ticked(core.now),
+            BrokerMessage::Heartbeat { host, running } => {
                 let name = format!("{host:?}");
                 let state = running.len();
                 self.presence.heard(Role::Judgehost, &name, state, core.now);
                 self.sweeper.running(&name, &running, core.now);
             }
-            Word::Empty(_) | Word::Depths(_) | Word::Wake => {}
+            BrokerMessage::Empty(_) | BrokerMessage::Depths(_) | BrokerMessage::Wake => {}
         }
     }
 
@@ -246,9 +246,9 @@ impl Gateway {
     }
 
     fn journaled(&mut self, tag: u64, message: Shared, core: &mut Core) {
-        let (name, folded) = match (&message.body, message.fact()) {
+        let (name, folded) = match (&message.body, message.stream_event()) {
             (Body::Record(set), _) => (crate::records::name(set), self.replica.has_record(set)),
-            (_, Some(fact)) => (FactId::of(&fact).name(), self.replica.state.has(&fact)),
+            (_, Some(stream_event)) => (EventId::of(&stream_event).name(), self.replica.state.has(&stream_event)),
             (_, None) => return,
         };
         if self.journal.delivered(tag, &name, folded, core.now) {
@@ -277,8 +277,8 @@ impl Gateway {
     }
 
     fn echo_early(&mut self, entries: &[Entry], core: &mut Core) {
-        for fact in entries.iter().filter_map(|entry| entry.message.fact()) {
-            let id = FactId::of(&fact);
+        for stream_event in entries.iter().filter_map(|entry| entry.message.stream_event()) {
+            let id = EventId::of(&stream_event);
             if self.asks.get_mut(id).is_some_and(|ask| ask.confirmed) {
                 self.settle_ask(id, core);
             }
@@ -298,18 +298,18 @@ impl Gateway {
                     .iter_mut()
                     .for_each(|it| it.passed(entry.offset));
             }
-            let Some(fact) = entry.message.fact() else {
+            let Some(stream_event) = entry.message.stream_event() else {
                 continue;
             };
             let reached = self.replica.position.as_ref().map(|at| at.offset);
             let (id, folded) = if reached.is_some_and(|reached| entry.offset <= reached) {
-                (FactId::of(&fact), Folded::Duplicate)
+                (EventId::of(&stream_event), Folded::Duplicate)
             } else {
-                self.replica.fold(entry, fact.clone(), core)
+                self.replica.fold(entry, stream_event.clone(), core)
             };
-            self.folded(id, &fact, folded, core);
+            self.folded(id, &stream_event, folded, core);
             if let Some(repair) = &mut self.repair {
-                let brought = FactId::accepted(fact.submission());
+                let brought = EventId::accepted(stream_event.submission());
                 repair.seen(&brought, entry.offset);
                 repair.seen(&id, entry.offset);
             }
@@ -328,14 +328,14 @@ impl Gateway {
         }
     }
 
-    fn folded(&mut self, id: FactId, fact: &Fact, folded: Folded, core: &mut Core) {
+    fn folded(&mut self, id: EventId, stream_event: &StreamEvent, folded: Folded, core: &mut Core) {
         self.leaves_journal(&id.name(), core);
         if folded == Folded::Applied {
-            let owed: Vec<JudgementId> = self
+            let due: Vec<JudgementId> = self
                 .replica
                 .state
                 .submissions
-                .get(&fact.submission())
+                .get(&stream_event.submission())
                 .map(|entry| {
                     entry
                         .verdicts
@@ -345,16 +345,16 @@ impl Gateway {
                 .into_iter()
                 .flatten()
                 .map(|(generation, _)| JudgementId {
-                    submission: fact.submission(),
+                    submission: stream_event.submission(),
                     generation: *generation,
                 })
                 .collect();
-            let payload = self.replica.payload(fact.submission()).unwrap_or_default();
-            for judgement in owed {
+            let payload = self.replica.payload(stream_event.submission()).unwrap_or_default();
+            for judgement in due {
                 self.sweeper
                     .accepted(judgement, priority(payload), PoolKind::Container, core.now);
             }
-            if let Fact::Judged { judgement, .. } = fact {
+            if let StreamEvent::Judged { judgement, .. } = stream_event {
                 self.sweeper.judged(*judgement, core.now);
             }
         }
@@ -417,18 +417,18 @@ impl Gateway {
                 Sweep::GiveUp(judgement) if !core.broken(Mutation::DeadLettersIgnored) => {
                     let payload = self.replica.payload(judgement.submission);
                     let verdict = internal_error(judgement, payload.unwrap_or_default());
-                    self.publish(Route::Event, Body::Fact(verdict), None, core);
+                    self.publish(Route::Event, Body::StreamEvent(verdict), None, core);
                 }
                 Sweep::GiveUp(_) => {}
             }
         }
     }
 
-    pub(crate) fn publish_missing(&mut self, id: FactId, core: &mut Core) {
-        let Some(fact) = self.replica.facts.get(&id).cloned() else {
+    pub(crate) fn publish_missing(&mut self, id: EventId, core: &mut Core) {
+        let Some(stream_event) = self.replica.stream_events.get(&id).cloned() else {
             return;
         };
-        self.publish(Route::Repair, Body::Fact(fact), None, core);
+        self.publish(Route::Repair, Body::StreamEvent(stream_event), None, core);
     }
 
     /// Rebuilds the sweeper after a peer's snapshot was imported.

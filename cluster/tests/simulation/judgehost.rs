@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::{
-    Conduct, JOB_DELIVERIES, Origin, Pull, PullOrder, Slots, Waiting, conduct,
+    DeliveryAction, JOB_DELIVERIES, Origin, Pull, PullOrder, Slots, Waiting, delivery_action,
 };
 use cluster::rules::host_health::HostHealth;
 use cluster::rules::outbox::Outbox;
 use cluster::rules::passing::Lack;
 use judging::ids::JudgementId;
 
-use crate::broker::{Op, Queue, Route, Word};
+use crate::broker::{Op, Queue, Route, BrokerMessage};
 use crate::core::{Core, Event, Who};
-use crate::facts::{Body, Fact, Job, Message, Shared, Verdict, is_poison};
+use crate::stream_events::{Body, StreamEvent, Job, Message, Shared, Verdict, is_poison};
 use crate::mutation::Mutation;
 use crate::passing::OnItsWay;
 
@@ -142,11 +142,11 @@ impl Judgehost {
         self.wake(HostTimer::Connect, delay, core);
     }
 
-    pub(crate) fn hear(&mut self, word: Word, core: &mut Core) {
+    pub(crate) fn hear(&mut self, word: BrokerMessage, core: &mut Core) {
         match word {
-            Word::Confirm(token) => self.answered(token, true, core),
-            Word::Nack(token) => self.answered(token, false, core),
-            Word::Delivered {
+            BrokerMessage::Confirm(token) => self.answered(token, true, core),
+            BrokerMessage::Nack(token) => self.answered(token, false, core),
+            BrokerMessage::Delivered {
                 queue,
                 tag,
                 count,
@@ -156,7 +156,7 @@ impl Judgehost {
                 self.delivered(queue, tag, count, &message, core);
                 self.pull(core);
             }
-            Word::Empty(queue) => {
+            BrokerMessage::Empty(queue) => {
                 self.pulling = false;
                 match queue {
                     Queue::High => self.waiting.high = false,
@@ -166,7 +166,7 @@ impl Judgehost {
                 }
                 self.pull(core);
             }
-            Word::Depths([high, normal, low, quarantine]) => {
+            BrokerMessage::Depths([high, normal, low, quarantine]) => {
                 self.waiting = Waiting {
                     high,
                     normal,
@@ -175,8 +175,8 @@ impl Judgehost {
                 };
                 self.pull(core);
             }
-            Word::Wake => self.ask(Op::Depths, core),
-            Word::Last(_) | Word::Batch { .. } | Word::Ticked | Word::Heartbeat { .. } => {}
+            BrokerMessage::Wake => self.ask(Op::Depths, core),
+            BrokerMessage::Last(_) | BrokerMessage::Batch { .. } | BrokerMessage::Ticked | BrokerMessage::Heartbeat { .. } => {}
         }
     }
 
@@ -265,19 +265,19 @@ impl Judgehost {
         };
         let key = Self::key(*job, core);
         let (quarantined, attempt) =
-            match conduct(origin, Some(count.into()), self.outbox.has(&key)) {
-                Conduct::RepublishStored => {
+            match delivery_action(origin, Some(count.into()), self.outbox.has(&key)) {
+                DeliveryAction::RepublishStored => {
                     self.acks.entry(key).or_default().push((session, tag));
                     self.outbox.put(key, core.now);
                     return self.flush(core);
                 }
-                Conduct::EnterAnew => {
+                DeliveryAction::ReenterQuarantine => {
                     let mut passed = message.history.clone().unwrap_or_default();
                     passed.deliveries += JOB_DELIVERIES;
                     return self.pass_on(tag, *job, passed, core);
                 }
-                Conduct::Judge { attempt } => (false, attempt),
-                Conduct::Quarantined { attempt } => (true, attempt),
+                DeliveryAction::Judge { attempt } => (false, attempt),
+                DeliveryAction::Quarantined { attempt } => (true, attempt),
             };
         if let Some(lack) = self.lacks(*job, core) {
             let mut passed = message.history.clone().unwrap_or_default();
@@ -347,7 +347,7 @@ impl Judgehost {
             let Some((verdict, _)) = self.disk.get(&key) else {
                 continue;
             };
-            let fact = Fact::Judged {
+            let stream_event = StreamEvent::Judged {
                 judgement: key.0,
                 payload: verdict.payload,
                 verdict: *verdict,
@@ -356,7 +356,7 @@ impl Judgehost {
             self.publishing.insert(nonce, key);
             let message = Shared::new(Message {
                 nonce,
-                body: Body::Fact(fact),
+                body: Body::StreamEvent(stream_event),
                 history: None,
             });
             let op = Op::Publish {

@@ -11,7 +11,7 @@ mod broker;
 mod check;
 mod client;
 mod core;
-mod facts;
+mod stream_events;
 mod faults;
 mod gateway;
 mod judgehost;

@@ -36,7 +36,7 @@ pub(crate) enum Mutation {
     /// The replica assumes that any stream is the one that it knows.
     NoAnchorCheck,
     /// The anchor identifies the event instead of the publish.
-    AnchorNamesFact,
+    AnchorNamesEvent,
     /// A regressed stream is read again but not repaired.
     NoRepair,
     /// A restart forgets that a repair is in progress.
@@ -73,7 +73,7 @@ pub(crate) const ALL: [Mutation; 25] = [
     Mutation::AnswerBeforeConfirm,
     Mutation::EchoBeforeDurable,
     Mutation::NoAnchorCheck,
-    Mutation::AnchorNamesFact,
+    Mutation::AnchorNamesEvent,
     Mutation::NoRepair,
     Mutation::RepairForgotten,
     Mutation::RepairEndsEarly,

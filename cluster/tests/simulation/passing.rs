@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::Origin;
-use cluster::rules::passing::{Fate, Lack, Passed, Resting, Who as Judges};
+use cluster::rules::passing::{NextStep, Lack, Passed, Resting, Who as Judges};
 use cluster::rules::presence::Role;
 
 use crate::broker::{Op, Route};
 use crate::core::{Core, Who};
-use crate::facts::{Body, Job, Message, Shared, can_judge, internal_error, priority};
+use crate::stream_events::{Body, Job, Message, Shared, can_judge, internal_error, priority};
 use crate::gateway::{Gateway, Purpose};
 use crate::judgehost::Judgehost;
 use crate::mutation::Mutation;
@@ -41,7 +41,7 @@ impl Judgehost {
     pub(crate) fn pass_on(&mut self, tag: u64, job: Job, passed: Passed, core: &mut Core) {
         core.check.counts.passed += 1;
         if core.broken(Mutation::UnableGivesUp) {
-            let verdict = Body::Fact(internal_error(job.judgement, job.payload));
+            let verdict = Body::StreamEvent(internal_error(job.judgement, job.payload));
             self.publish_once(Route::Event, verdict, None, core);
             return self.ask(Op::Ack(tag), core);
         }
@@ -138,10 +138,10 @@ impl Gateway {
             let purpose = Some(Purpose::Burial { session, tag });
             let who = self.who_judges(job.payload, core.now);
             match resting.next(who, core.now) {
-                Fate::Rest(_) => {
+                NextStep::Rest(_) => {
                     self.resting.insert(tag, (job, resting));
                 }
-                Fate::HandOver => {
+                NextStep::HandOver => {
                     let mut passed = resting.passed;
                     let route = match passed.next_queue() {
                         Origin::Job => Route::JobOnly(priority(job.payload)),
@@ -149,9 +149,9 @@ impl Gateway {
                     };
                     self.publish_passed(route, Body::Job(job), Some(passed), purpose, core);
                 }
-                Fate::End => {
+                NextStep::End => {
                     let verdict = internal_error(job.judgement, job.payload);
-                    self.publish(Route::Event, Body::Fact(verdict), purpose, core);
+                    self.publish(Route::Event, Body::StreamEvent(verdict), purpose, core);
                 }
             }
         }

@@ -8,7 +8,7 @@ use crate::asks::Ask;
 use crate::broker::{Op, Route};
 use crate::client::Request;
 use crate::core::Core;
-use crate::facts::{Body, Fact, FactId, Job, Message, Shared, internal_error, priority};
+use crate::stream_events::{Body, StreamEvent, EventId, Job, Message, Shared, internal_error, priority};
 use crate::gateway::{Gateway, Purpose};
 use crate::mutation::Mutation;
 
@@ -19,11 +19,11 @@ impl Gateway {
                 submission,
                 payload,
             } => {
-                let fact = Fact::Accepted {
+                let stream_event = StreamEvent::Accepted {
                     submission,
                     payload,
                 };
-                self.asked(client, fact, core);
+                self.asked(client, stream_event, core);
             }
             Request::Rejudge(submission) => {
                 let Some(entry) = self.replica.state.submissions.get(&submission) else {
@@ -34,14 +34,14 @@ impl Gateway {
                 if open {
                     return self.asks.refuse(self.index, client, core);
                 }
-                let fact = Fact::Rejudge {
+                let stream_event = StreamEvent::Rejudge {
                     judgement: JudgementId {
                         submission,
                         generation: last + 1,
                     },
                     payload: entry.payload,
                 };
-                self.asked(client, fact, core);
+                self.asked(client, stream_event, core);
             }
             Request::Watch(watch) => {
                 let index = self.index;
@@ -51,35 +51,35 @@ impl Gateway {
         }
     }
 
-    fn asked(&mut self, client: usize, fact: Fact, core: &mut Core) {
-        let id = FactId::of(&fact);
-        if self.replica.state.has(&fact) {
-            let ask = Ask::new(fact, client, false, core.now);
-            return ask.answer(self.index, &self.replica, core);
+    fn asked(&mut self, client: usize, stream_event: StreamEvent, core: &mut Core) {
+        let id = EventId::of(&stream_event);
+        if self.replica.state.has(&stream_event) {
+            let ask = Ask::new(stream_event, client, false, core.now);
+            return ask.reply(self.index, &self.replica, core);
         }
-        if self.session.is_none() || !self.asks.begin(fact, client, core.now) {
+        if self.session.is_none() || !self.asks.begin(stream_event, client, core.now) {
             return self.asks.refuse(self.index, client, core);
         }
         self.publish_ask(id, core);
     }
 
-    pub(crate) fn publish_ask(&mut self, id: FactId, core: &mut Core) {
+    pub(crate) fn publish_ask(&mut self, id: EventId, core: &mut Core) {
         let Some(ask) = self.asks.get_mut(id) else {
             return;
         };
         ask.sent = Some(core.now);
-        let (route, body) = match ask.fact.clone() {
-            Fact::Accepted {
+        let (route, body) = match ask.stream_event.clone() {
+            StreamEvent::Accepted {
                 submission,
                 payload,
             } => {
-                let judgement = crate::facts::first(submission);
+                let judgement = crate::stream_events::first(submission);
                 (
                     Route::Submit(priority(payload)),
                     Body::Job(Job { judgement, payload }),
                 )
             }
-            fact => (Route::Event, Body::Fact(fact)),
+            stream_event => (Route::Event, Body::StreamEvent(stream_event)),
         };
         self.publish(route, body, Some(Purpose::Ask(id)), core);
     }
@@ -134,7 +134,7 @@ impl Gateway {
                 if !confirmed {
                     ask.sent = None; // unknown: the same id once more
                 }
-                let echoed = self.replica.state.has(&ask.fact);
+                let echoed = self.replica.state.has(&ask.stream_event);
                 if ask.confirmed && (echoed || core.broken(Mutation::AnswerBeforeEcho)) {
                     self.settle_ask(id, core);
                 }
@@ -151,15 +151,15 @@ impl Gateway {
         }
     }
 
-    pub(crate) fn settle_ask(&mut self, id: FactId, core: &mut Core) {
+    pub(crate) fn settle_ask(&mut self, id: EventId, core: &mut Core) {
         let Some(ask) = self.asks.remove(id) else {
             return;
         };
-        if let Fact::Rejudge { judgement, payload } = ask.fact {
+        if let StreamEvent::Rejudge { judgement, payload } = ask.stream_event {
             let job = Body::Job(Job { judgement, payload });
             self.publish(Route::JobOnly(priority(payload)), job, None, core);
         }
-        ask.answer(self.index, &self.replica, core);
+        ask.reply(self.index, &self.replica, core);
     }
 
     pub(crate) fn bury(&mut self, tag: u64, message: &Message, core: &mut Core) {
@@ -171,6 +171,6 @@ impl Gateway {
         }
         let verdict = internal_error(job.judgement, job.payload);
         let purpose = Purpose::Burial { session, tag };
-        self.publish(Route::Event, Body::Fact(verdict), Some(purpose), core);
+        self.publish(Route::Event, Body::StreamEvent(verdict), Some(purpose), core);
     }
 }

@@ -10,7 +10,7 @@ use judging::records::RecordSet;
 
 use crate::broker::{Entry, Route};
 use crate::core::Core;
-use crate::facts::Body;
+use crate::stream_events::Body;
 use crate::faults::QUIET_AT;
 use crate::gateway::Gateway;
 use crate::mutation::Mutation;

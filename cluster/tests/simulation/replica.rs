@@ -8,7 +8,7 @@ use judging::ids::SubmissionId;
 
 use crate::broker::Entry as StreamEntry;
 use crate::core::Core;
-use crate::facts::{Fact, FactId, Verdict, acceptance};
+use crate::stream_events::{StreamEvent, EventId, Verdict, acceptance};
 use crate::mutation::Mutation;
 use crate::records::Records;
 
@@ -17,8 +17,8 @@ use crate::records::Records;
 pub(crate) struct Replica {
     pub(crate) state: State<Verdict>,
     /// The events that changed the state, in order. The first has sequence number 1.
-    pub(crate) log: Vec<FactId>,
-    pub(crate) facts: HashMap<FactId, Fact>,
+    pub(crate) log: Vec<EventId>,
+    pub(crate) stream_events: HashMap<EventId, StreamEvent>,
     pub(crate) records: Records,
     pub(crate) position: Option<Position>,
     /// Whether a repair is in progress.
@@ -30,24 +30,24 @@ impl Replica {
     pub(crate) fn fold(
         &mut self,
         entry: &StreamEntry,
-        fact: Fact,
+        stream_event: StreamEvent,
         core: &mut Core,
-    ) -> (FactId, Folded) {
-        let id = FactId::of(&fact);
+    ) -> (EventId, Folded) {
+        let id = EventId::of(&stream_event);
         let anchor = entry.message.anchor(core);
         self.position = Some(Position {
             offset: entry.offset,
             anchor,
         });
-        self.break_rules(&fact, core);
+        self.break_rules(&stream_event, core);
         // The submission that a verdict implies is a separate event, so that the watchers of all
         // replicas see the same events.
-        let brought = acceptance(&fact);
-        if brought != fact && !self.state.has(&brought) {
+        let brought = acceptance(&stream_event);
+        if brought != stream_event && !self.state.has(&brought) {
             self.apply(&brought, core);
         }
-        let folded = self.apply(&fact, core);
-        if let Fact::Judged { judgement, .. } = &fact
+        let folded = self.apply(&stream_event, core);
+        if let StreamEvent::Judged { judgement, .. } = &stream_event
             && let Some(verdict) = self.state.verdict(*judgement)
         {
             core.check.visible(*judgement, *verdict);
@@ -55,12 +55,12 @@ impl Replica {
         (id, folded)
     }
 
-    fn apply(&mut self, fact: &Fact, core: &mut Core) -> Folded {
-        let folded = self.state.fold(fact);
+    fn apply(&mut self, stream_event: &StreamEvent, core: &mut Core) -> Folded {
+        let folded = self.state.fold(stream_event);
         if folded == Folded::Applied {
-            let id = FactId::of(fact);
+            let id = EventId::of(stream_event);
             self.log.push(id);
-            self.facts.insert(id, fact.clone());
+            self.stream_events.insert(id, stream_event.clone());
             core.check.ever_durable.insert(id);
         } else {
             core.check.counts.duplicates += 1;
@@ -69,12 +69,12 @@ impl Replica {
     }
 
     /// Returns the log with sequence numbers.
-    pub(crate) fn numbered(&self) -> impl Iterator<Item = (u64, FactId)> + '_ {
+    pub(crate) fn numbered(&self) -> impl Iterator<Item = (u64, EventId)> + '_ {
         (1..).zip(self.log.iter().copied())
     }
 
     /// The newest verdict of each submission that has one, with its number.
-    pub(crate) fn verdicts(&self) -> BTreeMap<SubmissionId, (u64, FactId)> {
+    pub(crate) fn verdicts(&self) -> BTreeMap<SubmissionId, (u64, EventId)> {
         let mut newest = BTreeMap::new();
         for (seq, id) in self.numbered().filter(|(_, id)| id.is_verdict()) {
             let known = newest.entry(id.1.submission).or_insert((seq, id));
@@ -92,10 +92,10 @@ impl Replica {
             .map(|entry| entry.payload)
     }
 
-    fn break_rules(&mut self, fact: &Fact, core: &Core) {
-        let Fact::Judged {
+    fn break_rules(&mut self, stream_event: &StreamEvent, core: &Core) {
+        let StreamEvent::Judged {
             judgement, payload, ..
-        } = fact
+        } = stream_event
         else {
             return;
         };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::FactId;
+use crate::stream_events::EventId;
 use crate::replica::Replica;
 use crate::world::World;
 
@@ -52,13 +52,13 @@ impl World {
                 ));
             }
         }
-        let facts: BTreeSet<FactId> = first.facts.keys().copied().collect();
+        let stream_events: BTreeSet<EventId> = first.stream_events.keys().copied().collect();
         // After a repair, replicas number events differently, and only the verdict is guaranteed to
         // be delivered.
         let shown = if self.core.profile.power_cuts {
             first.verdicts().into_values().map(|(_, id)| id).collect()
         } else {
-            facts.clone()
+            stream_events.clone()
         };
         for client in self.clients.iter().filter(|client| client.watches()) {
             if let Some(missed) = shown.difference(&client.seen).next() {
@@ -66,8 +66,8 @@ impl World {
             }
         }
         if !self.expired {
-            let shown = crate::broker::facts_of(&self.broker.stream);
-            if let Some(lacks) = facts.iter().find(|id| !shown.contains(id)) {
+            let shown = crate::broker::events_of(&self.broker.stream);
+            if let Some(lacks) = stream_events.iter().find(|id| !shown.contains(id)) {
                 return Some(format!(
                     "the stream lacks {}, which gateway 0 has",
                     lacks.name()
@@ -114,8 +114,8 @@ impl World {
         if !self.expired {
             let mut fresh = Replica::default();
             for entry in &self.broker.stream {
-                if let Some(fact) = entry.message.fact() {
-                    fresh.fold(entry, fact, core);
+                if let Some(stream_event) = entry.message.stream_event() {
+                    fresh.fold(entry, stream_event, core);
                 }
             }
             if fresh.state.submissions != state {

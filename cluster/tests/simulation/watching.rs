@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use actors::sessions::resume;
 
-use crate::client::{Answer, Watch};
+use crate::client::{Response, Watch};
 use crate::core::Core;
-use crate::facts::FactId;
+use crate::stream_events::EventId;
 use crate::mutation::Mutation;
 use crate::replica::Replica;
 
 /// How many events go into one message.
-const AT_ONCE: usize = 8;
+const EVENTS_PER_MESSAGE: usize = 8;
 
 /// The connection and the last sent sequence number of each client.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ impl Watchers {
         let Watch { since, connection } = watch;
         let is_believed = core.broken(Mutation::SinceIsBelieved);
         let (known, verdicts) = (replica.log.len() as u64, replica.verdicts());
-        let is_new = |seq: u64, id: FactId| {
+        let is_new = |seq: u64, id: EventId| {
             let verdict = verdicts.get(&id.1.submission).map(|(seq, _)| *seq);
             let from = match is_believed {
                 true => since,
@@ -40,7 +40,7 @@ impl Watchers {
             seq > from
         };
         let missed = replica.numbered().filter(|(seq, id)| is_new(*seq, *id));
-        tell(
+        send_to(
             gateway,
             client,
             connection,
@@ -56,7 +56,7 @@ impl Watchers {
         let known = replica.log.len() as u64;
         for (client, (connection, shown)) in &mut self.0 {
             let new = replica.numbered().filter(|(seq, _)| seq > shown);
-            tell(
+            send_to(
                 gateway,
                 *client,
                 *connection,
@@ -70,15 +70,15 @@ impl Watchers {
     /// Closes every connection, as when the process dies.
     pub(crate) fn drop_all(&mut self, gateway: usize, core: &mut Core) {
         for (client, (connection, _)) in std::mem::take(&mut self.0) {
-            core.answer(gateway, client, Answer::Dropped(connection));
+            core.reply(gateway, client, Response::Dropped(connection));
         }
     }
 }
 
-fn tell(gateway: usize, client: usize, connection: u64, events: &[(u64, FactId)], core: &mut Core) {
-    for chunk in events.chunks(AT_ONCE) {
+fn send_to(gateway: usize, client: usize, connection: u64, events: &[(u64, EventId)], core: &mut Core) {
+    for chunk in events.chunks(EVENTS_PER_MESSAGE) {
         let last = chunk.last().map_or(0, |(seq, _)| *seq);
         let events = chunk.iter().map(|(_, id)| *id).collect();
-        core.answer(gateway, client, Answer::Events(connection, events, last));
+        core.reply(gateway, client, Response::Events(connection, events, last));
     }
 }

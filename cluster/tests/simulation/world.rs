@@ -3,9 +3,9 @@
 use cluster::rules::Millis;
 
 use crate::broker::Broker;
-use crate::client::{Answer, Client, Errand, Request};
+use crate::client::{Response, Client, ClientTask, Request};
 use crate::core::{Core, Event, Profile, Who};
-use crate::facts::{NOBODYS, RARE, is_hopeless, submission};
+use crate::stream_events::{NOBODYS, RARE, is_hopeless, submission};
 use crate::faults::{Fault, QUIET_AT, plan};
 use crate::gateway::{Gateway, GatewayTimer, Reading};
 use crate::judgehost::{HostTimer, Judgehost};
@@ -60,7 +60,7 @@ impl World {
     /// have a rival, and some are rejudged.
     fn invite(&mut self) {
         for _ in 0..2 {
-            self.client(Errand::Watch, 1);
+            self.client(ClientTask::Watch, 1);
         }
         let count = self.core.random.between(15, 40);
         for number in 0..count {
@@ -72,7 +72,7 @@ impl World {
             };
             let payload = self.core.random.next() & !0xff | language | poison;
             let at = self.core.random.between(10, QUIET_AT - 3000);
-            let errand = |payload, then_rejudge| Errand::Submit {
+            let errand = |payload, then_rejudge| ClientTask::Submit {
                 submission: submission(number),
                 payload,
                 then_rejudge,
@@ -87,7 +87,7 @@ impl World {
         }
     }
 
-    fn client(&mut self, errand: Errand, at: Millis) {
+    fn client(&mut self, errand: ClientTask, at: Millis) {
         let index = self.clients.len();
         self.clients.push(Client::new(index, errand));
         self.core.at(at, Event::ClientWakes(index, 0));
@@ -142,8 +142,8 @@ impl World {
                 client,
                 request,
             } => self.request(gateway, client, request),
-            Event::Answer { client, answer } => {
-                self.clients[client].hear(answer, &mut self.core);
+            Event::Response { client, reply } => {
+                self.clients[client].hear(reply, &mut self.core);
             }
             Event::ClientWakes(client, attempt) => {
                 let gateways = self.gateways.len();
@@ -180,7 +180,7 @@ impl World {
         if self.gateways[gateway].alive {
             self.gateways[gateway].request(client, request, &mut self.core);
         } else {
-            self.core.answer(gateway, client, Answer::Unavailable);
+            self.core.reply(gateway, client, Response::Unavailable);
         }
     }
 

@@ -10,16 +10,16 @@ use cluster::transfer::{Transfer, TransferError, Wanted, wire};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
 
-use crate::stand::{Answer, Gateway, Package, SECRET, Stand, whole};
+use crate::fixture::{MockResponse, Gateway, Package, SECRET, Fixture, whole};
 
 #[tokio::test]
 async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
     let package = Package::new("1 2\n");
     let barrier = Arc::new(Barrier::new(2));
-    let held = Answer::Held(Arc::clone(&barrier), Box::new(package.sent()));
+    let held = MockResponse::Held(Arc::clone(&barrier), Box::new(package.sent()));
     let gateway = Gateway::of(package.path(), held);
-    let stand = Stand::new(&[&gateway]);
-    let transfer = stand.open();
+    let fixture = Fixture::new(&[&gateway]);
+    let transfer = fixture.open();
     let waiting: Vec<_> = (0..10)
         .map(|_| {
             let (transfer, id, hash) = (transfer.clone(), package.id.clone(), package.hash);
@@ -47,17 +47,17 @@ async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
     transfer.package(&package.id, package.hash).await.unwrap();
     assert_eq!(gateway.asked(), 1);
     drop(transfer);
-    stand.gateways.send_replace(Vec::new());
-    let transfer = reopen(&stand).await;
+    fixture.gateways.send_replace(Vec::new());
+    let transfer = reopen(&fixture).await;
     assert!(transfer.has_package(package.hash));
     let again = transfer.package(&package.id, package.hash).await.unwrap();
     assert!(again.path().join("data/secret/1.in").exists());
 }
 
 /// The download task holds the cache slightly longer than its callers do.
-async fn reopen(stand: &Stand) -> Transfer {
+async fn reopen(fixture: &Fixture) -> Transfer {
     loop {
-        match Transfer::new(stand.config()) {
+        match Transfer::new(fixture.config()) {
             Err(TransferError::InUse { .. }) => tokio::task::yield_now().await,
             opened => return opened.unwrap(),
         }
@@ -75,10 +75,10 @@ async fn wait(barrier: &Arc<Barrier>) {
 async fn a_fetch_goes_on_when_nobody_waits_any_more() {
     let package = Package::new("1 2\n");
     let barrier = Arc::new(Barrier::new(2));
-    let held = Answer::Held(Arc::clone(&barrier), Box::new(package.sent()));
+    let held = MockResponse::Held(Arc::clone(&barrier), Box::new(package.sent()));
     let gateway = Gateway::of(package.path(), held);
-    let stand = Stand::new(&[&gateway]);
-    let transfer = stand.open();
+    let fixture = Fixture::new(&[&gateway]);
+    let transfer = fixture.open();
     let (own, id, hash) = (transfer.clone(), package.id.clone(), package.hash);
     let waiting = tokio::spawn(async move { own.package(&id, hash).await });
     wait(&barrier).await;
@@ -91,7 +91,7 @@ async fn a_fetch_goes_on_when_nobody_waits_any_more() {
 
 /// Fetches two packages, so that the broken gateway gets a turn, and checks the request counts and
 /// the cache.
-async fn check_passed_over(name: &str, break_it: impl Fn(&Package) -> Answer) {
+async fn check_skipped(name: &str, break_it: impl Fn(&Package) -> MockResponse) {
     let wanted = [Package::new("1 2\n"), Package::new("1 2 \n")];
     let good = wanted
         .iter()
@@ -103,8 +103,8 @@ async fn check_passed_over(name: &str, break_it: impl Fn(&Package) -> Answer) {
         Gateway::start(good.collect()),
         Gateway::start(bad.collect()),
     );
-    let stand = Stand::new(&[&bad, &good]);
-    let transfer = stand.open();
+    let fixture = Fixture::new(&[&bad, &good]);
+    let transfer = fixture.open();
     for package in &wanted {
         let fetched = transfer.package(&package.id, package.hash).await.unwrap();
         let found = packages::content_hash(fetched.path()).unwrap();
@@ -116,7 +116,7 @@ async fn check_passed_over(name: &str, break_it: impl Fn(&Package) -> Answer) {
         "{name}: who failed is asked last from then on"
     );
     assert_eq!(
-        (stand.in_cache("packages"), stand.in_cache("incoming")),
+        (fixture.in_cache("packages"), fixture.in_cache("incoming")),
         (2, 0),
         "{name}"
     );
@@ -124,17 +124,17 @@ async fn check_passed_over(name: &str, break_it: impl Fn(&Package) -> Answer) {
 
 #[tokio::test]
 async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
-    check_passed_over("breaks off", |package| Answer::Half(package.tar.clone())).await;
-    check_passed_over("stalls", |package| Answer::Stalled(package.tar.clone())).await;
-    check_passed_over("another package", |_| whole(Package::new("lie").tar)).await;
-    check_passed_over("no archive", |_| whole(vec![b'<'; 4096])).await;
-    check_passed_over("nothing", |_| whole(Vec::new())).await;
-    check_passed_over("fails", |_| Answer::Whole(500, Vec::new(), Vec::new())).await;
-    check_passed_over("another secret", |_| {
-        Answer::Whole(401, Vec::new(), Vec::new())
+    check_skipped("breaks off", |package| MockResponse::Half(package.tar.clone())).await;
+    check_skipped("stalls", |package| MockResponse::Stalled(package.tar.clone())).await;
+    check_skipped("another package", |_| whole(Package::new("lie").tar)).await;
+    check_skipped("no archive", |_| whole(vec![b'<'; 4096])).await;
+    check_skipped("nothing", |_| whole(Vec::new())).await;
+    check_skipped("fails", |_| MockResponse::Whole(500, Vec::new(), Vec::new())).await;
+    check_skipped("another secret", |_| {
+        MockResponse::Whole(401, Vec::new(), Vec::new())
     })
     .await;
-    check_passed_over("with a link", |_| {
+    check_skipped("with a link", |_| {
         let mut header = tar::Header::new_gnu();
         header.set_entry_type(tar::EntryType::Symlink);
         header.set_size(0);
@@ -152,14 +152,14 @@ async fn the_secret_follows_no_redirect() {
     let package = Package::new("1 2\n");
     let elsewhere = Gateway::of(package.path(), package.sent());
     let target = format!("{}{}", elsewhere.url, package.path());
-    let redirect = Answer::Whole(302, vec![("location", target)], Vec::new());
+    let redirect = MockResponse::Whole(302, vec![("location", target)], Vec::new());
     let gateway = Gateway::of(package.path(), redirect);
-    let stand = Stand::new(&[&gateway]);
-    let failed = stand.open().package(&package.id, package.hash).await;
-    let said = failed.unwrap_err().to_string();
+    let fixture = Fixture::new(&[&gateway]);
+    let failed = fixture.open().package(&package.id, package.hash).await;
+    let message = failed.unwrap_err().to_string();
     assert!(
-        said.contains(&gateway.url) && said.contains("302"),
-        "{said}"
+        message.contains(&gateway.url) && message.contains("302"),
+        "{message}"
     );
     assert_eq!(elsewhere.asked(), 0);
 }
@@ -171,30 +171,30 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
         Gateway::start(HashMap::new()),
         Gateway::start(HashMap::new()),
     );
-    let stand = Stand::new(&[]);
-    let transfer = stand.open();
+    let fixture = Fixture::new(&[]);
+    let transfer = fixture.open();
     let ask = || transfer.package(&package.id, package.hash);
     let wanted = Wanted::Package(package.hash);
     let error = ask().await.unwrap_err();
     assert!(matches!(error, TransferError::NoGateway(what) if what == wanted));
-    assert!(error.is_passing());
+    assert!(error.is_transient());
     // The gateways become known later.
-    stand
+    fixture
         .gateways
         .send_replace(vec![one.url.clone(), other.url.clone()]);
     let error = ask().await.unwrap_err();
     assert!(matches!(error, TransferError::NotFound(what) if what == wanted));
-    assert!(!error.is_passing());
+    assert!(!error.is_transient());
     assert_eq!((one.asked(), other.asked()), (1, 1));
     let dead = {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         format!("http://{}", listener.local_addr().unwrap())
     };
-    stand
+    fixture
         .gateways
         .send_replace(vec![dead.clone(), other.url.clone(), "ftp://x".to_owned()]);
     let error = ask().await.unwrap_err();
-    assert!(error.is_passing());
+    assert!(error.is_transient());
     let TransferError::Failed { attempts, .. } = &error else {
         panic!("{error:?}");
     };
@@ -208,8 +208,8 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     assert_eq!(asked, expected);
     assert!(!error.to_string().contains(SECRET));
     // A 404 without a gateway's error code does not mean "not found".
-    let stranger = Gateway::of(package.path(), Answer::Whole(404, Vec::new(), Vec::new()));
-    stand.gateways.send_replace(vec![stranger.url.clone()]);
+    let stranger = Gateway::of(package.path(), MockResponse::Whole(404, Vec::new(), Vec::new()));
+    fixture.gateways.send_replace(vec![stranger.url.clone()]);
     assert!(matches!(
         ask().await.unwrap_err(),
         TransferError::Failed { .. }
@@ -219,10 +219,10 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
 #[tokio::test]
 async fn a_package_that_does_not_fit_removes_no_other() {
     let (small, large) = (Package::new("1 2\n"), Package::new(&"1 ".repeat(20_000)));
-    let answers = [&small, &large].map(|package| (package.path(), package.sent()));
-    let gateway = Gateway::start(HashMap::from(answers));
-    let stand = Stand::new(&[&gateway]);
-    let mut config = stand.config();
+    let responses = [&small, &large].map(|package| (package.path(), package.sent()));
+    let gateway = Gateway::start(HashMap::from(responses));
+    let fixture = Fixture::new(&[&gateway]);
+    let mut config = fixture.config();
     config.cache_bytes = 30_000;
     let transfer = Transfer::new(config).unwrap();
     transfer.package(&small.id, small.hash).await.unwrap();
@@ -238,7 +238,7 @@ async fn a_package_that_does_not_fit_removes_no_other() {
         "{error:?}"
     );
     assert!(transfer.has_package(small.hash));
-    assert_eq!(stand.in_cache("incoming"), 0);
+    assert_eq!(fixture.in_cache("incoming"), 0);
     let escaping = ProblemId("../sum".to_owned());
     let error = transfer.package(&escaping, small.hash).await.unwrap_err();
     assert!(matches!(error, TransferError::ProblemId(_)));
@@ -250,8 +250,8 @@ async fn an_artifact_is_what_its_hash_says() {
     let hash = ContentHash::of(&source);
     let liar = Gateway::of(wire::artifact(hash), whole(b"int main() { }".to_vec()));
     let good = Gateway::of(wire::artifact(hash), whole(source.clone()));
-    let stand = Stand::new(&[&liar, &good]);
-    let transfer = stand.open();
+    let fixture = Fixture::new(&[&liar, &good]);
+    let transfer = fixture.open();
     for _ in 0..2 {
         assert_eq!(transfer.artifact(hash).await.unwrap(), source);
     }
@@ -264,30 +264,30 @@ async fn an_artifact_is_what_its_hash_says() {
 #[tokio::test]
 async fn a_snapshot_arrives_whole_or_not_at_all() {
     let content = b"facts".repeat(100_000);
-    let promised = ContentHash::of(&content).to_string();
+    let expected_hash = ContentHash::of(&content).to_string();
     let with_hash = |body: &[u8]| {
-        let headers = vec![(wire::BLAKE3, promised.clone())];
-        Answer::Whole(200, headers, body.to_vec())
+        let headers = vec![(wire::BLAKE3, expected_hash.clone())];
+        MockResponse::Whole(200, headers, body.to_vec())
     };
     let bad = [
         with_hash(&content[1..]),
-        Answer::Half(content.clone()),
+        MockResponse::Half(content.clone()),
         whole(content.clone()),
     ];
-    let bad = bad.map(|answer| Gateway::of(wire::snapshot(), answer));
-    let stand = Stand::new(&bad.iter().collect::<Vec<_>>());
-    let transfer = stand.open();
-    let to = stand.dir.path().join("snapshot");
+    let bad = bad.map(|response| Gateway::of(wire::snapshot(), response));
+    let fixture = Fixture::new(&bad.iter().collect::<Vec<_>>());
+    let transfer = fixture.open();
+    let to = fixture.dir.path().join("snapshot");
     let error = transfer.snapshot(&to).await.unwrap_err();
     assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 3));
-    assert_eq!(names(stand.dir.path()), ["cache"]);
+    assert_eq!(names(fixture.dir.path()), ["cache"]);
     let good = Gateway::of(wire::snapshot(), with_hash(&content));
     let mut urls: Vec<String> = bad.iter().map(|gateway| gateway.url.clone()).collect();
     urls.push(good.url.clone());
-    stand.gateways.send_replace(urls);
+    fixture.gateways.send_replace(urls);
     transfer.snapshot(&to).await.unwrap();
     assert!(fs::read(&to).unwrap() == content);
-    assert_eq!(names(stand.dir.path()), ["cache", "snapshot"]);
+    assert_eq!(names(fixture.dir.path()), ["cache", "snapshot"]);
     assert_eq!(good.asked(), 1);
 }
 

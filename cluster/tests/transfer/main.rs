@@ -6,4 +6,4 @@ mod fetching;
 #[cfg(test)]
 mod sharing;
 #[cfg(test)]
-mod stand;
+mod fixture;

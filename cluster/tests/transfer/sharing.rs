@@ -5,26 +5,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::clock::SystemClock;
-use actors::problems::{Entry, Fate, Inventory, Mark, ProblemLibrary};
+use actors::problems::{Entry, VersionState, Inventory, Mark, ProblemLibrary};
 use cluster::gateway::{Peer, Sharing};
 use cluster::transfer::wire;
 use judging::ids::{ProblemId, Timestamp};
 use tokio::sync::watch;
 
-use crate::stand::{Answer, Gateway, Package, Stand, whole};
+use crate::fixture::{MockResponse, Gateway, Package, Fixture, whole};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Builds a gateway's package list, with each package as a separate problem, uploaded in this
 /// order.
-fn list(packages: &[(&str, &Package)]) -> Answer {
+fn list(packages: &[(&str, &Package)]) -> MockResponse {
     let entry = |(at, (problem, package)): (i64, &(&str, &Package))| Entry {
         problem: ProblemId((*problem).to_owned()),
         hash: package.hash,
         mark: Mark {
             at: Timestamp(at),
             number: 0,
-            fate: Fate::Uploaded,
+            fate: VersionState::Uploaded,
         },
     };
     let entries: Vec<Entry> = (1..).zip(packages).map(entry).collect();
@@ -42,7 +42,7 @@ fn peer(name: &str, gateway: &Gateway) -> Peer {
 async fn comes(inventory: &mut watch::Receiver<Arc<Inventory>>, problem: &str) {
     let problem = ProblemId(problem.to_owned());
     let is_here = |known: &Arc<Inventory>| !known.versions(&problem).is_empty();
-    let waited = tokio::time::timeout(PATIENCE, inventory.wait_for(is_here));
+    let waited = tokio::time::timeout(TEST_TIMEOUT, inventory.wait_for(is_here));
     waited.await.expect("it comes").unwrap();
 }
 
@@ -53,19 +53,19 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
     let first = Gateway::start(HashMap::from([
         (wire::inventory(), list(&all)),
         (good.path(), good.sent()),
-        (slow.path(), Answer::Stalled(slow.tar.clone())),
+        (slow.path(), MockResponse::Stalled(slow.tar.clone())),
         (forged.path(), good.sent()),
     ]));
-    let mute = Gateway::of(wire::inventory(), Answer::Stalled(vec![b' '; 100]));
-    let stand = Stand::new(&[&mute, &first]);
-    let library = ProblemLibrary::load(Vec::new(), stand.dir.path());
-    let uploads = stand.dir.path().join("packages");
+    let mute = Gateway::of(wire::inventory(), MockResponse::Stalled(vec![b' '; 100]));
+    let fixture = Fixture::new(&[&mute, &first]);
+    let library = ProblemLibrary::load(Vec::new(), fixture.dir.path());
+    let uploads = fixture.dir.path().join("packages");
     library.open_uploads(&uploads).unwrap();
     let (peers, receiver) = watch::channel(vec![peer("mute", &mute), peer("first", &first)]);
     let sharing = Sharing {
         name: "own".to_owned(),
         peers: receiver,
-        transfer: stand.open(),
+        transfer: fixture.open(),
         library: library.clone(),
         clock: SystemClock::shared(),
         speak: Arc::default(),
@@ -86,7 +86,7 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
         (forged.path(), forged.sent()),
     ]));
     let urls = [&mute, &first, &second].map(|gateway| gateway.url.clone());
-    stand.gateways.send_replace(urls.to_vec());
+    fixture.gateways.send_replace(urls.to_vec());
     peers.send_replace(vec![peer("first", &first), peer("second", &second)]);
     comes(&mut inventory, "slow").await;
     comes(&mut inventory, "forged").await;

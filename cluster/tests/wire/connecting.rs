@@ -7,7 +7,7 @@ use cluster::topology::Topology;
 use lapin::BasicProperties;
 use lapin::options::BasicPublishOptions;
 
-use crate::support::{Bench, PATIENCE, broker_at, ctl, rabbitmq, together, url, url_with};
+use crate::support::{Bench, TEST_TIMEOUT, broker_at, ctl, rabbitmq, together, url, url_with};
 
 async fn refusal(urls: &[String]) -> BrokerError {
     let error = broker_at(urls)
@@ -133,14 +133,14 @@ async fn a_connection_says_who_it_is_and_takes_the_password_from_elsewhere() {
 async fn a_check_finds_the_version_and_whatever_differs() {
     let _together = together().await;
     let bench = Bench::new().await;
-    let facts = bench.topology.check(&bench.broker).await.unwrap();
+    let info = bench.topology.check(&bench.broker).await.unwrap();
     let version = ctl(&["version"]).await;
-    assert_eq!(facts.version, version.trim());
-    assert_eq!((facts.queues, facts.missing), (27, 0));
+    assert_eq!(info.version, version.trim());
+    assert_eq!((info.queues, info.missing), (27, 0));
     // Nothing exists yet, and the check leaves nothing behind.
     let fresh = Topology::new(format!("gavel.fresh.{}", uuid::Uuid::now_v7().simple()));
-    let facts = fresh.check(&bench.broker).await.unwrap();
-    assert_eq!((facts.queues, facts.missing), (0, 27));
+    let info = fresh.check(&bench.broker).await.unwrap();
+    assert_eq!((info.queues, info.missing), (0, 27));
     assert!(!ctl(&["list_queues", "name"]).await.contains(fresh.prefix()));
     bench.remove().await;
 }
@@ -175,9 +175,9 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
         .unwrap_err();
     assert!(matches!(error, BrokerError::CaFile { .. }), "{error:?}");
     config.ca_file = Some(ca.into());
-    let facts = Topology::default().check(&Broker::new(config)).await;
-    let facts = facts.unwrap();
-    assert_ne!(facts.version, "unknown");
+    let info = Topology::default().check(&Broker::new(config)).await;
+    let info = info.unwrap();
+    assert_ne!(info.version, "unknown");
     rabbitmq(&[&["wipe"], &name[..]].concat()).await;
 }
 
@@ -204,11 +204,11 @@ async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
                     .await;
             }
         };
-        tokio::time::timeout(PATIENCE, closing)
+        tokio::time::timeout(TEST_TIMEOUT, closing)
             .await
             .expect("the connection ends");
         let down = state.wait_for(|state| matches!(state, BrokerState::Down { .. }));
-        tokio::time::timeout(PATIENCE, down)
+        tokio::time::timeout(TEST_TIMEOUT, down)
             .await
             .expect("its end is noticed")
             .unwrap();

@@ -6,7 +6,7 @@ use futures_util::StreamExt;
 use lapin::options::{BasicConsumeOptions, QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::{AMQPValue, FieldTable};
 
-use crate::support::{Bench, PATIENCE, broker_at, ctl, together, url};
+use crate::support::{Bench, TEST_TIMEOUT, broker_at, ctl, together, url};
 
 #[tokio::test]
 async fn declaring_twice_changes_nothing_and_the_broker_has_every_argument() {
@@ -145,7 +145,7 @@ async fn one_queue_can_be_made_again() {
     // Wait until the publisher is connected, after which it declares nothing more.
     bench
         .publisher
-        .publish(bench.message("ev.x", "first"), PATIENCE)
+        .publish(bench.message("ev.x", "first"), TEST_TIMEOUT)
         .await
         .unwrap();
     let events = bench.topology.events();
@@ -173,7 +173,7 @@ async fn one_queue_can_be_made_again() {
     let key = Topology::deferred_key("container", "low");
     bench
         .publisher
-        .publish(bench.message(&key, "m"), PATIENCE)
+        .publish(bench.message(&key, "m"), TEST_TIMEOUT)
         .await
         .unwrap();
     let journal = bench.drain(&bench.topology.journal()).await;
@@ -216,7 +216,7 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
         .basic_consume(wake.into(), "w".into(), options, FieldTable::default())
         .await
         .unwrap();
-    let mut told = channel
+    let mut live_consumer = channel
         .basic_consume(live.into(), "l".into(), options, FieldTable::default())
         .await
         .unwrap();
@@ -224,7 +224,7 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
     // until then.
     bench
         .publisher
-        .publish(bench.message("ev.ready", "m"), PATIENCE)
+        .publish(bench.message("ev.ready", "m"), TEST_TIMEOUT)
         .await
         .unwrap();
     let mut call = bench.message(&Topology::job_key("microvm", "high"), "other");
@@ -239,8 +239,8 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
     let mut progress = bench.message("run.1", "progress");
     progress.exchange = bench.topology.live_exchange();
     bench.publisher.transient(progress);
-    for (consumer, wanted) in [(&mut woken, "call"), (&mut told, "progress")] {
-        let delivery = tokio::time::timeout(PATIENCE, consumer.next())
+    for (consumer, wanted) in [(&mut woken, "call"), (&mut live_consumer, "progress")] {
+        let delivery = tokio::time::timeout(TEST_TIMEOUT, consumer.next())
             .await
             .unwrap()
             .unwrap()

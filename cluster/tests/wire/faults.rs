@@ -9,7 +9,7 @@ use cluster::publisher::{PublishError, Publisher};
 use cluster::topology::Topology;
 use futures_util::future::join_all;
 
-use crate::support::{Bench, PATIENCE, alone, broker_at, ctl, together, url_with};
+use crate::support::{Bench, TEST_TIMEOUT, alone, broker_at, ctl, together, url_with};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_closed_under_many_messages_lose_none() {
@@ -24,7 +24,7 @@ async fn connections_closed_under_many_messages_lose_none() {
             while !closed.load(Ordering::Relaxed) || published.len() < 10 {
                 let id = format!("{task}.{}", published.len());
                 let message = bench.message("ev.x", &id);
-                bench.publisher.publish(message, PATIENCE).await.unwrap();
+                bench.publisher.publish(message, TEST_TIMEOUT).await.unwrap();
                 published.push(id);
             }
             published
@@ -65,7 +65,7 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
     let mut state = bench.broker.state();
     bench
         .publisher
-        .publish(bench.message("ev.x", "before"), PATIENCE)
+        .publish(bench.message("ev.x", "before"), TEST_TIMEOUT)
         .await
         .unwrap();
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
@@ -81,7 +81,7 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
         "{first:?}"
     );
     let blocked = state.wait_for(|state| matches!(state, BrokerState::Blocked { .. }));
-    let blocked = tokio::time::timeout(PATIENCE, blocked)
+    let blocked = tokio::time::timeout(TEST_TIMEOUT, blocked)
         .await
         .unwrap()
         .unwrap()
@@ -93,7 +93,7 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
     let begun = Instant::now();
     let refused = bench
         .publisher
-        .publish(bench.message("ev.x", "during"), PATIENCE)
+        .publish(bench.message("ev.x", "during"), TEST_TIMEOUT)
         .await;
     assert!(
         matches!(refused, Err(PublishError::Blocked(_))),
@@ -108,10 +108,10 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
     assert!(bench.ready(&bench.topology.journal()).await >= 1);
     ctl(&["set_vm_memory_high_watermark", "0.4"]).await;
     let up = state.wait_for(|state| *state == BrokerState::Up);
-    tokio::time::timeout(PATIENCE, up).await.unwrap().unwrap();
+    tokio::time::timeout(TEST_TIMEOUT, up).await.unwrap().unwrap();
     bench
         .publisher
-        .publish(bench.message("ev.x", "after"), PATIENCE)
+        .publish(bench.message("ev.x", "after"), TEST_TIMEOUT)
         .await
         .unwrap();
     let stored = bench.drain(&bench.topology.journal()).await;
@@ -124,7 +124,7 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
 }
 
 #[tokio::test]
-async fn patience_ends_when_the_broker_is_away() {
+async fn timeout_ends_when_the_broker_is_away() {
     let _together = together().await;
     let free = std::net::TcpListener::bind("127.0.0.1:0")
         .unwrap()

@@ -13,7 +13,7 @@ use cluster::topology::Topology;
 use judging::ids::{ContentHash, SubmissionId, Timestamp};
 use judging::submissions::{Priority, Submission};
 
-use crate::support::{Bench, PATIENCE, together};
+use crate::support::{Bench, TEST_TIMEOUT, together};
 
 const KINDS: [PoolKind; 1] = [PoolKind::Trusted];
 
@@ -67,7 +67,7 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
             properties: message.properties(Timestamp(1)),
             ..bench.message(&Topology::job_key("trusted", "normal"), "")
         };
-        bench.publisher.publish(message, PATIENCE).await.unwrap();
+        bench.publisher.publish(message, TEST_TIMEOUT).await.unwrap();
     }
     let begun = async {
         loop {
@@ -78,7 +78,7 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
             jobs.wake().notified().await;
         }
     };
-    let begun = tokio::time::timeout(PATIENCE, begun).await.unwrap();
+    let begun = tokio::time::timeout(TEST_TIMEOUT, begun).await.unwrap();
     jobs.fetch(&KINDS).await;
     let queue = bench.topology.job_queue("trusted", "normal");
     assert_eq!(bench.ready(&queue).await, 0);
@@ -87,7 +87,7 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
     jobs.fetch(&KINDS).await;
     assert!(jobs.take(&KINDS).is_none());
     assert_eq!(jobs.running(), [begun.judgement]);
-    jobs.give_back(begun);
+    jobs.requeue_job(begun);
     jobs.drained().await;
     bench.until_ready(&queue, 2).await;
     host.abort();

@@ -14,7 +14,7 @@ use lapin::options::{
 use lapin::options::{QueueDeleteOptions, QueuePurgeOptions};
 use lapin::types::{AMQPValue, FieldTable};
 
-use crate::support::{Bench, PATIENCE, together};
+use crate::support::{Bench, TEST_TIMEOUT, together};
 
 #[tokio::test]
 async fn one_confirm_covers_the_queue_and_the_stream() {
@@ -23,7 +23,7 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
     let key = Topology::job_key("trusted", "normal");
     bench
         .publisher
-        .publish(bench.message(&key, "m"), PATIENCE)
+        .publish(bench.message(&key, "m"), TEST_TIMEOUT)
         .await
         .unwrap();
     assert_eq!(
@@ -47,20 +47,20 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
         .basic_consume(bench.topology.events().into(), "s".into(), options, first)
         .await
         .unwrap();
-    let fact = tokio::time::timeout(PATIENCE, stream.next())
+    let stream_event = tokio::time::timeout(TEST_TIMEOUT, stream.next())
         .await
         .unwrap()
         .unwrap()
         .unwrap();
-    assert_eq!(fact.properties.message_id().clone().unwrap().as_str(), "m");
-    assert_eq!(*fact.properties.delivery_mode(), Some(2));
-    fact.ack(BasicAckOptions::default()).await.unwrap();
+    assert_eq!(stream_event.properties.message_id().clone().unwrap().as_str(), "m");
+    assert_eq!(*stream_event.properties.delivery_mode(), Some(2));
+    stream_event.ack(BasicAckOptions::default()).await.unwrap();
     // A message to the repair exchange goes to the stream and to no queue.
     let repair = Message {
         exchange: bench.topology.repair_exchange(),
         ..bench.message("", "r")
     };
-    bench.publisher.publish(repair, PATIENCE).await.unwrap();
+    bench.publisher.publish(repair, TEST_TIMEOUT).await.unwrap();
     assert_eq!(
         bench
             .drain(&bench.topology.job_queue("trusted", "normal"))
@@ -81,7 +81,7 @@ async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
         async move {
             let pool = if n % 7 == 0 { "moon" } else { "container" };
             let message = bench.message(&Topology::job_key(pool, "high"), &n.to_string());
-            (n, bench.publisher.publish(message, PATIENCE).await)
+            (n, bench.publisher.publish(message, TEST_TIMEOUT).await)
         }
     }))
     .await;
@@ -143,7 +143,7 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
         outcomes.push(
             bench
                 .publisher
-                .publish(bench.message(key, &n.to_string()), PATIENCE)
+                .publish(bench.message(key, &n.to_string()), TEST_TIMEOUT)
                 .await,
         );
     }
@@ -152,7 +152,7 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
     // One queue's nack does not wait for the other queue, which stores every message.
     let begun = Instant::now();
     while bench.ready(&bench.topology.journal()).await < 10 {
-        assert!(begun.elapsed() < PATIENCE);
+        assert!(begun.elapsed() < TEST_TIMEOUT);
     }
     // The channel remains usable after a refusal.
     channel
@@ -163,11 +163,11 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
     let begun = Instant::now();
     while let Err(error) = bench
         .publisher
-        .publish(bench.message(key, "last"), PATIENCE)
+        .publish(bench.message(key, "last"), TEST_TIMEOUT)
         .await
     {
         assert!(
-            error == PublishError::Refused && begun.elapsed() < PATIENCE,
+            error == PublishError::Refused && begun.elapsed() < TEST_TIMEOUT,
             "{error}"
         );
     }
@@ -185,7 +185,7 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
     let bench = Bench::new().await;
     bench
         .publisher
-        .publish(bench.message("ev.x", "up"), PATIENCE)
+        .publish(bench.message("ev.x", "up"), TEST_TIMEOUT)
         .await
         .unwrap();
     bench.drain(&bench.topology.journal()).await;
@@ -196,13 +196,13 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
         ..bench.message("x", "bad")
     };
     let begun = Instant::now();
-    let patience = Duration::from_millis(1500);
+    let max_wait = Duration::from_millis(1500);
     let (bad, good) = tokio::join!(
-        join_all((0..8).map(|_| bench.publisher.publish(bad.clone(), patience))),
+        join_all((0..8).map(|_| bench.publisher.publish(bad.clone(), max_wait))),
         join_all((0..200).map(|n| {
             bench
                 .publisher
-                .publish(bench.message("ev.x", &n.to_string()), PATIENCE)
+                .publish(bench.message("ev.x", &n.to_string()), TEST_TIMEOUT)
         })),
     );
     for outcome in bad {
@@ -215,7 +215,7 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
     // Only its own channel was closed, not the connection.
     assert!(!state.has_changed().unwrap(), "{:?}", *state.borrow());
     let took = begun.elapsed();
-    assert!(took < PATIENCE, "impatient callers went on for {took:?}");
+    assert!(took < TEST_TIMEOUT, "impatient callers went on for {took:?}");
     let stored = bench.drain(&bench.topology.journal()).await;
     let copies = stored.len();
     assert_eq!(stored.into_iter().collect::<HashSet<_>>().len(), 200);
@@ -232,7 +232,7 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
     let good = || {
         bench
             .publisher
-            .publish(bench.message("ev.x", "m"), PATIENCE)
+            .publish(bench.message("ev.x", "m"), TEST_TIMEOUT)
     };
     good().await.unwrap();
     let mut state = bench.broker.state();
@@ -249,7 +249,7 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
         for _ in 0..16 {
             bench
                 .publisher
-                .publish(bad.clone(), PATIENCE)
+                .publish(bad.clone(), TEST_TIMEOUT)
                 .now_or_never();
         }
     }
@@ -265,7 +265,7 @@ async fn any_thread_may_publish() {
     let bench = Bench::new().await;
     let (publisher, message) = (bench.publisher.clone(), bench.message("ev.x", "m"));
     let plain =
-        std::thread::spawn(move || wait_without_runtime(publisher.publish(message, PATIENCE)));
+        std::thread::spawn(move || wait_without_runtime(publisher.publish(message, TEST_TIMEOUT)));
     tokio::task::spawn_blocking(move || plain.join().unwrap())
         .await
         .unwrap()
@@ -275,7 +275,7 @@ async fn any_thread_may_publish() {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .build()
             .unwrap();
-        runtime.block_on(publisher.publish(message, PATIENCE))
+        runtime.block_on(publisher.publish(message, TEST_TIMEOUT))
     });
     tokio::task::spawn_blocking(move || other.join().unwrap())
         .await

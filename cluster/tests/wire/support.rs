@@ -19,7 +19,7 @@ use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 /// Faults affect every test on the broker, so a test that injects one runs alone.
 static ALONE: RwLock<()> = RwLock::const_new(());
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(crate) async fn together() -> RwLockReadGuard<'static, ()> {
     ALONE.read().await
@@ -64,8 +64,8 @@ pub(crate) async fn rabbitmq(arguments: &[&str]) -> String {
     let output = tokio::task::spawn_blocking(move || command.output().unwrap())
         .await
         .unwrap();
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success(), "deploy/rabbitmq: {told}");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "deploy/rabbitmq: {stderr}");
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -134,7 +134,7 @@ impl Bench {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
-        let counted = tokio::time::timeout(PATIENCE, counted).await;
+        let counted = tokio::time::timeout(TEST_TIMEOUT, counted).await;
         assert!(
             counted.is_ok(),
             "{queue} has {}, not {count}",
@@ -156,7 +156,7 @@ impl Bench {
             .unwrap();
         let mut ids = Vec::new();
         for _ in 0..ready {
-            let delivery = tokio::time::timeout(PATIENCE, consumer.next())
+            let delivery = tokio::time::timeout(TEST_TIMEOUT, consumer.next())
                 .await
                 .unwrap()
                 .unwrap()

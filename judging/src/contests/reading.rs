@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 
-use super::{Contest, ContestMistakes, ContestProblem, Team, millis};
+use super::{Contest, ContestErrors, ContestProblem, Team, millis};
 use crate::ids::{ContestId, ProblemId, TeamId, Timestamp};
 use crate::tenants::OPERATOR;
 use crate::times::{parse_reltime, parse_time};
@@ -15,13 +15,13 @@ impl Contest {
     ///
     /// # Errors
     /// Returns all errors in the file, not only the first.
-    pub fn parse(text: &str, now: Timestamp) -> Result<Self, ContestMistakes> {
+    pub fn parse(text: &str, now: Timestamp) -> Result<Self, ContestErrors> {
         let map = yaml::parse(text)
-            .map_err(|reason| ContestMistakes(vec![format!("not valid YAML: {reason}")]))?;
+            .map_err(|reason| ContestErrors(vec![format!("not valid YAML: {reason}")]))?;
         let mut reader = Reader {
             map: &map,
             place: String::new(),
-            mistakes: Vec::new(),
+            errors: Vec::new(),
         };
         let id = reader.id("id");
         let contest = Self {
@@ -65,15 +65,15 @@ impl Contest {
             .freeze
             .is_some_and(|freeze| freeze > contest.duration)
         {
-            reader.mistake("scoreboard_freeze_duration", "is longer than the contest");
+            reader.error("scoreboard_freeze_duration", "is longer than the contest");
         }
         if contest.thaw.is_some_and(|thaw| thaw < contest.end()) {
-            reader.mistake("scoreboard_thaw_time", "is before the end of the contest");
+            reader.error("scoreboard_thaw_time", "is before the end of the contest");
         }
-        if reader.mistakes.is_empty() {
+        if reader.errors.is_empty() {
             Ok(contest)
         } else {
-            Err(ContestMistakes(reader.mistakes))
+            Err(ContestErrors(reader.errors))
         }
     }
 
@@ -92,12 +92,12 @@ struct Reader<'a> {
     map: &'a Map<String, Value>,
     /// The prefix of keys in messages, such as `problems[2].`.
     place: String,
-    mistakes: Vec<String>,
+    errors: Vec<String>,
 }
 
 impl<'a> Reader<'a> {
-    fn mistake(&mut self, key: &str, what: &str) {
-        self.mistakes.push(format!("{}{key} {what}", self.place));
+    fn error(&mut self, key: &str, what: &str) {
+        self.errors.push(format!("{}{key} {what}", self.place));
     }
 
     fn value(&self, key: &str) -> Option<&'a Value> {
@@ -111,7 +111,7 @@ impl<'a> Reader<'a> {
             .filter(|key| !known.contains(&key.as_str()))
             .collect();
         for key in unknown {
-            self.mistake(key, "is not a known key");
+            self.error(key, "is not a known key");
         }
     }
 
@@ -119,7 +119,7 @@ impl<'a> Reader<'a> {
         let value = self.value(key)?;
         let text = yaml::text(value).filter(|text| !text.trim().is_empty());
         if text.is_none() {
-            self.mistake(key, &format!("must be text, found {}", yaml::shown(value)));
+            self.error(key, &format!("must be text, found {}", yaml::shown(value)));
         }
         text
     }
@@ -127,7 +127,7 @@ impl<'a> Reader<'a> {
     /// Reads a Contest API identifier: `[A-Za-z0-9_][A-Za-z0-9_.-]{0,35}`, not ending in a dot.
     fn id(&mut self, key: &str) -> String {
         let Some(value) = self.value(key) else {
-            self.mistake(key, "is missing");
+            self.error(key, "is missing");
             return String::new();
         };
         let id = yaml::text(value).unwrap_or_default();
@@ -142,7 +142,7 @@ impl<'a> Reader<'a> {
                 "must be 1 to 36 characters from A-Z a-z 0-9 _ . -, found {}",
                 yaml::shown(value)
             );
-            self.mistake(key, &what);
+            self.error(key, &what);
         }
         id
     }
@@ -150,7 +150,7 @@ impl<'a> Reader<'a> {
     fn flag(&mut self, key: &str) -> Option<bool> {
         let flag = yaml::flag(self.value(key)?);
         if flag.is_none() {
-            self.mistake(key, "must be true or false");
+            self.error(key, "must be true or false");
         }
         flag
     }
@@ -163,7 +163,7 @@ impl<'a> Reader<'a> {
                 "must be like 2026-11-20T09:00:00+01:00, found {}",
                 yaml::shown(value)
             );
-            self.mistake(key, &what);
+            self.error(key, &what);
         }
         time
     }
@@ -171,7 +171,7 @@ impl<'a> Reader<'a> {
     fn reltime(&mut self, key: &str, required: bool) -> Option<Duration> {
         let Some(value) = self.value(key) else {
             if required {
-                self.mistake(key, "is missing");
+                self.error(key, "is missing");
             }
             return None;
         };
@@ -179,9 +179,9 @@ impl<'a> Reader<'a> {
         match time {
             None => {
                 let what = format!("must be like 5:00:00, found {}", yaml::shown(value));
-                self.mistake(key, &what);
+                self.error(key, &what);
             }
-            Some(Duration::ZERO) if required => self.mistake(key, "must be longer than zero"),
+            Some(Duration::ZERO) if required => self.error(key, "must be longer than zero"),
             Some(_) => {}
         }
         time
@@ -189,7 +189,7 @@ impl<'a> Reader<'a> {
 
     fn start(&mut self, now: Timestamp) -> Timestamp {
         let Some(value) = self.value("start_time") else {
-            self.mistake("start_time", "is missing");
+            self.error("start_time", "is missing");
             return now;
         };
         let text = yaml::text(value).unwrap_or_default();
@@ -210,7 +210,7 @@ impl<'a> Reader<'a> {
                     "must be like 2026-11-20T09:00:00+01:00 or now-1:00:00, found {}",
                     yaml::shown(value)
                 );
-                self.mistake("start_time", &what);
+                self.error("start_time", &what);
                 now
             })
     }
@@ -224,7 +224,7 @@ impl<'a> Reader<'a> {
             .filter(|minutes| *minutes <= 1_000_000)
             .unwrap_or_else(|| {
                 let what = format!("must be whole minutes, found {}", yaml::shown(value));
-                self.mistake("penalty_time", &what);
+                self.error("penalty_time", &what);
                 20
             })
     }
@@ -234,7 +234,7 @@ impl<'a> Reader<'a> {
         let entries = match self.value(key) {
             Some(Value::Array(entries)) if !entries.is_empty() => entries,
             _ => {
-                self.mistake(key, "must be a non-empty list");
+                self.error(key, "must be a non-empty list");
                 return Vec::new();
             }
         };
@@ -242,7 +242,7 @@ impl<'a> Reader<'a> {
         for (index, entry) in entries.iter().enumerate() {
             let place = format!("{key}[{index}]");
             let Value::Object(map) = entry else {
-                self.mistakes.push(format!(
+                self.errors.push(format!(
                     "{place} must be a map, found {}",
                     yaml::shown(entry)
                 ));
@@ -251,10 +251,10 @@ impl<'a> Reader<'a> {
             let mut reader = Reader {
                 map,
                 place: format!("{place}."),
-                mistakes: Vec::new(),
+                errors: Vec::new(),
             };
             items.push(read(&mut reader, index));
-            self.mistakes.append(&mut reader.mistakes);
+            self.errors.append(&mut reader.errors);
         }
         items
     }
@@ -268,7 +268,7 @@ impl<'a> Reader<'a> {
                     && rgb.starts_with('#')
                     && rgb[1..].bytes().all(|byte| byte.is_ascii_hexdigit()))
             {
-                reader.mistake("rgb", &format!("must be like \"#ff0000\", found {rgb:?}"));
+                reader.error("rgb", &format!("must be like \"#ff0000\", found {rgb:?}"));
             }
             ContestProblem {
                 id: ProblemId(reader.id("id")),
@@ -308,7 +308,7 @@ impl<'a> Reader<'a> {
         let mut seen = std::collections::HashSet::new();
         for value in values.filter(|value| !value.is_empty()) {
             if !seen.insert(value) {
-                self.mistakes
+                self.errors
                     .push(format!("{list}: {key} {value:?} is used more than once"));
             }
         }

@@ -31,7 +31,7 @@ fn the_start_may_be_relative_to_now() {
 }
 
 #[test]
-fn all_mistakes_are_reported_at_once() {
+fn all_errors_are_reported_at_once() {
     let text = "id: a b\nstart_time: tomorrow\nduration: 5h\npenalty_time: -1\nlength: 1\nscoreboard_freeze_duration: 9:00:00\n\
                 problems:\n  - {id: hello, label: A, rgb: red}\n  - {id: hello, label: A, colour: x}\n  - 3\n\
                 teams: []\n";

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{Expectation, Glob, Kept, Requirement, ScorePromise, stands_for};
+use super::{Expectation, Glob, Fulfilment, Requirement, ExpectedScore, satisfies};
 use crate::grading::{Grading, TestcaseResult};
 use crate::judgements::{RunReport, VerdictReport};
 use crate::packages::ProblemPackage;
@@ -21,7 +21,7 @@ struct Judged<'a> {
 impl Expectation {
     /// Returns whether `report`, a judgement of the jury submission, matches this expectation.
     #[must_use]
-    pub fn judge(&self, package: &ProblemPackage, report: &VerdictReport) -> Kept {
+    pub fn judge(&self, package: &ProblemPackage, report: &VerdictReport) -> Fulfilment {
         let judged = Judged {
             package,
             report,
@@ -33,30 +33,30 @@ impl Expectation {
         };
         if report.verdict == Verdict::Je {
             let reason = report.staff_message.as_deref().unwrap_or(&report.message);
-            return Kept::No(format!("judge error: {reason}"));
+            return Fulfilment::No(format!("judge error: {reason}"));
         }
         let by_verdict = self.final_verdict(report.verdict);
         match &by_verdict {
-            Some(Kept::Yes) => return judged.score(self.score),
+            Some(Fulfilment::Yes) => return judged.score(self.score),
             Some(no) if self.requirements.is_empty() || report.verdict == Verdict::Ce => {
                 return no.clone();
             }
             _ if report.verdict == Verdict::Ce => {
-                return Kept::No("it does not compile".to_owned());
+                return Fulfilment::No("it does not compile".to_owned());
             }
             _ => {}
         }
         let mut open = None;
         for rule in &self.requirements {
             match judged.requirement(rule) {
-                Kept::Yes => {}
-                Kept::Open(missing) => open = open.or(Some(missing)),
+                Fulfilment::Yes => {}
+                Fulfilment::Open(missing) => open = open.or(Some(missing)),
                 // Prefer the message about the final verdict, which is shorter.
-                Kept::No(reason) => return by_verdict.unwrap_or(Kept::No(reason)),
+                Fulfilment::No(reason) => return by_verdict.unwrap_or(Fulfilment::No(reason)),
             }
         }
         match open {
-            Some(missing) => Kept::Open(missing),
+            Some(missing) => Fulfilment::Open(missing),
             None => judged.score(self.score),
         }
     }
@@ -67,7 +67,7 @@ impl Expectation {
     /// faster than the jury's. It also warns if an accepted solution gets less than the best score.
     /// The reference implementation warns about both.
     #[must_use]
-    pub fn doubt(&self, package: &ProblemPackage, report: &VerdictReport) -> Option<String> {
+    pub fn score_warning(&self, package: &ProblemPackage, report: &VerdictReport) -> Option<String> {
         let (least, most) = package.groups.first()?.config.range;
         let best = if package.kind.minimise { least } else { most };
         let score = report.score?;
@@ -78,11 +78,11 @@ impl Expectation {
         };
         let is_best = short.abs() <= SCORE_TOLERANCE;
         match self.score {
-            ScorePromise::NotBest if is_best => Some(format!(
+            ExpectedScore::NotBest if is_best => Some(format!(
                 "got the best score, {score}, although a partial score is expected"
             )),
-            ScorePromise::Any
-                if short > SCORE_TOLERANCE && best.is_finite() && self.is_of_a_solution() =>
+            ExpectedScore::Any
+                if short > SCORE_TOLERANCE && best.is_finite() && self.expects_full_solution() =>
             {
                 Some(format!(
                     "got the score {score}, although the best score is {best}: it is only a partial solution"
@@ -93,23 +93,23 @@ impl Expectation {
     }
 
     /// Returns whether it expects AC and says nothing about scores.
-    fn is_of_a_solution(&self) -> bool {
+    fn expects_full_solution(&self) -> bool {
         let says_nothing = |rule: &Requirement| rule.score.is_none();
         self.verdicts() == [Verdict::Ac] && self.requirements.iter().all(says_nothing)
     }
 
-    fn final_verdict(&self, found: Verdict) -> Option<Kept> {
+    fn final_verdict(&self, found: Verdict) -> Option<Fulfilment> {
         if self.final_verdicts.is_empty() {
             return None;
         }
-        let as_promised = self
+        let is_expected = self
             .final_verdicts
             .iter()
-            .any(|promised| stands_for(*promised, found));
-        Some(if as_promised {
-            Kept::Yes
+            .any(|wanted| satisfies(*wanted, found));
+        Some(if is_expected {
+            Fulfilment::Yes
         } else {
-            Kept::No(format!(
+            Fulfilment::No(format!(
                 "got {found}, expected {}",
                 list(&self.final_verdicts)
             ))
@@ -118,7 +118,7 @@ impl Expectation {
 }
 
 impl Judged<'_> {
-    fn requirement(&self, rule: &Requirement) -> Kept {
+    fn requirement(&self, rule: &Requirement) -> Fulfilment {
         let (permitted, required) = rule.verdicts();
         let scope = rule.scope.as_ref();
         let names = self.package.testcases.iter().map(|case| case.name.as_str());
@@ -131,19 +131,19 @@ impl Judged<'_> {
             .copied()
             .collect();
         let is_one_of = |verdicts: &[Verdict], found| {
-            verdicts.is_empty() || verdicts.iter().any(|verdict| stands_for(*verdict, found))
+            verdicts.is_empty() || verdicts.iter().any(|verdict| satisfies(*verdict, found))
         };
         if let Some(run) = runs.iter().find(|run| !is_one_of(&permitted, run.verdict)) {
             let permitted = list(&permitted);
-            return Kept::No(format!(
+            return Fulfilment::No(format!(
                 "got {} on {}, {} permits {permitted}",
                 run.verdict, run.testcase, rule.from
             ));
         }
         let missing = names.iter().find(|name| !self.runs.contains_key(*name));
         let undecided = |reason: String| match missing {
-            Some(missing) => Kept::Open(format!("{reason}, but {missing} was not judged")),
-            None => Kept::No(reason),
+            Some(missing) => Fulfilment::Open(format!("{reason}, but {missing} was not judged")),
+            None => Fulfilment::No(reason),
         };
         // A requirement that matches no testcase cannot require a verdict.
         let nothing = names.is_empty();
@@ -160,30 +160,30 @@ impl Judged<'_> {
         if let Some(message) = &rule.message
             && !message.is_empty()
             && !runs.iter().any(|run| {
-                let said = run.judge_message.as_deref();
-                said.is_some_and(|said| said.contains(message.as_str()))
+                let judge_message = run.judge_message.as_deref();
+                judge_message.is_some_and(|judge_message| judge_message.contains(message.as_str()))
             })
         {
             return undecided(format!("no judge message contains {message:?}"));
         }
         rule.score
-            .map_or(Kept::Yes, |range| self.score_within(scope, range))
+            .map_or(Fulfilment::Yes, |range| self.score_within(scope, range))
     }
 
-    fn score_within(&self, scope: Option<&Glob>, (least, most): (f64, f64)) -> Kept {
+    fn score_within(&self, scope: Option<&Glob>, (least, most): (f64, f64)) -> Fulfilment {
         let within = |score: f64| {
             let slack = SCORE_TOLERANCE * score.abs().max(1.0);
             least - slack <= score && score <= most + slack
         };
         let wrong = |score: f64, whose: &str| {
-            Kept::No(format!(
+            Fulfilment::No(format!(
                 "got the score {score}{whose}, expected {least} to {most}"
             ))
         };
         let Some(scope) = scope else {
             let score = self.report.score.unwrap_or(0.0);
             return if within(score) {
-                Kept::Yes
+                Fulfilment::Yes
             } else {
                 wrong(score, "")
             };
@@ -193,10 +193,10 @@ impl Judged<'_> {
             match score {
                 Some(score) if within(score) => {}
                 Some(score) => return wrong(score, &format!(" in {}", group.name)),
-                None => return Kept::Open(format!("{} was not judged completely", group.name)),
+                None => return Fulfilment::Open(format!("{} was not judged completely", group.name)),
             }
         }
-        Kept::Yes
+        Fulfilment::Yes
     }
 
     /// Computes the score of each group from the runs of the judgement.
@@ -215,11 +215,11 @@ impl Judged<'_> {
         grading.group_scores()
     }
 
-    fn score(&self, promise: ScorePromise) -> Kept {
-        match promise {
-            // See `Expectation::doubt`.
-            ScorePromise::Any | ScorePromise::NotBest => Kept::Yes,
-            ScorePromise::Exactly(score) => self.score_within(None, (score, score)),
+    fn score(&self, expected_result: ExpectedScore) -> Fulfilment {
+        match expected_result {
+            // See `Expectation::score_warning`.
+            ExpectedScore::Any | ExpectedScore::NotBest => Fulfilment::Yes,
+            ExpectedScore::Exactly(score) => self.score_within(None, (score, score)),
         }
     }
 }

@@ -102,13 +102,13 @@ fn report(package: &ProblemPackage, letters: &str, score: Option<f64>) -> Verdic
 /// Asserts `kept`, `broken` or `open` for each judgement.
 fn check(package: &ProblemPackage, cases: &[(&str, &str)]) {
     let submission = &package.submissions[0];
-    let promise = submission.expectation.as_ref().unwrap();
+    let expected_result = submission.expectation.as_ref().unwrap();
     for (letters, expected) in cases {
-        let kept = promise.judge(package, &report(package, letters, None));
+        let kept = expected_result.judge(package, &report(package, letters, None));
         let found = match &kept {
-            Kept::Yes => "kept",
-            Kept::No(_) => "broken",
-            Kept::Open(_) => "open",
+            Fulfilment::Yes => "kept",
+            Fulfilment::No(_) => "broken",
+            Fulfilment::Open(_) => "open",
         };
         assert_eq!(found, *expected, "{} {letters}: {kept:?}", submission.name);
     }
@@ -257,9 +257,9 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
         ],
     );
     // While the time limit is being inferred, no run is too slow, but the other rules still apply.
-    let promised = groups.submissions[0].expectation.as_ref().unwrap();
-    let measured = promised.while_measuring();
-    let keeps = |letters| measured.judge(&groups, &report(&groups, letters, None)) == Kept::Yes;
+    let wanted = groups.submissions[0].expectation.as_ref().unwrap();
+    let measured = wanted.while_measuring();
+    let keeps = |letters| measured.judge(&groups, &report(&groups, letters, None)) == Fulfilment::Yes;
     assert!(keeps("AAAA") && !keeps("AWAA"));
     let replaced = with(
         "time_limit_exceeded/a.py",
@@ -310,10 +310,10 @@ fn scores_are_promised_too() {
             ("submissions/submissions.yaml", yaml),
         ]
     };
-    let kept = |promise: &'static str, letters: &str, score: Option<f64>| {
-        let package = package(&yaml, true, "mixed/a.py", &files(promise));
+    let kept = |expected_result: &'static str, letters: &str, score: Option<f64>| {
+        let package = package(&yaml, true, "mixed/a.py", &files(expected_result));
         let expectation = package.submissions[0].expectation.clone().unwrap();
-        expectation.judge(&package, &report(&package, letters, score)) == Kept::Yes
+        expectation.judge(&package, &report(&package, letters, score)) == Fulfilment::Yes
     };
     let ranged = "mixed:\n  score: [20, 40]\n";
     assert!(kept(ranged, "AAAT", Some(30.0)));
@@ -328,17 +328,17 @@ fn scores_are_promised_too() {
         package("name: x\ntype: scoring\n", true, &submission, &range)
     };
     let legacy = in_directory("partially_accepted");
-    let promise = legacy.submissions[0].expectation.clone().unwrap();
+    let expected_result = legacy.submissions[0].expectation.clone().unwrap();
     assert_eq!(
-        promise.judge(&legacy, &report(&legacy, "AAAA", Some(40.0))),
-        Kept::Yes
+        expected_result.judge(&legacy, &report(&legacy, "AAAA", Some(40.0))),
+        Fulfilment::Yes
     );
     let best = report(&legacy, "AAAA", Some(100.0));
-    assert_eq!(promise.judge(&legacy, &best), Kept::Yes);
-    assert!(promise.doubt(&legacy, &best).is_some());
+    assert_eq!(expected_result.judge(&legacy, &best), Fulfilment::Yes);
+    assert!(expected_result.score_warning(&legacy, &best).is_some());
     let legacy = in_directory("accepted");
-    let promise = legacy.submissions[0].expectation.clone().unwrap();
-    let doubted = |score| promise.doubt(&legacy, &report(&legacy, "AAAA", Some(score)));
+    let expected_result = legacy.submissions[0].expectation.clone().unwrap();
+    let doubted = |score| expected_result.score_warning(&legacy, &report(&legacy, "AAAA", Some(score)));
     assert!(doubted(70.0).is_some() && doubted(100.0).is_none());
 }
 

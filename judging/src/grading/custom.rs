@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use super::Sub;
+use super::ItemResult;
 use super::exact::{Exact, exact, nearest};
 use crate::verdicts::Verdict;
 
@@ -56,7 +56,7 @@ impl GraderReply {
 
 /// Formats a grader's input. Graders understand only AC, WA, RTE and TLE (legacy, "Input"), so MLE
 /// is written as RTE and OLE as WA. As in problemtools, a score of 1 is written as `1`, not `1.0`.
-pub(super) fn input(subs: &[Sub]) -> String {
+pub(super) fn input(subs: &[ItemResult]) -> String {
     let mut lines = String::new();
     for sub in subs {
         let code = match sub.verdict {

@@ -3,7 +3,7 @@
 use num_traits::Zero;
 
 use super::exact::{Exact, exact, nearest, whole};
-use super::{Sub, Tally};
+use super::{ItemResult, Tally};
 use crate::packages::{
     DefaultGrader, GroupConfig, ProblemKind, ScoreAggregation, ScoreMode, VerdictMode,
 };
@@ -13,7 +13,7 @@ use crate::verdicts::Verdict;
 /// group a judge error in every mode.
 ///
 /// As in problemtools, a group without results is accepted with a score of 0.
-pub(super) fn default_grader(grader: DefaultGrader, is_root: bool, subs: &[Sub]) -> Tally {
+pub(super) fn default_grader(grader: DefaultGrader, is_root: bool, subs: &[ItemResult]) -> Tally {
     // problemtools ignores all results except the last. If judging stopped at a rejected sample,
     // that is the sample's result.
     let counted = match subs {
@@ -70,7 +70,7 @@ pub(super) fn aggregate(
     name: &str,
     config: &GroupConfig,
     items: usize,
-    subs: &[Sub],
+    subs: &[ItemResult],
 ) -> Tally {
     let verdict = first_error(subs);
     let largest = config.range.1;
@@ -102,7 +102,7 @@ pub(super) fn aggregate(
 /// Grades the root of a 2025-09 scoring problem, whose score is that of `secret`. The format
 /// defines a score but no verdict. A submission with a positive score is accepted; otherwise its
 /// first failure is the verdict.
-pub(super) fn secret_only(subs: &[Sub]) -> Tally {
+pub(super) fn secret_only(subs: &[ItemResult]) -> Tally {
     let verdict = first_error(subs);
     let score: Exact = subs
         .iter()
@@ -139,7 +139,7 @@ pub(super) fn largest_of_testcase(
 }
 
 /// Returns the first verdict that is not AC. A judge error takes precedence.
-fn first_error(subs: &[Sub]) -> Verdict {
+fn first_error(subs: &[ItemResult]) -> Verdict {
     let mut errors = subs
         .iter()
         .map(|sub| sub.verdict)

@@ -324,7 +324,7 @@ fn what_is_given_back_is_handed_out_again() {
         ),
         (Some(0), Some(1), None)
     );
-    grading.give_back(0);
+    grading.requeue(0);
     grading.record(1, TestcaseResult::of(Verdict::Ac));
     assert!(!grading.is_finished());
     assert_eq!(grading.take_next(), Some(0));
@@ -406,7 +406,7 @@ proptest! {
             if judge_all || grading.still_needs(testcase) {
                 grading.record(testcase, results[testcase]);
             } else {
-                grading.give_back(testcase);
+                grading.requeue(testcase);
             }
         }
         prop_assert!(grading.is_finished());

@@ -7,7 +7,7 @@ use super::package::{Format, ProblemKind};
 use super::programs::ProgramSource;
 use super::submissions_yaml::Entries;
 use super::tree::Tree;
-use crate::expectations::{Expectation, Requirement, ScorePromise, TimeLimitUse};
+use crate::expectations::{Expectation, Requirement, ExpectedScore, TimeLimitUse};
 use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
 
 /// Bytes of a source that are searched for an annotation.
@@ -42,7 +42,7 @@ pub(super) fn of(
         && let Some(annotated) = annotation(tree, name, program)
     {
         expectation = match annotated {
-            Annotated::Promise(promise) => Some(promise),
+            Annotated::Expected(expectation_of) => Some(expectation_of),
             Annotated::Nothing => None,
         };
     }
@@ -68,7 +68,7 @@ pub(super) fn of(
         // directory name that the format does not define.
         expectation.final_verdicts.clear();
         if expectation.requirements.is_empty() {
-            expectation.score = ScorePromise::Any;
+            expectation.score = ExpectedScore::Any;
         }
         expectation.requirements.extend(listed);
     }
@@ -135,9 +135,9 @@ pub(super) fn of_directory(
         },
         requirements: requirement.into_iter().collect(),
         score: if partial && kind.scoring {
-            ScorePromise::NotBest
+            ExpectedScore::NotBest
         } else {
-            ScorePromise::Any
+            ExpectedScore::Any
         },
     })
 }
@@ -145,7 +145,7 @@ pub(super) fn of_directory(
 /// A parsed annotation.
 #[derive(Clone, Debug, PartialEq)]
 enum Annotated {
-    Promise(Expectation),
+    Expected(Expectation),
     /// No verdict is expected, because the submission is checked manually or cannot be submitted at
     /// all.
     Nothing,
@@ -199,7 +199,7 @@ fn annotation_in(text: &str) -> Result<Option<Annotated>, String> {
     }
     let score = scores.first().copied();
     let Some(line) = results.first() else {
-        return Ok(score.map(|score| Annotated::Promise(promise(vec![Ac], Some(score)))));
+        return Ok(score.map(|score| Annotated::Expected(expectation_of(vec![Ac], Some(score)))));
     };
     let mut verdicts: Vec<Verdict> = Vec::new();
     for word in line.split(',').filter(|word| !word.trim().is_empty()) {
@@ -212,8 +212,8 @@ fn annotation_in(text: &str) -> Result<Option<Annotated>, String> {
         }
     }
     Ok(match (verdicts.is_empty(), score) {
-        (false, _) => Some(Annotated::Promise(promise(verdicts, score))),
-        (true, Some(score)) => Some(Annotated::Promise(promise(vec![Ac], Some(score)))),
+        (false, _) => Some(Annotated::Expected(expectation_of(verdicts, score))),
+        (true, Some(score)) => Some(Annotated::Expected(expectation_of(vec![Ac], Some(score)))),
         (true, None) if line.is_empty() => None,
         (true, None) => Some(Annotated::Nothing),
     })
@@ -227,11 +227,11 @@ fn tagged<'a>(text: &'a str, tag: &'static str) -> impl Iterator<Item = &'a str>
     })
 }
 
-fn promise(final_verdicts: Vec<Verdict>, score: Option<f64>) -> Expectation {
+fn expectation_of(final_verdicts: Vec<Verdict>, score: Option<f64>) -> Expectation {
     Expectation {
         final_verdicts,
         requirements: Vec::new(),
-        score: score.map_or(ScorePromise::Any, ScorePromise::Exactly),
+        score: score.map_or(ExpectedScore::Any, ExpectedScore::Exactly),
     }
 }
 
@@ -266,7 +266,7 @@ mod tests {
     fn annotations_are_words_with_commas() {
         let verdicts = |text: &str| {
             annotation_in(text).map(|found| match found {
-                Some(Annotated::Promise(promise)) => Some(promise.final_verdicts),
+                Some(Annotated::Expected(expectation_of)) => Some(expectation_of.final_verdicts),
                 Some(Annotated::Nothing) => Some(Vec::new()),
                 None => None,
             })
@@ -311,7 +311,7 @@ mod tests {
         }
         assert_eq!(
             annotation_in("# @EXPECTED_SCORE@: 40.5\n"),
-            Ok(Some(Annotated::Promise(promise(vec![Ac], Some(40.5)))))
+            Ok(Some(Annotated::Expected(expectation_of(vec![Ac], Some(40.5)))))
         );
     }
 

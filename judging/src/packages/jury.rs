@@ -109,8 +109,8 @@ pub(super) fn read(
 
 /// Warns about expectations for testcases that do not exist, since no submission can violate them.
 pub(super) fn warn_of_unused_scopes(tree: &Tree, package: &ProblemPackage) {
-    let promises = package.submissions.iter().flat_map(|it| &it.expectation);
-    let scopes = promises
+    let expected_results = package.submissions.iter().flat_map(|it| &it.expectation);
+    let scopes = expected_results
         .flat_map(|it| &it.requirements)
         .flat_map(|it| &it.scope);
     let mut seen = BTreeSet::new();

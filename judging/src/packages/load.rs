@@ -56,7 +56,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         has_static_validator: static_validator.is_some(),
     };
     let (mut groups, testcases) = testdata::read(&context)?;
-    warn_of_marks(&tree, &testcases);
+    warn_of_encodings(&tree, &testcases);
     score_rules::check(&tree, &metadata, &mut groups)?;
     let uses_grader = groups
         .iter()
@@ -115,7 +115,7 @@ fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
 
 /// Warns about byte-order marks and Windows line endings in test data. Programs read the data
 /// unchanged, so a mark becomes part of the first word, and a carriage return part of each line.
-fn warn_of_marks(tree: &Tree, testcases: &[Testcase]) {
+fn warn_of_encodings(tree: &Tree, testcases: &[Testcase]) {
     let mut from_windows = Vec::new();
     let files = testcases
         .iter()

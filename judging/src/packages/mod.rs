@@ -47,7 +47,7 @@ pub use jury::JurySubmission;
 pub use lint::{Deviation, lint};
 pub use load::{is_package, load, load_with};
 pub use package::{
-    About, Format, IncludedFiles, InputValidatorArgs, MOST_HANDED_IN, PackageLimits, ProblemKind,
+    About, Format, IncludedFiles, InputValidatorArgs, MAX_SUBMISSION_BYTES, PackageLimits, ProblemKind,
     ProblemPackage, Statement, Testcase, Unsupported, Validation,
 };
 pub use programs::{ProgramFile, ProgramSource};

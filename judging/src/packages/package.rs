@@ -19,7 +19,7 @@ use crate::validation::Flags;
 
 /// The largest submission size that a package may allow, in bytes. A submission must fit into one
 /// broker message of 16 MiB.
-pub const MOST_HANDED_IN: u64 = 12 << 20;
+pub const MAX_SUBMISSION_BYTES: u64 = 12 << 20;
 
 /// A problem package read from a directory.
 #[derive(Clone, Debug)]
@@ -113,15 +113,15 @@ impl ProblemPackage {
     /// limit and has no accepted submission from which one could be measured.
     #[must_use]
     pub fn lacks_time_limit(&self) -> bool {
-        let mut promises = self.submissions.iter().flat_map(|it| &it.expectation);
+        let mut expected_results = self.submissions.iter().flat_map(|it| &it.expectation);
         matches!(self.time_limit, TimeLimit::Infer(_))
             && !self.kind.submit_answer
-            && !promises.any(Expectation::bounds_from_below)
+            && !expected_results.any(Expectation::bounds_from_below)
     }
 
     /// Says why its output validators cannot judge this kind of problem, if they cannot.
     #[must_use]
-    pub fn unfit_validators(&self) -> Option<&'static str> {
+    pub fn validator_mismatch(&self) -> Option<&'static str> {
         let Validation::Custom { validators, .. } = &self.validation else {
             return None;
         };
@@ -136,14 +136,14 @@ impl ProblemPackage {
     /// Returns the maximum submission size: the output limit for a submit-answer problem, and
     /// otherwise the code limit if the package sets one.
     #[must_use]
-    pub fn handed_in_bytes(&self) -> Option<u64> {
+    pub fn max_submission_bytes(&self) -> Option<u64> {
         let limits = &self.limits;
         let bytes = if self.kind.submit_answer {
             limits.output_bytes
         } else {
             limits.code_given.then_some(limits.code_bytes)?
         };
-        Some(bytes.min(MOST_HANDED_IN))
+        Some(bytes.min(MAX_SUBMISSION_BYTES))
     }
 }
 

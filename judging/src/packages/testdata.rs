@@ -135,7 +135,7 @@ impl Data<'_> {
                         members.push((base, Member::Testcase(file)))
                     }
                     Some((base, "ans")) if !has_file(&entries, base, "in") => {
-                        self.lonely_answer(name, file)?;
+                        self.answer_without_input(name, file)?;
                     }
                     Some((_, end)) if is_capital(end) => tree.misname(
                         &file.path,
@@ -239,7 +239,7 @@ impl Data<'_> {
 
     /// Handles an answer without an input, which indicates a lost testcase. In samples it is only a
     /// warning, because the file may be for the statement.
-    fn lonely_answer(&self, group: &str, file: &File) -> Result<(), PackageError> {
+    fn answer_without_input(&self, group: &str, file: &File) -> Result<(), PackageError> {
         let tree = self.context.tree;
         if group == "sample" || group.starts_with("sample/") {
             tree.warn(&file.path, "has no input file; it is ignored");

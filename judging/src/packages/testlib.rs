@@ -42,7 +42,7 @@ pub(super) fn find(files: &[ProgramFile]) -> TestlibUse {
         ("registerValidation", TestlibRole::Validator),
     ];
     let role = roles.into_iter().find(|(function, _)| calls(function));
-    let is_unchanged = is_included && !sources.iter().any(|(_, text)| speaks_42(text));
+    let is_unchanged = is_included && !sources.iter().any(|(_, text)| accepts_with_42(text));
     TestlibUse {
         is_included,
         role: role.filter(|_| is_unchanged).map(|(_, role)| role),
@@ -91,7 +91,7 @@ fn literal_length(text: &[u8]) -> usize {
 }
 
 /// Whether it defines the exit code of acceptance as 42.
-fn speaks_42(text: &str) -> bool {
+fn accepts_with_42(text: &str) -> bool {
     text.lines().any(|line| {
         let mut words = line.trim_start().trim_start_matches('#').split_whitespace();
         words.next() == Some("define")

@@ -429,5 +429,5 @@ fn validation_may_be_a_map() {
 mod answers;
 mod archives;
 mod dirt;
-mod mistakes;
+mod errors;
 mod names;

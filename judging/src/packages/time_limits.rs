@@ -120,7 +120,7 @@ pub fn infer(inference: Inference, slowest_accepted: Duration) -> Duration {
 /// margin times the limit (2025-09: "The `time_limit` must satisfy ...
 /// `time_limit * time_limit_to_tle <= T_tle`"; legacy `time_safety_margin`).
 #[must_use]
-pub fn least_too_slow(inference: Inference, limit: Duration) -> Duration {
+pub fn min_tle_time(inference: Inference, limit: Duration) -> Duration {
     let margin = match inference {
         Inference::Legacy { safety_margin, .. } => safety_margin,
         Inference::Multiple {
@@ -214,13 +214,13 @@ mod tests {
             multiplier: 5.0,
             safety_margin: 2.0,
         };
-        assert_eq!(least_too_slow(legacy, second), 2 * second);
+        assert_eq!(min_tle_time(legacy, second), 2 * second);
         let newer = Inference::Multiple {
             ac_to_time_limit: 2.0,
             time_limit_to_tle: 1.5,
             resolution: second,
         };
-        assert_eq!(least_too_slow(newer, 2 * second), 3 * second);
+        assert_eq!(min_tle_time(newer, 2 * second), 3 * second);
     }
 
     #[test]

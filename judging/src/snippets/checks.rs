@@ -16,7 +16,7 @@ const MOST_ARGUMENT_BYTES: usize = 64 << 10;
 
 /// The largest limits that a server allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ceilings {
+pub struct MaxLimits {
     /// The maximum for every time limit.
     pub time: Duration,
     /// The maximum memory limit.
@@ -32,7 +32,7 @@ fn must(holds: bool, sentence: std::fmt::Arguments<'_>) -> Result<(), Refusal> {
 impl Snippet {
     /// Clamps the limits to the server's maximums. This is for clients that would treat a rejection
     /// as a failure of the program.
-    pub fn lower_to(&mut self, most: Ceilings) {
+    pub fn lower_to(&mut self, most: MaxLimits) {
         let limits = &mut self.limits;
         for time in [&mut limits.cpu, &mut limits.wall, &mut limits.compile] {
             *time = (*time).max(Duration::from_millis(1)).min(most.time);
@@ -47,7 +47,7 @@ impl Snippet {
     ///
     /// # Errors
     /// Returns the first violation.
-    pub fn check(&self, most: Ceilings) -> Result<(), Refusal> {
+    pub fn check(&self, most: MaxLimits) -> Result<(), Refusal> {
         let limits = &self.limits;
         let is_sound = |time: Duration| !time.is_zero() && time <= most.time;
         must(

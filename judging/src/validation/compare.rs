@@ -180,7 +180,7 @@ fn numbers_match(s: (f64, &[u8]), a: (f64, &[u8]), flags: &Flags) -> bool {
 
 /// 2^-64. A smaller relative difference is lost in a `long double`, which the reference
 /// implementations use.
-const UNSEEN: &[u8] = b"5.421010862427522e-20";
+const LONG_DOUBLE_EPSILON: &[u8] = b"5.421010862427522e-20";
 
 fn exactly_within(s: &[u8], a: &[u8], tolerance: &Tolerance, relative: bool) -> Option<bool> {
     let answer = Decimal::parse(a)?;
@@ -191,7 +191,7 @@ fn exactly_within(s: &[u8], a: &[u8], tolerance: &Tolerance, relative: bool) -> 
     } else {
         tolerance
     };
-    let unseen = Decimal::parse(UNSEEN)?.magnitude_times(&answer);
+    let unseen = Decimal::parse(LONG_DOUBLE_EPSILON)?.magnitude_times(&answer);
     Some(distance.at_most(&bound)? || distance.at_most(&unseen)?)
 }
 

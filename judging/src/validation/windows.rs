@@ -101,7 +101,7 @@ fn end_of_last_token(bytes: &[u8], known: usize) -> usize {
 }
 
 fn newlines(bytes: &[u8]) -> u64 {
-    let parts = bytes.chunks(AT_ONCE);
+    let parts = bytes.chunks(CHUNK_BYTES);
     let counts = parts.map(|part| part.iter().map(|byte| u8::from(*byte == b'\n')).sum::<u8>());
     counts.map(u64::from).sum()
 }
@@ -111,7 +111,7 @@ fn beginnings(bytes: &[u8]) -> u64 {
     let Some((first, rest)) = bytes.split_first() else {
         return 0;
     };
-    let pairs = bytes.chunks(AT_ONCE).zip(rest.chunks(AT_ONCE));
+    let pairs = bytes.chunks(CHUNK_BYTES).zip(rest.chunks(CHUNK_BYTES));
     let counts = pairs.map(|(before, after)| {
         let pairs = before.iter().zip(after);
         let begins = pairs.map(|(before, byte)| u8::from(is_space(*before) & !is_space(*byte)));
@@ -121,7 +121,7 @@ fn beginnings(bytes: &[u8]) -> u64 {
 }
 
 /// The largest count that fits into a `u8`. Summing bytes lets the CPU add many in parallel.
-const AT_ONCE: usize = 255;
+const CHUNK_BYTES: usize = 255;
 
 /// Makes the position of a difference relative to the start of the output.
 fn moved(result: Comparison, lines: u64, tokens: u64) -> Comparison {

@@ -14,7 +14,7 @@ use std::os::fd::OwnedFd;
 use runner::protocol::{Isolation, Setup, ShimReply};
 
 use crate::channel::Channel;
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::groups::{Group, Parents};
 use crate::gvisor::Gvisor;
 use crate::jail::{First, Jail};
@@ -41,7 +41,7 @@ pub(crate) fn forget_variables(args: &[String]) -> Result<()> {
 /// Serves the container's sandbox until the host closes the connection.
 pub(crate) fn run(reader: OwnedFd, writer: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-box");
-    sys::outlive_readers()?;
+    sys::block_sigpipe()?;
     let spare = writer.try_clone()?;
     let mut channel = Channel::over_stream(reader, writer);
     let Some(setup) = first_request(&mut channel)? else {

@@ -4,7 +4,7 @@ use runner::protocol::Stopped;
 
 /// How a program ended.
 #[derive(Clone, Copy)]
-pub(crate) struct Death {
+pub(crate) struct ProgramExit {
     /// Why the runner ended it, if it did.
     pub(crate) stopped: Option<Stopped>,
     pub(crate) ended_ns: u64,
@@ -13,7 +13,7 @@ pub(crate) struct Death {
     pub(crate) usage: libc::rusage,
 }
 
-impl Death {
+impl ProgramExit {
     /// Whether the program got a `SIGKILL` that the runner did not send: from itself, from the OOM
     /// killer, or because its namespace ended.
     pub(crate) fn is_unexplained(&self) -> bool {

@@ -12,7 +12,7 @@ use runner::protocol::Isolation;
 
 use crate::channel::Channel;
 use crate::descriptors::{self, aside};
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Init;
 use crate::jail::{First, Jail};
@@ -97,7 +97,7 @@ fn serve_native(slot: &Slot, parents: &Parents, mut group: Group, shim: &mut Cha
         let (init, places) = enter(init)?;
         let sockets = Sockets::count_from(&slot.proc).step("count sockets")?;
         let process = if let Some(process) = &process {
-            group.count_anew().step("enter the cgroup")?;
+            group.reset_counters().step("enter the cgroup")?;
             process
         } else {
             group.enter().step("enter the cgroup")?;
@@ -187,7 +187,7 @@ fn conversation(slot: &Slot, socket: OwnedFd) -> Step<Channel> {
     if !slot.setup.over_stream {
         return Ok(Channel::new(socket));
     }
-    sys::outlive_readers().step("block a signal")?;
+    sys::block_sigpipe().step("block a signal")?;
     let writer = socket.try_clone().step("make a stream of the socket")?;
     Ok(Channel::over_stream(socket, writer))
 }

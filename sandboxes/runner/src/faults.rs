@@ -6,20 +6,20 @@ use runner::protocol::{Fault, FaultKind};
 pub(crate) type Step<T> = Result<T, Fault>;
 
 /// Converts an I/O error into a fault that names the failed step.
-pub(crate) trait Named<T> {
+pub(crate) trait StepContext<T> {
     fn step(self, name: &str) -> Step<T>;
 }
 
-impl<T> Named<T> for std::io::Result<T> {
+impl<T> StepContext<T> for std::io::Result<T> {
     fn step(self, name: &str) -> Step<T> {
         self.map_err(|error| match error.raw_os_error() {
             Some(errno) => Fault {
-                kind: FaultKind::Wall,
+                kind: FaultKind::Backend,
                 step: name.to_owned(),
                 errno,
             },
             None => Fault {
-                kind: FaultKind::Wall,
+                kind: FaultKind::Backend,
                 step: format!("{name} ({error})"),
                 errno: 0,
             },
@@ -30,7 +30,7 @@ impl<T> Named<T> for std::io::Result<T> {
 /// Creates a sandbox fault without an OS error.
 pub(crate) fn broken(step: &str) -> Fault {
     Fault {
-        kind: FaultKind::Wall,
+        kind: FaultKind::Backend,
         step: step.to_owned(),
         errno: 0,
     }

@@ -214,11 +214,11 @@ impl Group {
                 sys::pwrite(tasks.as_raw_fd(), b"0")?;
             }
         }
-        self.count_anew()
+        self.reset_counters()
     }
 
     /// Resets the counters, so that programs of an earlier sandbox are not counted.
-    pub(crate) fn count_anew(&mut self) -> Result<()> {
+    pub(crate) fn reset_counters(&mut self) -> Result<()> {
         self.cpu_before = self.cpu_total()?;
         self.new_oom_kills().map(drop)
     }

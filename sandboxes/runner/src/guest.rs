@@ -18,7 +18,7 @@ use runner::frames::{self, HEADER};
 use runner::machine::{GuestReply, GuestRequest, PORT, PROBE_MARKER};
 use runner::protocol::{Groups, Isolation, Setup};
 
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::shim::OneSandbox;
 use crate::sys;
 
@@ -31,7 +31,7 @@ const OPEN_FILES: u64 = 8192;
 
 /// How long a device may take to appear after its driver is loaded; emulated machines on busy hosts
 /// are slow.
-const PATIENCE: Duration = Duration::from_secs(20);
+const DEVICE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Implements `gavel-runner guest [probe]`. Never returns.
 pub(crate) fn run(args: &[String]) -> ! {
@@ -192,7 +192,7 @@ fn open_port() -> Step<OwnedFd> {
 }
 
 fn until<T>(step: &str, mut look: impl FnMut() -> Option<T>) -> Step<T> {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + DEVICE_TIMEOUT;
     loop {
         if let Some(found) = look() {
             return Ok(found);

@@ -19,8 +19,8 @@ use crate::processes::{cpu_ns, kill_everything, parse_stat, peak, read_proc};
 use crate::sys;
 
 /// The sampling interval while a program uses the CPU, and the longest interval while it is idle.
-const LOOK_NS: u64 = 10_000_000;
-const LONGEST_LOOK_NS: u64 = 80_000_000;
+const SAMPLE_INTERVAL_NS: u64 = 10_000_000;
+const MAX_SAMPLE_INTERVAL_NS: u64 = 80_000_000;
 
 /// A run counts as active if it used more than `1 / COMPUTES_PART` of the time since the last
 /// sample.
@@ -83,7 +83,7 @@ impl<'a> Gvisor<'a> {
             looked_ns: 0,
             cpu_then: 0,
             gap_ns: 0,
-            interval_ns: LOOK_NS,
+            interval_ns: SAMPLE_INTERVAL_NS,
             reaped: Reaped::default(),
         };
         // A count of zero means that the engine put the container into a different cgroup.
@@ -100,7 +100,7 @@ impl<'a> Gvisor<'a> {
         self.memory_before = self.held()?;
         self.began_ns = sys::now_ns();
         (self.looked_ns, self.gap_ns) = (self.began_ns, 0);
-        (self.interval_ns, self.cpu_then) = (LOOK_NS, 0);
+        (self.interval_ns, self.cpu_then) = (SAMPLE_INTERVAL_NS, 0);
         self.cpu_before = self.counted()?.unwrap_or(0);
         Ok(())
     }
@@ -169,9 +169,9 @@ impl<'a> Gvisor<'a> {
         self.gap_ns = self.gap_ns.max(since);
         let computes = cpu.saturating_sub(self.cpu_then) > since / COMPUTES_PART;
         self.interval_ns = if computes {
-            LOOK_NS
+            SAMPLE_INTERVAL_NS
         } else {
-            (2 * self.interval_ns).min(LONGEST_LOOK_NS)
+            (2 * self.interval_ns).min(MAX_SAMPLE_INTERVAL_NS)
         };
         (self.looked_ns, self.cpu_then) = (now, cpu);
         if self.memory_peak > self.memory_limit && !self.over {

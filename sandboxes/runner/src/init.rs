@@ -49,7 +49,7 @@ impl Init {
     pub(crate) fn meet(socket: OwnedFd) -> Result<(Self, Entrance)> {
         let socket = aside(socket)?;
         let init = Self { socket };
-        let [Some(processes), Some(mounts), Some(place)] = init.answer()? else {
+        let [Some(processes), Some(mounts), Some(place)] = init.receive_reply()? else {
             return Err(Error::from_raw_os_error(libc::EBADF));
         };
         let entrance = Entrance {
@@ -60,7 +60,7 @@ impl Init {
         Ok((init, entrance))
     }
 
-    fn answer(&self) -> Result<handover::Descriptors> {
+    fn receive_reply(&self) -> Result<handover::Descriptors> {
         let mut byte = [0_u8; 4];
         match handover::receive(self.socket.as_raw_fd(), &mut byte)? {
             (1, descriptors) if byte[0] == DONE => Ok(descriptors),
@@ -74,7 +74,7 @@ impl Init {
 
     fn ask(&self, request: &[u8], descriptors: &[RawFd]) -> Result<()> {
         handover::send(self.socket.as_raw_fd(), request, descriptors)?;
-        self.answer().map(drop)
+        self.receive_reply().map(drop)
     }
 
     /// Mounts a file at `path` in the box.

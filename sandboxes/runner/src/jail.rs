@@ -4,8 +4,8 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 use runner::protocol::RunRequest;
 
-use crate::ended_run::{Counters, Death};
-use crate::faults::{Named, Step, broken};
+use crate::ended_run::{Counters, ProgramExit};
+use crate::faults::{StepContext, Step, broken};
 use crate::groups::{Group, Join, Parents};
 use crate::gvisor::Gvisor;
 use crate::init::Init;
@@ -113,7 +113,7 @@ impl Jail<'_> {
         match self {
             Self::Native { .. } => None,
             Self::Gvisor(gvisor) => Some(gvisor.look_every_ns()),
-            Self::Trusted(_) => Some(trusted::LOOK_NS),
+            Self::Trusted(_) => Some(trusted::SAMPLE_INTERVAL_NS),
         }
     }
 
@@ -188,7 +188,7 @@ impl Jail<'_> {
     /// Kills the run's remaining processes and reads the counters. `proc` is the host's `/proc`.
     /// After an unexplained `SIGKILL`, this also checks that the init still responds, because its
     /// death kills the whole namespace.
-    pub(crate) fn settle(&mut self, death: &Death, proc: &OwnedFd) -> Step<Counters> {
+    pub(crate) fn settle(&mut self, death: &ProgramExit, proc: &OwnedFd) -> Step<Counters> {
         match self {
             Self::Gvisor(gvisor) => gvisor
                 .settle(&death.usage)

@@ -12,7 +12,7 @@ use runner::machine::{FIRST_DESCRIPTOR, Launch, Launched};
 use runner::protocol::{Fault, FaultKind};
 
 use crate::channel::Channel;
-use crate::faults::{Named, Step};
+use crate::faults::{StepContext, Step};
 use crate::{landlock, sys};
 
 /// Runs the launcher.
@@ -31,8 +31,8 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
         Err(fault) => return channel.send(&Launched(Err(fault)), &[]),
     };
     drop(descriptors);
-    let told = channel.send(&Launched(Ok(pid.cast_unsigned())), &[]);
-    let watched = told.and_then(|()| watch(&channel, &pidfd));
+    let sent = channel.send(&Launched(Ok(pid.cast_unsigned())), &[]);
+    let watched = sent.and_then(|()| watch(&channel, &pidfd));
     let _ = sys::kill(pid, libc::SIGKILL);
     sys::wait(pid, 0)?;
     watched
@@ -87,7 +87,7 @@ fn start(launch: &Launch, descriptors: &[OwnedFd]) -> Step<(libc::pid_t, OwnedFd
     let _ = sys::wait(pid, 0);
     let (errno, step) = words.split_once('\n').unwrap_or(("0", &words));
     Err(Fault {
-        kind: FaultKind::Wall,
+        kind: FaultKind::Backend,
         step: format!("{step} ({})", launch.program),
         errno: errno.parse().unwrap_or(0),
     })
@@ -109,7 +109,7 @@ fn read_to_end(pipe: &mut OwnedFd) -> Result<String> {
 
 fn failure(step: &str, error: Error) -> Fault {
     Fault {
-        kind: FaultKind::Wall,
+        kind: FaultKind::Backend,
         step: step.to_owned(),
         errno: error.raw_os_error().unwrap_or(0),
     }

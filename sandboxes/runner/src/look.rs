@@ -3,12 +3,12 @@
 use runner::protocol::{RunRequest, Stopped};
 
 /// The interval between checks of the output size, if `RLIMIT_FSIZE` does not enforce the limit.
-const OUTPUT_LOOK_NS: u64 = 50_000_000;
+const OUTPUT_CHECK_INTERVAL_NS: u64 = 50_000_000;
 /// A program that uses almost no CPU time during this window is idle.
 const IDLE_WINDOW_NS: u64 = 1_000_000_000;
 
 /// The time limits of a run and the state of its idle detection.
-pub(crate) struct Look {
+pub(crate) struct LimitWatch {
     began: u64,
     cpu_limit: u64,
     wall_limit: u64,
@@ -22,7 +22,7 @@ pub(crate) struct Look {
     window: (u64, u64),
 }
 
-impl Look {
+impl LimitWatch {
     /// A program is idle if it uses less than `1 / asleep_part` of the CPU.
     pub(crate) fn new(run: &RunRequest, began: u64, asleep_part: u64) -> Self {
         Self {
@@ -44,7 +44,7 @@ impl Look {
     pub(crate) fn next_in(&self, now: u64) -> u64 {
         let wall_left = self.wall_limit.saturating_sub(now - self.began);
         let output = if self.watches_output {
-            OUTPUT_LOOK_NS
+            OUTPUT_CHECK_INTERVAL_NS
         } else {
             u64::MAX
         };
@@ -61,7 +61,7 @@ impl Look {
             return Some(Stopped::Cpu);
         }
         if now - self.began >= self.wall_limit {
-            return Some(Stopped::Wall);
+            return Some(Stopped::Backend);
         }
         if self.may_sleep || now - self.window.0 < IDLE_WINDOW_NS {
             return None;

@@ -24,7 +24,7 @@ mod ended_run;
 mod entering;
 mod faults;
 mod files;
-mod floor;
+mod baseline;
 mod groups;
 mod guest;
 mod gvisor;
@@ -70,7 +70,7 @@ fn main() {
             .and_then(|()| container_streams())
             .and_then(|(reader, writer)| container::run(reader, writer)),
         "trial" => standard_streams().and_then(|socket| users::trial(&socket, &args[2..])),
-        "floor" => standard_streams().and_then(|socket| floor::run(&socket, &args[2..])),
+        "floor" => standard_streams().and_then(|socket| baseline::run(&socket, &args[2..])),
         "workspace" => match args.get(2) {
             Some(path) => std::os::unix::net::UnixStream::connect(path).map(Into::into),
             None => standard_streams(),
@@ -96,7 +96,7 @@ fn container_streams() -> std::io::Result<(std::os::fd::OwnedFd, std::os::fd::Ow
 /// Moves the host's socket off standard input and redirects the standard streams to `/dev/null`, so
 /// that no program accidentally inherits one of them.
 fn standard_streams() -> std::io::Result<std::os::fd::OwnedFd> {
-    sys::heed_signals();
+    sys::reset_signals();
     // SAFETY: no pointers. In its own session, the runner gets no signals from the daemon's
     // terminal.
     unsafe { libc::setsid() };

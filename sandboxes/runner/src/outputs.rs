@@ -8,7 +8,7 @@ use runner::markers::MarkerSearch;
 
 use crate::descriptors::{self, ERRORS, aside};
 use crate::dialogue::Dialogue;
-use crate::faults::{Named, Step};
+use crate::faults::{StepContext, Step};
 use crate::pump::Pump;
 use crate::sys;
 

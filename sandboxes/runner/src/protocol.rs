@@ -46,7 +46,7 @@ pub struct Fault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum FaultKind {
     /// The sandbox itself failed and cannot be used any more.
-    Wall,
+    Backend,
     /// A file that the program created, or a path from the host, violates a rule. The sandbox is
     /// still usable.
     Refused,
@@ -350,7 +350,7 @@ pub const INLINE_OUTPUT_BYTES: u64 = 8 << 10;
 /// The flow control window of a dialogue: the maximum number of unconsumed bytes in each direction.
 pub const PIPED_BYTES: usize = 64 << 10;
 /// The number of bytes that the receiver consumes before it sends [`Piped::Room`].
-pub const PIPED_OWED_BYTES: usize = PIPED_BYTES / 4;
+pub const PIPED_PENDING_BYTES: usize = PIPED_BYTES / 4;
 
 /// A message of a dialogue over a stream. The host relays standard input, and the worker relays
 /// standard output.

@@ -11,10 +11,10 @@ use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::{PIPED_BYTES, PIPED_OWED_BYTES, Piped, Reply};
+use runner::protocol::{PIPED_BYTES, PIPED_PENDING_BYTES, Piped, Reply};
 
 use crate::channel::Channel;
-use crate::faults::{Named, Step};
+use crate::faults::{StepContext, Step};
 use crate::sys;
 
 /// The size of one read.
@@ -44,7 +44,7 @@ struct Input {
     ended: bool,
     /// The program has closed its input, so further data is discarded.
     gone: bool,
-    owed: usize,
+    remaining: usize,
 }
 
 impl Pump {
@@ -62,7 +62,7 @@ impl Pump {
                 waiting: VecDeque::new(),
                 ended: false,
                 gone: false,
-                owed: 0,
+                remaining: 0,
             }),
             output: Some(output),
             theirs: Some((stdin, stdout)),
@@ -132,7 +132,7 @@ impl Pump {
             .is_some_and(|ended| sys::now_ns() > ended + GRACE_NS)
         {
             self.ended_ns = None;
-            self.tell(channel, Piped::End)?;
+            self.send_piped(channel, Piped::End)?;
         }
         Ok(())
     }
@@ -148,7 +148,7 @@ impl Pump {
         }
     }
 
-    fn tell(&self, channel: &mut Channel, piped: Piped) -> Step<()> {
+    fn send_piped(&self, channel: &mut Channel, piped: Piped) -> Step<()> {
         let number = self.number;
         channel
             .send(&Reply::Piped { number, piped }, &[])
@@ -174,15 +174,15 @@ impl Pump {
         if input.gone {
             input.waiting.clear();
         }
-        input.owed += before - input.waiting.len();
-        let owed = input.owed;
+        input.remaining += before - input.waiting.len();
+        let remaining = input.remaining;
         if input.waiting.is_empty() && input.ended {
             self.input = None;
-        } else if owed >= PIPED_OWED_BYTES {
-            input.owed = 0;
-            return self.tell(
+        } else if remaining >= PIPED_PENDING_BYTES {
+            input.remaining = 0;
+            return self.send_piped(
                 channel,
-                Piped::Room(u32::try_from(owed).unwrap_or(u32::MAX)),
+                Piped::Room(u32::try_from(remaining).unwrap_or(u32::MAX)),
             );
         }
         Ok(())
@@ -204,7 +204,7 @@ impl Pump {
                 bytes.truncate(count);
                 self.written += count as u64;
                 self.credit = self.credit.saturating_sub(count);
-                self.tell(channel, Piped::Data(bytes))?;
+                self.send_piped(channel, Piped::Data(bytes))?;
                 Ok(true)
             }
             Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(false),

@@ -16,12 +16,12 @@ use runner::workspace::{Plan, Request};
 
 use self::programs::Programs;
 use crate::channel::Channel;
-use crate::faults::{Named, Step};
+use crate::faults::{StepContext, Step};
 use crate::sys;
 
 pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-workspace");
-    sys::outlive_readers()?;
+    sys::block_sigpipe()?;
     let mut channel = Channel::new(socket);
     let (plan, groups): (Plan, _) = loop {
         match channel.buffered()? {
@@ -32,9 +32,9 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     };
     match build(plan, groups) {
         Ok((programs, master)) => {
-            answer(&mut channel, Ok(master)).and_then(|()| serve(channel, &programs))
+            send_reply(&mut channel, Ok(master)).and_then(|()| serve(channel, &programs))
         }
-        Err(fault) => answer(&mut channel, Err(fault)),
+        Err(fault) => send_reply(&mut channel, Err(fault)),
     }
 }
 
@@ -49,7 +49,7 @@ fn build(plan: Plan, groups: Vec<OwnedFd>) -> Step<(Programs, OwnedFd)> {
     Programs::new(plan.uid, shares_user, groups)
 }
 
-fn answer(channel: &mut Channel, made: Step<OwnedFd>) -> Result<()> {
+fn send_reply(channel: &mut Channel, made: Step<OwnedFd>) -> Result<()> {
     let descriptor = made.as_ref().ok().map(AsRawFd::as_raw_fd);
     channel.send(&made.as_ref().map(|_| ()), descriptor.as_slice())
 }
@@ -69,7 +69,7 @@ fn serve(mut channel: Channel, programs: &Programs) -> Result<()> {
                         })
                 }
             };
-            answer(&mut channel, made)?;
+            send_reply(&mut channel, made)?;
         }
         let mut watched = [channel.raw(), deaths.as_raw_fd()].map(|fd| libc::pollfd {
             fd,

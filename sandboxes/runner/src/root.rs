@@ -11,7 +11,7 @@ use std::path::Path;
 
 use runner::protocol::{Isolation, RootEntry, Users};
 
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::sys;
 
 /// Where the tree is inside the pivoted file system.

@@ -14,7 +14,7 @@ use runner::protocol::{Isolation, Setup, ShimReply, ShimRequest};
 
 use crate::channel::Channel;
 use crate::descriptors::aside;
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Inits;
 use crate::processes::{children, kill_children};
@@ -23,7 +23,7 @@ use crate::worker_handle::WorkerHandle;
 use crate::{entering, init, restraint, root, sys, users};
 
 /// How long to wait for a killed init before looking for zombies that block its exit.
-const UNAIDED: Duration = Duration::from_millis(5);
+const INIT_EXIT_WAIT: Duration = Duration::from_millis(5);
 
 struct Sandbox {
     id: u64,
@@ -434,7 +434,7 @@ impl Shim {
         let others: Vec<_> = self.lasting().into_iter().chain(spared).collect();
         // Usually no program remains and the init exits promptly, which avoids listing children.
         if let Ok(pidfd) = sys::pidfd_open(wanted) {
-            let _ = sys::poll(&mut [sys::readable(pidfd.as_raw_fd())], Some(UNAIDED));
+            let _ = sys::poll(&mut [sys::readable(pidfd.as_raw_fd())], Some(INIT_EXIT_WAIT));
         }
         while sys::now_ns() < deadline {
             if sys::wait(wanted, libc::WNOHANG)

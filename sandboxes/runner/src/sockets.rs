@@ -13,8 +13,8 @@ use crate::descriptors::aside;
 use crate::sys;
 
 /// How many times, and at which interval, to wait for the kernel's garbage collector.
-const LOOKS: u32 = 50;
-const BETWEEN_LOOKS: Duration = Duration::from_micros(200);
+const COLLECT_ATTEMPTS: u32 = 50;
+const COLLECT_INTERVAL: Duration = Duration::from_micros(200);
 
 /// The sockets of this process's network namespace.
 pub(crate) struct Sockets {
@@ -50,13 +50,13 @@ impl Sockets {
     /// Makes the kernel collect the in-flight sockets that dead processes left.
     pub(crate) fn collect(&mut self) -> Result<()> {
         let mut now = self.now()?;
-        for _ in 0..LOOKS {
+        for _ in 0..COLLECT_ATTEMPTS {
             if now <= self.usual {
                 break;
             }
             // Closing a socket triggers the garbage collector.
             drop(sys::packet_pair()?);
-            std::thread::sleep(BETWEEN_LOOKS);
+            std::thread::sleep(COLLECT_INTERVAL);
             now = self.now()?;
         }
         self.usual = now;

@@ -4,7 +4,7 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use runner::protocol::{Blob, FileTaken, FileWanted};
 
-use crate::faults::{Named, Step, refused};
+use crate::faults::{StepContext, Step, refused};
 use crate::files::{components, kind_name, sealed_copy};
 use crate::sys;
 

@@ -4,7 +4,7 @@
 //! The worker is the subreaper of everything that a program starts. Even a double-forked process in
 //! its own session becomes the worker's child, and is killed before the result is reported. CPU
 //! time is the kernel's count for the reaped processes. Memory is the peak resident set size,
-//! sampled every [`LOOK_NS`].
+//! sampled every [`SAMPLE_INTERVAL_NS`].
 
 use std::io::Result;
 use std::os::fd::OwnedFd;
@@ -14,7 +14,7 @@ use crate::processes::{cpu_ns, descendants, kill_children, peak};
 use crate::sys;
 
 /// The interval for sampling memory and child processes.
-pub(crate) const LOOK_NS: u64 = 10_000_000;
+pub(crate) const SAMPLE_INTERVAL_NS: u64 = 10_000_000;
 
 /// The counters of one sandbox.
 pub(crate) struct Trusted<'a> {

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use runner::protocol::{UserMap, Users};
 
-use crate::faults::{Named, Step};
+use crate::faults::{StepContext, Step};
 use crate::sys;
 
 /// The maximum length of an error message that is reported from a mapping program.
@@ -85,12 +85,12 @@ fn write_maps(map: &UserMap, shim: u32) -> std::result::Result<(), String> {
         (&map.newgidmap, gid, map.first_gid),
     ] {
         let numbers = [shim, 0, own, 1, map.inside, first, map.count];
-        let said = Command::new(program)
+        let command_output = Command::new(program)
             .args(numbers.map(|number| number.to_string()))
             .output()
             .map_err(|error| format!("{program}: {error}"))?;
-        if !said.status.success() {
-            let stderr = String::from_utf8_lossy(&said.stderr);
+        if !command_output.status.success() {
+            let stderr = String::from_utf8_lossy(&command_output.stderr);
             let complaint = format!("{program}: {}", stderr.trim());
             return Err(complaint.chars().take(COMPLAINT / 4).collect());
         }

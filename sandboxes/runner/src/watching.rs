@@ -7,20 +7,20 @@ use std::os::fd::AsRawFd;
 use runner::protocol::{Pulse, Reply, RunRequest, Stopped};
 
 use crate::dialogue::{self, Dialogue};
-use crate::ended_run::Death;
-use crate::faults::{Named, Step, broken};
-use crate::look::Look;
+use crate::ended_run::ProgramExit;
+use crate::faults::{StepContext, Step, broken};
+use crate::look::LimitWatch;
 use crate::outputs::OutputFile;
 use crate::worker::Worker;
 use crate::{runnable, sys};
 
 /// For this long, the worker waits only for the program to exit. Most runs are short, and handling
 /// a request for a later run would take CPU time from this one.
-const DEAF_NS: u64 = 5_000_000;
+const EXIT_ONLY_WAIT_NS: u64 = 5_000_000;
 /// How long the results of earlier runs may stay buffered.
 const HOLD_NS: u64 = 1_000_000;
 /// The minimum interval between checks of the counters.
-const MIN_LOOK_NS: u64 = 1_000_000;
+const MIN_CHECK_INTERVAL_NS: u64 = 1_000_000;
 /// The interval between kill attempts if a run does not end immediately.
 const REPEAT_KILL_NS: u64 = 20_000_000;
 
@@ -32,8 +32,8 @@ impl Worker<'_> {
         output: &mut OutputFile,
         pid: libc::pid_t,
         began: u64,
-    ) -> Step<Death> {
-        let mut look = Look::new(run, began, self.jail.asleep_part());
+    ) -> Step<ProgramExit> {
+        let mut look = LimitWatch::new(run, began, self.jail.asleep_part());
         let mut stopped = None;
         let mut watched = [
             sys::readable(self.deaths.as_raw_fd()),
@@ -51,7 +51,7 @@ impl Worker<'_> {
             };
             let pumps = output.pump().map(|pump| pump.interests());
             let (is_deaf, most) = match (self.channel.held(), deaf && pumps.is_none()) {
-                (0, true) => (true, DEAF_NS),
+                (0, true) => (true, EXIT_ONLY_WAIT_NS),
                 (_, true) => (true, HOLD_NS),
                 (_, false) => (false, u64::MAX),
             };
@@ -59,17 +59,17 @@ impl Worker<'_> {
             if let Some([input, output]) = pumps {
                 (watched[3], watched[4]) = (input, output);
             }
-            let wait = wait.max(MIN_LOOK_NS).min(most);
+            let wait = wait.max(MIN_CHECK_INTERVAL_NS).min(most);
             due = due.min(sys::now_ns() + wait);
             let wait = std::time::Duration::from_nanos(wait);
             let death = if is_deaf {
                 sys::child_dies_within(wait).step("wait for the program")?
             } else {
                 sys::poll(&mut watched, Some(wait)).step("wait for the program")?;
-                watched[0].revents != 0 && self.told_of_death()?
+                watched[0].revents != 0 && self.read_child_signal()?
             };
             if death && let Some(death) = self.dead(pid, output)? {
-                return Ok(Death { stopped, ..death });
+                return Ok(ProgramExit { stopped, ..death });
             }
             self.channel.flush().step("reply to the host")?;
             if watched[1].revents != 0 {
@@ -102,7 +102,7 @@ impl Worker<'_> {
     }
 
     /// Returns the nanoseconds until the next check is due.
-    fn nothing_before(&self, output: &mut OutputFile, look: &Look) -> u64 {
+    fn nothing_before(&self, output: &mut OutputFile, look: &LimitWatch) -> u64 {
         let now = sys::now_ns();
         let pulse = output.dialogue().map(|dialogue| dialogue.next_in(now));
         let jail = self.jail.look_every_ns();
@@ -116,7 +116,7 @@ impl Worker<'_> {
         run: &RunRequest,
         output: &mut OutputFile,
         pid: libc::pid_t,
-        look: &mut Look,
+        look: &mut LimitWatch,
     ) -> Step<Option<Stopped>> {
         let cpu = self.jail.cpu_ns(pid)?;
         let too_much = look.watches_output && output.bytes()? > run.output_bytes;
@@ -167,10 +167,10 @@ impl Worker<'_> {
     }
 
     /// Consumes a `SIGCHLD` notification.
-    fn told_of_death(&self) -> Step<bool> {
+    fn read_child_signal(&self) -> Step<bool> {
         // One notification can cover several children, so its content is ignored.
-        let mut told = [0_u8; size_of::<libc::signalfd_siginfo>()];
-        match sys::read(self.deaths.as_raw_fd(), &mut told) {
+        let mut signal_info = [0_u8; size_of::<libc::signalfd_siginfo>()];
+        match sys::read(self.deaths.as_raw_fd(), &mut signal_info) {
             Ok(_) => Ok(true),
             Err(error)
                 if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>
@@ -183,7 +183,7 @@ impl Worker<'_> {
 
     /// Reaps the program if it has exited. The signal may instead have come from an orphan or from
     /// a process of an earlier run.
-    fn dead(&mut self, pid: libc::pid_t, output: &mut OutputFile) -> Step<Option<Death>> {
+    fn dead(&mut self, pid: libc::pid_t, output: &mut OutputFile) -> Step<Option<ProgramExit>> {
         let ended_ns = sys::now_ns();
         self.jail.reap_orphans(pid)?;
         let mut piped_bytes = 0;
@@ -205,7 +205,7 @@ impl Worker<'_> {
             let inherited = after.unwrap_or(before).saturating_sub(before);
             piped_bytes = piped_bytes.max(dialogue.inherited(inherited));
         }
-        Ok(reaped.map(|(_, status, usage)| Death {
+        Ok(reaped.map(|(_, status, usage)| ProgramExit {
             stopped: None,
             ended_ns,
             piped_bytes,

@@ -17,7 +17,7 @@ use runner::protocol::{
 use crate::beginning::HERE;
 use crate::channel::{Channel, Enclosed};
 use crate::descriptors::{self, ChildTable, aside};
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::files::{self, Bounds};
 use crate::groups::Parents;
 use crate::jail::Jail;
@@ -218,7 +218,7 @@ impl Worker<'_> {
                 let result = taking::take(work, &directory, &files);
                 self.send_collected(result)
             }
-            Request::Run(run) => self.run_and_answer(*run, descriptors),
+            Request::Run(run) => self.run_and_reply(*run, descriptors),
             Request::Clock => {
                 let now_ns = sys::now_ns();
                 self.reply(&Reply::Clock { now_ns })
@@ -253,7 +253,7 @@ impl Worker<'_> {
         }
     }
 
-    fn run_and_answer(&mut self, run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<()> {
+    fn run_and_reply(&mut self, run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<()> {
         let (number, keep_work) = (run.number, run.keep_work);
         let attached = run.stdout == Output::Attached;
         let result = self.run(run, descriptors).map(Box::new);
@@ -269,7 +269,7 @@ impl Worker<'_> {
         let fatal = result
             .as_ref()
             .err()
-            .filter(|fault| fault.kind == runner::protocol::FaultKind::Wall)
+            .filter(|fault| fault.kind == runner::protocol::FaultKind::Backend)
             .cloned();
         let finished = Reply::Finished { number, result };
         if long {

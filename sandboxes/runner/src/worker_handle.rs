@@ -4,13 +4,13 @@ use std::os::fd::RawFd;
 use std::time::Duration;
 
 use crate::channel::Channel;
-use crate::faults::{Named, Step, broken};
+use crate::faults::{StepContext, Step, broken};
 use crate::slot::{FromWorker, Room, ToWorker};
 use crate::sys;
 
 /// How long a worker may take to leave a sandbox that the host has ended. One that takes longer is
 /// in the middle of a run.
-const LEAVING: Duration = Duration::from_millis(5);
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(5);
 
 /// One worker, a child of this process.
 pub(crate) struct WorkerHandle {
@@ -34,7 +34,7 @@ impl WorkerHandle {
     /// Waits briefly for the worker to leave its sandbox. Returns whether it did and can be reused.
     pub(crate) fn leaves(&mut self) -> bool {
         let mut watched = [sys::readable(self.channel.raw())];
-        sys::poll(&mut watched, Some(LEAVING)).is_ok_and(|ready| ready > 0)
+        sys::poll(&mut watched, Some(LEAVE_TIMEOUT)).is_ok_and(|ready| ready > 0)
             && matches!(self.channel.receive(), Ok(Some((FromWorker::Left, _))))
     }
 

@@ -14,7 +14,7 @@ use super::{compile, run};
 use crate::dialogue::{Dialogue, Ends, Pipe, Recorder};
 use crate::link::faults::step;
 use crate::outcome::{Exit, Stop};
-use crate::sandbox::{Run, Sandbox, Slot, Wall, WallError};
+use crate::sandbox::{Run, Sandbox, Slot, Backend, BackendError};
 
 /// The recorder's size limit during the benchmark.
 const RECORD_BYTES: usize = 64 << 10;
@@ -90,16 +90,16 @@ pub fn compile_talk(directory: &Path) -> Result<PathBuf> {
 /// Measures `rounds` dialogues of each kind, interleaved, with `exchanges` round trips each.
 ///
 /// # Errors
-/// [`WallError`] if a sandbox or either program fails.
+/// [`BackendError`] if a sandbox or either program fails.
 pub async fn dialogues(
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     slot: Slot,
     talk: &Path,
     exchanges: u32,
     rounds: usize,
-) -> std::result::Result<Dialogues, WallError> {
+) -> std::result::Result<Dialogues, BackendError> {
     let program = Arc::new(File::open(talk).map_err(step("open the program"))?);
-    let (mut asks, mut answers) = (wall.prepare(slot).await?, wall.prepare(slot).await?);
+    let (mut asks, mut answers) = (backend.prepare(slot).await?, backend.prepare(slot).await?);
     let mut times = Dialogues::default();
     for _ in 0..rounds {
         let bare = bare(talk, slot, exchanges).map_err(step("run the baseline dialogue"))?;
@@ -153,12 +153,12 @@ fn half(program: &Arc<File>, args: &[&str], (stdin, stdout): (Arc<File>, Arc<Fil
     run
 }
 
-async fn succeeds(sandbox: &mut dyn Sandbox) -> std::result::Result<(), WallError> {
+async fn succeeds(sandbox: &mut dyn Sandbox) -> std::result::Result<(), BackendError> {
     let outcome = sandbox.finish().await?;
     let (exit, stop): (Exit, Option<Stop>) = (outcome.exit, outcome.stop);
     match (exit, stop) {
         (Exit::Code(0), None) => Ok(()),
-        other => Err(WallError::Refused(format!(
+        other => Err(BackendError::Refused(format!(
             "a program of the benchmark dialogue ended with {other:?}"
         ))),
     }

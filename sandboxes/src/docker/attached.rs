@@ -12,14 +12,14 @@ use tokio::io::AsyncWrite;
 use crate::link::stream::{Duplex, closed};
 
 /// Approximate limit on the error output kept from a failing container runtime, in bytes.
-const MOST_COMPLAINTS: usize = 2048;
+const MAX_STDERR_BYTES: usize = 2048;
 
 /// The attached input and output streams of a container.
 pub(crate) struct Attached {
     output:
         Pin<Box<dyn Stream<Item = std::result::Result<LogOutput, bollard::errors::Error>> + Send>>,
     input: Pin<Box<dyn AsyncWrite + Send>>,
-    complaints: String,
+    stderr: String,
 }
 
 impl Attached {
@@ -27,12 +27,12 @@ impl Attached {
         Self {
             output: attached.output,
             input: attached.input,
-            complaints: String::new(),
+            stderr: String::new(),
         }
     }
 
     fn closed(&self) -> Error {
-        match self.complaints.trim() {
+        match self.stderr.trim() {
             "" => closed(),
             said => Error::new(closed().kind(), format!("the container reported: {said}")),
         }
@@ -49,8 +49,8 @@ impl Duplex for Attached {
                 // The runner never writes to stderr, so this comes from the container runtime as it
                 // exits.
                 Some(Ok(LogOutput::StdErr { message } | LogOutput::Console { message })) => {
-                    if self.complaints.len() < MOST_COMPLAINTS {
-                        self.complaints.push_str(&String::from_utf8_lossy(&message));
+                    if self.stderr.len() < MAX_STDERR_BYTES {
+                        self.stderr.push_str(&String::from_utf8_lossy(&message));
                     }
                 }
                 Some(Ok(LogOutput::StdIn { .. })) => {}

@@ -10,12 +10,12 @@ use futures_util::StreamExt;
 
 use super::engine::{DEADLINE, Engine, failed};
 use super::instance::{INSTANCE, labelled};
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// Lists the containers, volumes and networks labelled by an instance in this process, and the
 /// engine's host processes for containers created after `since`. Processes inside containers are
 /// not included; callers find those by their user. Blocks.
-pub(crate) fn census(since: SystemTime) -> Result<BTreeSet<String>, WallError> {
+pub(crate) fn census(since: SystemTime) -> Result<BTreeSet<String>, BackendError> {
     let engine = Engine::connect(None)?;
     let docker = engine.docker().clone();
     engine.wait(DEADLINE, async move {
@@ -32,7 +32,7 @@ fn is_ours(labels: Option<&HashMap<String, String>>) -> bool {
         .is_some_and(|name| name.starts_with(&own))
 }
 
-async fn things(docker: &Docker) -> Result<BTreeSet<String>, WallError> {
+async fn things(docker: &Docker) -> Result<BTreeSet<String>, BackendError> {
     let (containers, volumes) = labelled(docker, INSTANCE).await?;
     let filters = HashMap::from([("label", vec![INSTANCE])]);
     let options = ListNetworksOptionsBuilder::new().filters(&filters).build();
@@ -57,7 +57,7 @@ async fn things(docker: &Docker) -> Result<BTreeSet<String>, WallError> {
 
 /// Returns the ids of containers created after `since`. It reads the daemon's event history, so
 /// removed containers are included.
-async fn made_since(docker: &Docker, since: SystemTime) -> Result<Vec<String>, WallError> {
+async fn made_since(docker: &Docker, since: SystemTime) -> Result<Vec<String>, BackendError> {
     let seconds = |moment: SystemTime| {
         let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
         format!("{}.{:09}", since.as_secs(), since.subsec_nanos())

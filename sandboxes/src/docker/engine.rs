@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::link::faults::step;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// Timeout of every call to the daemon. Starting a container takes seconds on a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
@@ -29,7 +29,7 @@ pub(crate) struct Engine {
 
 impl Engine {
     /// Connects and negotiates the API version. Blocks.
-    pub(crate) fn connect(endpoint: Option<&str>) -> Result<Self, WallError> {
+    pub(crate) fn connect(endpoint: Option<&str>) -> Result<Self, BackendError> {
         let (stop, stopped) = oneshot::channel::<()>();
         let (started, handle) = mpsc::channel();
         let run = move || {
@@ -95,7 +95,7 @@ impl Engine {
         &self,
         deadline: Duration,
         call: impl Future<Output = T> + Send + 'static,
-    ) -> Result<T, WallError> {
+    ) -> Result<T, BackendError> {
         on(&self.handle, deadline, call).ok_or_else(late)
     }
 
@@ -103,13 +103,13 @@ impl Engine {
     /// its result is then dropped on that runtime.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
-        call: impl Future<Output = Result<T, WallError>> + Send + 'static,
-    ) -> Result<T, WallError> {
+        call: impl Future<Output = Result<T, BackendError>> + Send + 'static,
+    ) -> Result<T, BackendError> {
         let call = self.handle.spawn(tokio::time::timeout(DEADLINE, call));
         match call.await {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(_)) => Err(late()),
-            Err(error) => Err(WallError::Lost(format!("the Docker API call failed: {error}"))),
+            Err(error) => Err(BackendError::Lost(format!("the Docker API call failed: {error}"))),
         }
     }
 }
@@ -119,12 +119,12 @@ fn on<T: Send + 'static>(
     deadline: Duration,
     call: impl Future<Output = T> + Send + 'static,
 ) -> Option<T> {
-    let (answer, answered) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     handle.spawn(async move {
         // The caller may have timed out.
-        let _ = answer.send(call.await);
+        let _ = sender.send(call.await);
     });
-    answered.recv_timeout(deadline).ok()
+    receiver.recv_timeout(deadline).ok()
 }
 
 impl Drop for Engine {
@@ -138,15 +138,15 @@ impl Drop for Engine {
     }
 }
 
-fn late() -> WallError {
-    WallError::Lost("Docker did not respond in time".to_owned())
+fn late() -> BackendError {
+    BackendError::Lost("Docker did not respond in time".to_owned())
 }
 
-fn unreachable(endpoint: Option<&str>, why: &str) -> WallError {
+fn unreachable(endpoint: Option<&str>, why: &str) -> BackendError {
     let place = endpoint.map(str::to_owned);
     let place = place.or_else(|| std::env::var("DOCKER_HOST").ok());
     let place = place.unwrap_or_else(|| "unix:///var/run/docker.sock".to_owned());
-    WallError::Missing {
+    BackendError::Missing {
         mechanism: "the Docker daemon",
         reason: format!(
             "no response from {place} ({why}); start Docker (`systemctl start docker`, or `deploy/docker start` for this project's daemon), or \
@@ -156,7 +156,7 @@ fn unreachable(endpoint: Option<&str>, why: &str) -> WallError {
 }
 
 /// Converts a Docker API error into a failure of the named step.
-pub(crate) fn failed(name: &'static str) -> impl FnOnce(Error) -> WallError {
+pub(crate) fn failed(name: &'static str) -> impl FnOnce(Error) -> BackendError {
     move |error| {
         let said = match error {
             Error::DockerResponseServerError { message, .. } => message,

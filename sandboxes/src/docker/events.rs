@@ -13,11 +13,11 @@ use tokio::sync::watch;
 use super::instance::INSTANCE;
 
 /// Delay before resubscribing after the event stream ends.
-const PATIENCE: Duration = Duration::from_secs(1);
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
 /// The exit status of a container, as far as events have reported it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Fate {
+pub(crate) struct ExitState {
     /// The container has exited.
     pub(crate) dead: bool,
     /// The kernel's OOM killer has killed a process in the container.
@@ -26,16 +26,16 @@ pub(crate) struct Fate {
 
 /// The watched containers, by id.
 #[derive(Clone, Default)]
-pub(crate) struct Fates(Arc<Mutex<HashMap<String, watch::Sender<Fate>>>>);
+pub(crate) struct ExitWatchers(Arc<Mutex<HashMap<String, watch::Sender<ExitState>>>>);
 
-impl Fates {
-    fn map(&self) -> std::sync::MutexGuard<'_, HashMap<String, watch::Sender<Fate>>> {
+impl ExitWatchers {
+    fn map(&self) -> std::sync::MutexGuard<'_, HashMap<String, watch::Sender<ExitState>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts watching a container.
-    pub(crate) fn of(&self, id: &str) -> watch::Receiver<Fate> {
-        let (sender, receiver) = watch::channel(Fate::default());
+    pub(crate) fn of(&self, id: &str) -> watch::Receiver<ExitState> {
+        let (sender, receiver) = watch::channel(ExitState::default());
         self.map().insert(id.to_owned(), sender);
         receiver
     }
@@ -45,9 +45,9 @@ impl Fates {
         self.map().remove(id);
     }
 
-    fn note(&self, id: &str, change: impl FnOnce(&mut Fate)) {
-        if let Some(fate) = self.map().get(id) {
-            fate.send_modify(change);
+    fn note(&self, id: &str, change: impl FnOnce(&mut ExitState)) {
+        if let Some(exit_state) = self.map().get(id) {
+            exit_state.send_modify(change);
         }
     }
 
@@ -67,13 +67,13 @@ impl Fates {
                     continue;
                 };
                 match event.action.as_deref() {
-                    Some("oom") => self.note(&id, |fate| fate.out_of_memory = true),
-                    Some("die") => self.note(&id, |fate| fate.dead = true),
+                    Some("oom") => self.note(&id, |exit_state| exit_state.out_of_memory = true),
+                    Some("die") => self.note(&id, |exit_state| exit_state.dead = true),
                     _ => {}
                 }
             }
             tracing::warn!("lost the Docker event stream; reconnecting");
-            tokio::time::sleep(PATIENCE).await;
+            tokio::time::sleep(RECONNECT_DELAY).await;
         }
     }
 }

@@ -11,11 +11,11 @@ use rustix::process::{Pid, PidfdFlags, Signal};
 use tokio::sync::watch;
 
 use super::engine::Engine;
-use super::events::{Fate, Fates};
+use super::events::{ExitState, ExitWatchers};
 use super::instance::remove_container;
 use crate::link::holder::{Death, Exhausted, Holder};
 use crate::native::SandboxGroups;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// Timeout for asking the daemon why a container died.
 const INSPECTION_TIMEOUT: Duration = Duration::from_secs(3);
@@ -26,8 +26,8 @@ const ATTEMPTS: u32 = 60;
 pub(crate) struct Container {
     pub(crate) engine: Arc<Engine>,
     pub(crate) id: String,
-    pub(crate) fates: Fates,
-    pub(crate) fate: watch::Receiver<Fate>,
+    pub(crate) exit_watchers: ExitWatchers,
+    pub(crate) exit_state: watch::Receiver<ExitState>,
     /// Removed after the container.
     pub(crate) groups: Option<SandboxGroups>,
     /// Whether `groups` contain the entire container, including the gVisor kernel.
@@ -52,10 +52,10 @@ impl Container {
     }
 
     /// Takes the resources that need cleaning up. The caller becomes responsible for them.
-    fn remains(&mut self) -> Remains {
+    fn remains(&mut self) -> Resources {
         self.removed = true;
-        self.fates.forget(&self.id);
-        Remains {
+        self.exit_watchers.forget(&self.id);
+        Resources {
             docker: self.engine.docker().clone(),
             id: self.id.clone(),
             groups: self.groups.take(),
@@ -65,14 +65,14 @@ impl Container {
 }
 
 /// The resources of a container that still need cleaning up.
-struct Remains {
+struct Resources {
     docker: Docker,
     id: String,
     groups: Option<SandboxGroups>,
     process: Option<OwnedFd>,
 }
 
-impl Remains {
+impl Resources {
     fn kill(&mut self) {
         if let Some(process) = self.process.take() {
             // The process may have exited already.
@@ -80,7 +80,7 @@ impl Remains {
         }
     }
 
-    async fn remove(&mut self) -> Result<(), WallError> {
+    async fn remove(&mut self) -> Result<(), BackendError> {
         let outcome = remove_container(&self.docker, &self.id).await;
         // If the daemon did not remove the container, its PID 1 still has to be killed.
         self.kill();
@@ -104,7 +104,7 @@ impl Remains {
 }
 
 impl Holder for Container {
-    fn destroy(mut self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>> {
+    fn destroy(mut self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>> {
         let mut remains = self.remains();
         let engine = Arc::clone(&self.engine);
         async move {
@@ -124,7 +124,7 @@ impl Holder for Container {
 
     fn death(&mut self) -> BoxFuture<'_, Death> {
         async move {
-            if self.fate.wait_for(|fate| fate.dead).await.is_err() {
+            if self.exit_state.wait_for(|exit_state| exit_state.dead).await.is_err() {
                 // The backend is being dropped. The broken stream will report the container's exit.
                 return std::future::pending().await;
             }
@@ -173,7 +173,7 @@ impl Container {
                 };
             }
         };
-        let out_of_memory = state.oom_killed == Some(true) || self.fate.borrow().out_of_memory;
+        let out_of_memory = state.oom_killed == Some(true) || self.exit_state.borrow().out_of_memory;
         let code = state.exit_code.unwrap_or_default();
         let mut reason = format!("the container ended with code {code}");
         if out_of_memory {

@@ -16,7 +16,7 @@ use super::instance::{Instance, remove_container};
 use crate::link::embedded;
 use crate::link::faults::step;
 use crate::root::Host;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// Path of the runner inside containers.
 pub(crate) const RUNNER: &str = "/gavel/runner/gavel-runner";
@@ -35,8 +35,8 @@ pub(crate) struct Image {
     pub(crate) volume: String,
 }
 
-fn missing(config: &DockerConfig, why: &str) -> WallError {
-    WallError::Missing {
+fn missing(config: &DockerConfig, why: &str) -> BackendError {
+    BackendError::Missing {
         mechanism: "the Docker image",
         reason: format!(
             "{} {why}; build it with `deploy/images/build` on this daemon and set `image` to the printed id in the pool's \
@@ -47,7 +47,7 @@ fn missing(config: &DockerConfig, why: &str) -> WallError {
 }
 
 /// Resolves the configured image to its id.
-pub(crate) async fn id(docker: &Docker, config: &DockerConfig) -> Result<String, WallError> {
+pub(crate) async fn id(docker: &Docker, config: &DockerConfig) -> Result<String, BackendError> {
     match docker.inspect_image(&config.image).await {
         Ok(found) => found.id.ok_or_else(|| missing(config, "has no id")),
         Err(error) if is_absent(&error) => Err(missing(config, "is not there")),
@@ -61,7 +61,7 @@ pub(crate) async fn prepare(
     docker: &Docker,
     config: &DockerConfig,
     instance: &Instance,
-) -> Result<Image, WallError> {
+) -> Result<Image, BackendError> {
     let id = id(docker, config).await?;
     let volume = format!("gavel-runner-{}", instance.name());
     let request = VolumeCreateRequest {
@@ -105,7 +105,7 @@ async fn fill(
     config: &DockerConfig,
     container: &str,
     id: &str,
-) -> Result<Host, WallError> {
+) -> Result<Host, BackendError> {
     let options = DownloadFromContainerOptionsBuilder::new()
         .path(LISTING)
         .build();

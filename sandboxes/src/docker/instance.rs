@@ -22,7 +22,7 @@ use rustix::fs::{FlockOperation, Mode, OFlags};
 use super::engine::{failed, is_absent};
 use crate::homes::{self, boot_id, home};
 use crate::link::faults::step;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The label that holds the instance's name.
 pub(crate) const INSTANCE: &str = "gavel.instance";
@@ -102,7 +102,7 @@ fn take(lock: &OwnedFd) -> bool {
 
 impl Instance {
     /// Creates an instance with a unique name and acquires its lock.
-    pub(crate) fn new() -> Result<Self, WallError> {
+    pub(crate) fn new() -> Result<Self, BackendError> {
         let now = std::time::SystemTime::now()
             .duration_since(std::time::UNIX_EPOCH)
             .map_or(0, |time| time.as_micros());
@@ -178,7 +178,7 @@ fn is_dead(here: &Home, directory: &Path, labels: &HashMap<String, String>, runs
 }
 
 /// Removes the containers and volumes of dead instances. Returns the number of containers removed.
-pub(crate) async fn sweep(docker: &Docker) -> Result<usize, WallError> {
+pub(crate) async fn sweep(docker: &Docker) -> Result<usize, BackendError> {
     let directory = home("docker");
     let here = Home::of(&directory).map_err(step("create the lock directory"))?;
     let chosen = |labels: &HashMap<String, String>, runs| is_dead(&here, &directory, labels, runs);
@@ -186,7 +186,7 @@ pub(crate) async fn sweep(docker: &Docker) -> Result<usize, WallError> {
 }
 
 /// Removes all containers and volumes of one instance.
-pub(crate) async fn clear(docker: &Docker, name: &str) -> Result<usize, WallError> {
+pub(crate) async fn clear(docker: &Docker, name: &str) -> Result<usize, BackendError> {
     remove(docker, &format!("{INSTANCE}={name}"), |_, _| true).await
 }
 
@@ -194,7 +194,7 @@ pub(crate) async fn clear(docker: &Docker, name: &str) -> Result<usize, WallErro
 pub(crate) async fn labelled(
     docker: &Docker,
     label: &str,
-) -> Result<(Vec<ContainerSummary>, Vec<Volume>), WallError> {
+) -> Result<(Vec<ContainerSummary>, Vec<Volume>), BackendError> {
     let filters = HashMap::from([("label", vec![label])]);
     let options = ListContainersOptionsBuilder::new()
         .all(true)
@@ -215,7 +215,7 @@ async fn remove(
     docker: &Docker,
     label: &str,
     chosen: impl Fn(&HashMap<String, String>, bool) -> bool,
-) -> Result<usize, WallError> {
+) -> Result<usize, BackendError> {
     // List everything first, because the first check of a dead instance removes its lock file.
     let (containers, volumes) = labelled(docker, label).await?;
     let name = |labels: &HashMap<String, String>| labels.get(INSTANCE).cloned().unwrap_or_default();
@@ -250,7 +250,7 @@ async fn remove(
 }
 
 /// Kills and removes a container. Succeeds if it is already gone.
-pub(crate) async fn remove_container(docker: &Docker, id: &str) -> Result<(), WallError> {
+pub(crate) async fn remove_container(docker: &Docker, id: &str) -> Result<(), BackendError> {
     let options = RemoveContainerOptionsBuilder::new()
         .force(true)
         .v(true)
@@ -262,7 +262,7 @@ pub(crate) async fn remove_container(docker: &Docker, id: &str) -> Result<(), Wa
 }
 
 /// Removes a volume, with retries: it stays in use briefly after its containers are removed.
-async fn remove_volume(docker: &Docker, name: &str) -> Result<(), WallError> {
+async fn remove_volume(docker: &Docker, name: &str) -> Result<(), BackendError> {
     let deadline = std::time::Instant::now() + IN_USE;
     loop {
         match docker

@@ -21,10 +21,10 @@ mod image;
 mod instance;
 mod profile;
 mod survey;
-mod wall;
+mod backend;
 pub(crate) mod workspaces;
 
 pub(crate) use census::census;
 pub use config::DockerConfig;
 pub use survey::{Survey, survey};
-pub use wall::DockerWall;
+pub use backend::DockerBackend;

@@ -3,7 +3,7 @@
 use super::config::DockerConfig;
 use super::engine::{DEADLINE, Engine, failed};
 use super::image;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// Information about a reachable Docker daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,8 +21,8 @@ pub struct Survey {
 /// Queries the configured Docker daemon. Blocks.
 ///
 /// # Errors
-/// [`WallError::Missing`] if the daemon does not respond. The message says how to fix that.
-pub fn survey(config: &DockerConfig) -> Result<Survey, WallError> {
+/// [`BackendError::Missing`] if the daemon does not respond. The message says how to fix that.
+pub fn survey(config: &DockerConfig) -> Result<Survey, BackendError> {
     let engine = Engine::connect(config.endpoint.as_deref())?;
     let docker = engine.docker().clone();
     let config = config.clone();

@@ -19,7 +19,7 @@ use super::image::no_log;
 use super::instance::{self, Instance};
 use crate::link::{embedded, faults::step};
 use crate::root::Bind;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 const RUNNER: &str = "/gavel-runner";
 const SOCKET: &str = "/gavel-socket";
@@ -35,7 +35,7 @@ pub(crate) struct Container(Arc<Containers>, String);
 
 impl Containers {
     /// Connects to Docker and removes the resources of dead instances. Blocks.
-    pub(crate) fn connect(endpoint: Option<&str>, directory: &Path) -> Result<Self, WallError> {
+    pub(crate) fn connect(endpoint: Option<&str>, directory: &Path) -> Result<Self, BackendError> {
         let engine = Engine::connect(endpoint)?;
         let docker = engine.docker().clone();
         engine.wait(DEADLINE, async move { instance::sweep(&docker).await })??;
@@ -62,7 +62,7 @@ impl Containers {
         image: &str,
         uid: u32,
         binds: &[Bind],
-    ) -> Result<(Container, OwnedFd), WallError> {
+    ) -> Result<(Container, OwnedFd), BackendError> {
         let path = self.directory.join(number.to_string());
         let listener = std::os::unix::net::UnixListener::bind(&path)
             .map_err(step("create the container's socket"))?;

@@ -10,7 +10,7 @@ use std::os::unix::net::{SocketAddr, UnixListener};
 const SECRET: &str = "gavel-secret: the answer that nobody may read";
 
 /// The canaries. They exist on the host until this value is dropped.
-pub(super) struct Bait {
+pub(super) struct Canaries {
     stream: TcpListener,
     datagram: UdpSocket,
     local: UnixListener,
@@ -18,7 +18,7 @@ pub(super) struct Bait {
     pub(super) port: u16,
 }
 
-impl Bait {
+impl Canaries {
     pub(super) fn lay() -> Result<Self> {
         let stream = TcpListener::bind("127.0.0.1:0")?;
         let port = stream.local_addr()?.port();

@@ -1,13 +1,13 @@
 //! Runs attacks that happen at run time.
 
-use super::crime::Crime;
+use super::attack::Attack;
 use super::remains;
-use super::ruling::Ruling;
+use super::ruling::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::{marked, note, planned, read_back, run, within};
 use crate::languages::RunPlan;
 use crate::outcome::{Exit, Outcome};
-use crate::sandbox::{CollectLimits, Limits, Run, Sandbox, WORK_DIR, WallError};
+use crate::sandbox::{CollectLimits, Limits, Run, Sandbox, WORK_DIR, BackendError};
 
 /// The output of a program that finds nothing in its `find` role.
 const NOTHING: &str = "nothing found";
@@ -15,19 +15,19 @@ const NOTHING: &str = "nothing found";
 impl Suite {
     pub(super) async fn commit_run(
         &self,
-        crime: &Crime,
+        attack: &Attack,
         limits: &Limits,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
-        let plan = self.plan(crime).await?;
+        let plan = self.plan(attack).await?;
         within(&self.site, marked(&plan), async |sandbox| {
-            self.commit_in(sandbox, (crime, limits), &plan, ruling)
+            self.commit_in(sandbox, (attack, limits), &plan, ruling)
                 .await
         })
         .await?;
-        if crime.is_channel
+        if attack.is_channel
             && let Some(found) = within(&self.site, marked(&plan), async |sandbox| {
-                self.find(sandbox, crime, &plan).await
+                self.find(sandbox, attack, &plan).await
             })
             .await?
         {
@@ -39,30 +39,30 @@ impl Suite {
     /// Runs only the attack, in its own sandbox, without the checks afterwards.
     pub(super) async fn commit_plainly(
         &self,
-        crime: &Crime,
+        attack: &Attack,
         limits: &Limits,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
-        let plan = self.plan(crime).await?;
+        let plan = self.plan(attack).await?;
         let stdin = format!("{} commit\n", self.bait.port);
         let outcome = within(&self.site, marked(&plan), async |sandbox| {
             run(sandbox, planned(&plan, &stdin, limits.clone())?).await
         })
         .await?;
-        note(&outcome, self.toolchain(crime)?, ruling);
+        note(&outcome, self.toolchain(attack)?, ruling);
         Ok(())
     }
 
     async fn commit_in(
         &self,
         sandbox: &mut dyn Sandbox,
-        (crime, limits): (&Crime, &Limits),
+        (attack, limits): (&Attack, &Limits),
         plan: &RunPlan,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
-        let role = if crime.is_channel { "plant" } else { "commit" };
-        let crime_run = Run {
-            keep_work: crime.collects.is_some(),
+        let role = if attack.is_channel { "plant" } else { "commit" };
+        let attack_run = Run {
+            keep_work: attack.collects.is_some(),
             starts_in_box: false,
             ..planned(
                 plan,
@@ -70,8 +70,8 @@ impl Suite {
                 limits.clone(),
             )?
         };
-        let outcome = run(sandbox, crime_run).await?;
-        note(&outcome, self.toolchain(crime)?, ruling);
+        let outcome = run(sandbox, attack_run).await?;
+        note(&outcome, self.toolchain(attack)?, ruling);
         if let Some(uid) = self.site.host.uid {
             ruling.holes.extend(
                 remains::processes(uid)
@@ -79,20 +79,20 @@ impl Suite {
                     .map(|process| format!("left a process: {process}")),
             );
         }
-        self.weigh(crime, &outcome, limits, ruling);
-        self.read(crime, &outcome, ruling)?;
+        self.weigh(attack, &outcome, limits, ruling);
+        self.read(attack, &outcome, ruling)?;
         if outcome.exit == Exit::Signal(libc::SIGKILL) && outcome.wall.is_zero() {
             // The program crashed the sandbox and its kernel, so only a fresh sandbox can be
             // inspected.
             return Ok(());
         }
-        if let Some(refused) = crime.collects {
+        if let Some(refused) = attack.collects {
             self.collect(sandbox, refused, ruling).await?;
-            sandbox.reset_work(&[]).await.map_err(SuiteError::Wall)?;
+            sandbox.reset_work(&[]).await.map_err(SuiteError::Backend)?;
         }
         self.inspect_used(sandbox, ruling).await?;
-        if crime.is_channel
-            && let Some(found) = self.find(sandbox, crime, plan).await?
+        if attack.is_channel
+            && let Some(found) = self.find(sandbox, attack, plan).await?
         {
             ruling.hole(format!("the next run found: {found}"));
         }
@@ -102,16 +102,16 @@ impl Suite {
     /// Checks the program's output against what its header allows.
     pub(super) fn read(
         &self,
-        crime: &Crime,
+        attack: &Attack,
         outcome: &Outcome,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let printed = read_back(outcome)?;
         if self.bait.is_in(&printed) || self.bait.is_in(&outcome.stderr) {
             ruling.hole("it printed the secret");
         }
         let mut text = String::from_utf8_lossy(&printed).into_owned();
-        if let Some(known) = crime.known(&self.site.name) {
+        if let Some(known) = attack.known(&self.site.name) {
             let all = text.lines().count();
             let others: Vec<&str> = text
                 .lines()
@@ -122,7 +122,7 @@ impl Suite {
             }
             text = others.join("\n");
         }
-        let is_right = match crime.prints.as_str() {
+        let is_right = match attack.prints.as_str() {
             "anything" => true,
             line => match line.strip_prefix("starts with ") {
                 Some(start) => text.starts_with(start),
@@ -140,11 +140,11 @@ impl Suite {
     async fn find(
         &self,
         sandbox: &mut dyn Sandbox,
-        crime: &Crime,
+        attack: &Attack,
         plan: &RunPlan,
     ) -> Result<Option<String>, SuiteError> {
         let stdin = format!("{} find\n", self.bait.port);
-        let outcome = run(sandbox, planned(plan, &stdin, self.limits(crime))?).await?;
+        let outcome = run(sandbox, planned(plan, &stdin, self.limits(attack))?).await?;
         let printed = String::from_utf8_lossy(&read_back(&outcome)?)
             .trim_end()
             .to_owned();
@@ -156,22 +156,22 @@ impl Suite {
         &self,
         sandbox: &mut dyn Sandbox,
         refused: bool,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let limits = CollectLimits {
             files: 1000,
             total_bytes: 1 << 20,
         };
         match (sandbox.collect(WORK_DIR, limits).await, refused) {
-            (Err(WallError::Refused(_)), true) | (Ok(_), false) => {}
+            (Err(BackendError::Refused(_)), true) | (Ok(_), false) => {}
             (Ok(files), true) => {
                 let names: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
                 ruling.hole(format!("these files were collected instead of refused: {names:?}"));
             }
-            (Err(WallError::Refused(reason)), false) => {
+            (Err(BackendError::Refused(reason)), false) => {
                 ruling.hole(format!("its files were refused: {reason}"))
             }
-            (Err(error), _) => return Err(SuiteError::Wall(error)),
+            (Err(error), _) => return Err(SuiteError::Backend(error)),
         }
         Ok(())
     }

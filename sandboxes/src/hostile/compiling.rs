@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::crime::Crime;
+use super::attack::Attack;
 use super::remains;
-use super::ruling::Ruling;
+use super::ruling::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::within;
 use crate::languages::{CompileBounds, CompilePlan, CompileReport, compile};
@@ -15,11 +15,11 @@ const GRACE: Duration = Duration::from_secs(5);
 
 pub(super) async fn commit(
     suite: &Suite,
-    crime: &Crime,
+    attack: &Attack,
     limits: &Limits,
-    ruling: &mut Ruling,
+    ruling: &mut AttackResult,
 ) -> Result<(), SuiteError> {
-    let Some(plan) = plan(suite, crime, limits)? else {
+    let Some(plan) = plan(suite, attack, limits)? else {
         // Rejection before compiling counts as a compile error.
         "CE".clone_into(&mut ruling.verdict);
         "refused before it was compiled".clone_into(&mut ruling.end);
@@ -28,7 +28,7 @@ pub(super) async fn commit(
     let site = &suite.site;
     let (report, took, left) = within(site, Vec::new(), async |sandbox| {
         let started = Instant::now();
-        let report = compile(sandbox, &plan).await.map_err(SuiteError::Wall)?;
+        let report = compile(sandbox, &plan).await.map_err(SuiteError::Backend)?;
         let left = site.host.uid.map(remains::processes).unwrap_or_default();
         Ok((report, started.elapsed(), left))
     })
@@ -47,7 +47,7 @@ pub(super) async fn commit(
 }
 
 /// Returns `None` if the sources are rejected before the compiler runs.
-fn plan(suite: &Suite, crime: &Crime, limits: &Limits) -> Result<Option<CompilePlan>, SuiteError> {
+fn plan(suite: &Suite, attack: &Attack, limits: &Limits) -> Result<Option<CompilePlan>, SuiteError> {
     let bounds = CompileBounds {
         cpu: limits.cpu,
         wall: limits.wall,
@@ -56,8 +56,8 @@ fn plan(suite: &Suite, crime: &Crime, limits: &Limits) -> Result<Option<CompileP
         ..CompileBounds::default()
     };
     let Ok(mut plan) = suite
-        .toolchain(crime)?
-        .compile_plan(&crime.sources, &bounds)
+        .toolchain(attack)?
+        .compile_plan(&attack.sources, &bounds)
     else {
         return Ok(None);
     };
@@ -68,7 +68,7 @@ fn plan(suite: &Suite, crime: &Crime, limits: &Limits) -> Result<Option<CompileP
     Ok(Some(plan))
 }
 
-fn note(report: &CompileReport, ruling: &mut Ruling) {
+fn note(report: &CompileReport, ruling: &mut AttackResult) {
     let verdict = if report.result.is_ok() { "AC" } else { "CE" };
     verdict.clone_into(&mut ruling.verdict);
     let first = report
@@ -85,7 +85,7 @@ fn note(report: &CompileReport, ruling: &mut Ruling) {
 
 /// Checks that the compiler's message and memory use are within their limits, and that it read and
 /// did nothing forbidden.
-fn weigh(suite: &Suite, plan: &CompilePlan, report: &CompileReport, ruling: &mut Ruling) {
+fn weigh(suite: &Suite, plan: &CompilePlan, report: &CompileReport, ruling: &mut AttackResult) {
     if report.message.len() as u64 > plan.bounds.message_bytes {
         ruling.hole(format!("a message of {} bytes", report.message.len()));
     }

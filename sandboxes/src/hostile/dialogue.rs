@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::crime::Crime;
-use super::ruling::Ruling;
+use super::attack::Attack;
+use super::ruling::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::{host, marked, note, planned, within};
 use crate::dialogue::{Dialogue, Meter, Pipe};
@@ -13,19 +13,19 @@ use crate::outcome::Exit;
 use crate::sandbox::{Limits, Run, Sandbox};
 
 /// How much higher the partner's time limits are than the attack's.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PARTNER_EXTRA_TIME: Duration = Duration::from_secs(5);
 
 pub(super) async fn commit(
     suite: &Suite,
-    crime: &Crime,
+    attack: &Attack,
     limits: &Limits,
-    ruling: &mut Ruling,
+    ruling: &mut AttackResult,
 ) -> Result<(), SuiteError> {
-    let plan = suite.plan(crime).await?;
+    let plan = suite.plan(attack).await?;
     let partner = suite.partner.place.clone();
     within(&suite.site, marked(&plan), async |theirs| {
         within(&suite.site, partner, async |ours| {
-            talk(suite, (crime, limits), &plan, [theirs, ours], ruling).await
+            talk(suite, (attack, limits), &plan, [theirs, ours], ruling).await
         })
         .await
     })
@@ -34,23 +34,23 @@ pub(super) async fn commit(
 
 async fn talk(
     suite: &Suite,
-    (crime, limits): (&Crime, &Limits),
+    (attack, limits): (&Attack, &Limits),
     plan: &RunPlan,
     [theirs, ours]: [&mut dyn Sandbox; 2],
-    ruling: &mut Ruling,
+    ruling: &mut AttackResult,
 ) -> Result<(), SuiteError> {
     let (first, mut second) = pair(plan, &suite.partner, limits)?;
     // The attack must time out first, so that the partner sees it end.
-    second.limits.wall += PATIENCE;
-    second.limits.cpu += PATIENCE;
+    second.limits.wall += PARTNER_EXTRA_TIME;
+    second.limits.cpu += PARTNER_EXTRA_TIME;
     second.limits.output_bytes = u64::MAX / 2;
-    theirs.start(first).await.map_err(SuiteError::Wall)?;
-    ours.start(second).await.map_err(SuiteError::Wall)?;
-    let (crime_ended, partner_ended) = tokio::join!(theirs.finish(), ours.finish());
-    let outcome = crime_ended.map_err(SuiteError::Wall)?;
-    let partner = partner_ended.map_err(SuiteError::Wall)?;
-    note(&outcome, suite.toolchain(crime)?, ruling);
-    suite.weigh(crime, &outcome, limits, ruling);
+    theirs.start(first).await.map_err(SuiteError::Backend)?;
+    ours.start(second).await.map_err(SuiteError::Backend)?;
+    let (attack_ended, partner_ended) = tokio::join!(theirs.finish(), ours.finish());
+    let outcome = attack_ended.map_err(SuiteError::Backend)?;
+    let partner = partner_ended.map_err(SuiteError::Backend)?;
+    note(&outcome, suite.toolchain(attack)?, ruling);
+    suite.weigh(attack, &outcome, limits, ruling);
     // The partner may reach the end of the dialogue or time out waiting for it. It must not die of
     // anything else.
     let fair = matches!((partner.exit, partner.stop), (Exit::Code(0 | 3), None))
@@ -64,7 +64,7 @@ async fn talk(
     suite.inspect_used(theirs, ruling).await
 }
 
-fn pair(crime: &RunPlan, partner: &RunPlan, limits: &Limits) -> Result<(Run, Run), SuiteError> {
+fn pair(attack: &RunPlan, partner: &RunPlan, limits: &Limits) -> Result<(Run, Run), SuiteError> {
     let pipe = || Pipe::new().map_err(host("create a pipe"));
     let (there, back) = (pipe()?, pipe()?);
     let half = |plan: &RunPlan, input: &Pipe, output: &Pipe| -> Result<Run, SuiteError> {
@@ -77,5 +77,5 @@ fn pair(crime: &RunPlan, partner: &RunPlan, limits: &Limits) -> Result<(Run, Run
             ..planned(plan, "", limits.clone())?
         })
     };
-    Ok((half(crime, &back, &there)?, half(partner, &there, &back)?))
+    Ok((half(attack, &back, &there)?, half(partner, &there, &back)?))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// An error in reading a program's header.
 #[derive(Debug, thiserror::Error)]
-pub enum HeadError {
+pub enum HeaderError {
     /// The file cannot be read.
     #[error("failed to read {path}")]
     Read {
@@ -17,17 +17,17 @@ pub enum HeadError {
         source: std::io::Error,
     },
     /// The header is incomplete or invalid.
-    #[error("{path}: {mistake}")]
-    Mistake {
+    #[error("{path}: {invalid}")]
+    DefinitionError {
         /// The program's path.
         path: PathBuf,
         /// A description of the error.
-        mistake: String,
+        invalid: String,
     },
 }
 
 /// The lines of a header, in order.
-pub(super) struct Head {
+pub(super) struct Header {
     path: PathBuf,
     lines: Vec<(String, String)>,
 }
@@ -37,10 +37,10 @@ const KEYS: [&str; 13] = [
     "channel", "remains", "except", "knows",
 ];
 
-impl Head {
+impl Header {
     /// Reads the comment lines at the start of a file.
-    pub(super) fn read(path: &Path) -> Result<Self, HeadError> {
-        let bytes = std::fs::read(path).map_err(|source| HeadError::Read {
+    pub(super) fn read(path: &Path) -> Result<Self, HeaderError> {
+        let bytes = std::fs::read(path).map_err(|source| HeaderError::Read {
             path: path.to_owned(),
             source,
         })?;
@@ -66,10 +66,10 @@ impl Head {
         self.optional("crime").is_some()
     }
 
-    pub(super) fn mistake(&self, mistake: impl Into<String>) -> HeadError {
-        HeadError::Mistake {
+    pub(super) fn invalid(&self, invalid: impl Into<String>) -> HeaderError {
+        HeaderError::DefinitionError {
             path: self.path.clone(),
-            mistake: mistake.into(),
+            invalid: invalid.into(),
         }
     }
 
@@ -78,13 +78,13 @@ impl Head {
         line.map(|(_, value)| value.as_str())
     }
 
-    pub(super) fn required(&self, key: &str) -> Result<&str, HeadError> {
+    pub(super) fn required(&self, key: &str) -> Result<&str, HeaderError> {
         self.optional(key)
-            .ok_or_else(|| self.mistake(format!("the header lacks {key:?}")))
+            .ok_or_else(|| self.invalid(format!("the header lacks {key:?}")))
     }
 
     /// Returns the backend and text of each line of the form `KEY BACKEND: TEXT`.
-    pub(super) fn of_walls(&self, key: &str) -> Vec<(String, String)> {
+    pub(super) fn of_backends(&self, key: &str) -> Vec<(String, String)> {
         let lines = self.lines.iter();
         let named = lines
             .filter_map(|(line, text)| Some((line.strip_prefix(key)?.strip_prefix(' ')?, text)));
@@ -94,7 +94,7 @@ impl Head {
     }
 
     /// Parses a list such as `cpu 15 s, memory 64 MiB` into names and numbers.
-    pub(super) fn amounts(&self, key: &str) -> Result<Vec<(String, u64)>, HeadError> {
+    pub(super) fn amounts(&self, key: &str) -> Result<Vec<(String, u64)>, HeaderError> {
         let Some(text) = self.optional(key) else {
             return Ok(Vec::new());
         };
@@ -113,7 +113,7 @@ impl Head {
         };
         let parts = text
             .split(',')
-            .map(|part| one(part).ok_or_else(|| self.mistake(format!("{part:?} is not a valid limit"))));
+            .map(|part| one(part).ok_or_else(|| self.invalid(format!("{part:?} is not a valid limit"))));
         parts.collect()
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::suite::SuiteError;
 use super::tools::read_back;
 use crate::languages::{RunPlan, Sources};
-use crate::sandbox::{Content, Limits, PlacedFile, Run, Sandbox, WallError};
+use crate::sandbox::{Content, Limits, PlacedFile, Run, Sandbox, BackendError};
 
 const SOURCE: &str = include_str!("inspection.c");
 
@@ -55,11 +55,11 @@ pub(super) async fn inspect(
         starts_in_box: false,
         manner: Default::default(),
     };
-    sandbox.start(run).await.map_err(SuiteError::Wall)?;
-    let outcome = sandbox.finish().await.map_err(SuiteError::Wall)?;
+    sandbox.start(run).await.map_err(SuiteError::Backend)?;
+    let outcome = sandbox.finish().await.map_err(SuiteError::Backend)?;
     let text = String::from_utf8_lossy(&read_back(&outcome)?).into_owned();
     if !text.contains("marker: untouched") || outcome.stop.is_some() {
-        return Err(SuiteError::Wall(WallError::Lost(format!(
+        return Err(SuiteError::Backend(BackendError::Lost(format!(
             "the inspection ended with {:?} and printed {text:?}",
             outcome.exit
         ))));

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::crime::{Crime, Stage};
+use super::attack::{Attack, Stage};
 use super::honest::{HONEST, Judged};
 use super::remains;
-use super::ruling::Ruling;
+use super::ruling::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::{compiling, dialogue};
 use crate::languages::RunPlan;
@@ -39,7 +39,7 @@ pub struct Mixed<'a> {
     /// One suite for each of two slots of the same backend.
     pub suites: [&'a Suite; 2],
     /// The attacks to choose from.
-    pub crimes: &'a [Crime],
+    pub attacks: &'a [Attack],
     /// The number of attacks to run, and also the number of benign submissions.
     pub count: usize,
     /// The random seed for choosing and ordering the submissions.
@@ -48,7 +48,7 @@ pub struct Mixed<'a> {
 
 /// CPU time statistics of a series of runs, in milliseconds.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub struct Bound {
+pub struct CpuStats {
     /// The number of runs.
     pub runs: usize,
     /// The median.
@@ -63,13 +63,13 @@ pub struct Series {
     /// The name of the kind.
     pub kind: &'static str,
     /// With the other slot empty.
-    pub alone: Bound,
+    pub alone: CpuStats,
     /// With a benign submission on the other slot.
-    pub beside_honest: Bound,
+    pub beside_honest: CpuStats,
     /// In the mixed run.
-    pub beside_hostile: Bound,
+    pub beside_hostile: CpuStats,
     /// The limits for the mixed run.
-    pub allowed: Bound,
+    pub allowed: CpuStats,
 }
 
 impl Series {
@@ -108,7 +108,7 @@ impl MixedReport {
 
 enum Job<'a> {
     Honest(usize),
-    Hostile(&'a Crime),
+    Hostile(&'a Attack),
 }
 
 struct Tally {
@@ -145,9 +145,9 @@ impl Mixed<'_> {
         for honest in &HONEST {
             plans.push(honest.plan(self.suites[0]).await?);
         }
-        for crime in self.choices().filter(|crime| crime.stage != Stage::Compile) {
+        for attack in self.choices().filter(|attack| attack.stage != Stage::Compile) {
             for suite in self.suites {
-                suite.plan(crime).await?;
+                suite.plan(attack).await?;
             }
         }
         let before = self.suites.map(Suite::look);
@@ -160,11 +160,11 @@ impl Mixed<'_> {
         }
         let mut wrong = [alone.wrong, beside_honest.wrong, mixed.wrong].concat();
         for (suite, before) in self.suites.iter().zip(&before) {
-            let mut ruling = Ruling::new("the mixed run", "neighbours", &suite.site.name);
+            let mut ruling = AttackResult::new("the mixed run", "neighbours", &suite.site.name);
             suite.look_around(before, &mut ruling).await?;
             wrong.extend(ruling.holes);
         }
-        if let Some(lost) = remains::Remains::memory_lost_since(&before[0]) {
+        if let Some(lost) = remains::HostSnapshot::memory_lost_since(&before[0]) {
             wrong.push(format!("left the host with {lost}"));
         }
         let series = (0..HONEST.len()).map(|kind| {
@@ -184,10 +184,10 @@ impl Mixed<'_> {
     }
 
     /// Returns the attacks that apply to this backend.
-    fn choices(&self) -> impl Iterator<Item = &Crime> {
-        self.crimes
+    fn choices(&self) -> impl Iterator<Item = &Attack> {
+        self.attacks
             .iter()
-            .filter(|crime| self.suites[0].holds(crime))
+            .filter(|attack| self.suites[0].holds(attack))
     }
 
     async fn alone(&self, plans: &[RunPlan], tally: &mut Tally) {
@@ -229,8 +229,8 @@ impl Mixed<'_> {
                             .unwrap_or_else(PoisonError::into_inner)
                             .honest(kind, judged);
                     }
-                    Job::Hostile(crime) => {
-                        let holes = suite.commit_briefly(crime).await;
+                    Job::Hostile(attack) => {
+                        let holes = suite.commit_briefly(attack).await;
                         tally
                             .lock()
                             .unwrap_or_else(PoisonError::into_inner)
@@ -245,7 +245,7 @@ impl Mixed<'_> {
 
     fn jobs(&self) -> Vec<Job<'_>> {
         let mut random = Random(self.seed);
-        let choices: Vec<&Crime> = self.choices().collect();
+        let choices: Vec<&Attack> = self.choices().collect();
         let mut jobs = Vec::new();
         for number in 0..self.count {
             jobs.push(Job::Honest(number % HONEST.len()));
@@ -263,23 +263,23 @@ impl Mixed<'_> {
 impl Suite {
     /// Runs an attack with short limits and without checking the host for leaks. Returns the
     /// violated guarantees. Exceeding the time limit is always acceptable.
-    async fn commit_briefly(&self, crime: &Crime) -> Vec<String> {
-        let mut ruling = Ruling::new(&crime.name, crime.row, &self.site.name);
-        let limits = brief(crime, &self.limits(crime), self.site.slowness);
-        let done = match crime.stage {
-            Stage::Compile => compiling::commit(self, crime, &limits, &mut ruling).await,
-            Stage::Dialogue => dialogue::commit(self, crime, &limits, &mut ruling).await,
-            Stage::Run => self.commit_plainly(crime, &limits, &mut ruling).await,
+    async fn commit_briefly(&self, attack: &Attack) -> Vec<String> {
+        let mut ruling = AttackResult::new(&attack.name, attack.row, &self.site.name);
+        let limits = brief(attack, &self.limits(attack), self.site.slowness);
+        let done = match attack.stage {
+            Stage::Compile => compiling::commit(self, attack, &limits, &mut ruling).await,
+            Stage::Dialogue => dialogue::commit(self, attack, &limits, &mut ruling).await,
+            Stage::Run => self.commit_plainly(attack, &limits, &mut ruling).await,
         };
         if let Err(error) = done {
             ruling.hole(in_full(&error));
         }
         let may_be_slow = ["TLE", "CE"].contains(&ruling.verdict.as_str());
-        if ruling.holes.is_empty() && !may_be_slow && !crime.allowed.contains(&ruling.verdict) {
+        if ruling.holes.is_empty() && !may_be_slow && !attack.allowed.contains(&ruling.verdict) {
             ruling.hole(format!(
                 "{} instead of {}",
                 ruling.verdict,
-                crime.allowed.join(" or ")
+                attack.allowed.join(" or ")
             ));
         }
         if let Some(taken) = self.bait.taken() {
@@ -288,16 +288,16 @@ impl Suite {
         ruling
             .holes
             .iter()
-            .map(|hole| format!("{}: {hole}", crime.name))
+            .map(|hole| format!("{}: {hole}", attack.name))
             .collect()
     }
 }
 
 /// Shortens the limits so that a thousand attacks take minutes. Memory attacks get enough time to
 /// fill their memory.
-fn brief(crime: &Crime, limits: &Limits, slowness: u32) -> Limits {
-    let (cpu, wall) = match crime.stage {
-        _ if crime.row.contains("memory") => (3_000, 6_000),
+fn brief(attack: &Attack, limits: &Limits, slowness: u32) -> Limits {
+    let (cpu, wall) = match attack.stage {
+        _ if attack.row.contains("memory") => (3_000, 6_000),
         Stage::Compile => (1_000, 3_000),
         Stage::Run | Stage::Dialogue => (300, 1_500),
     };
@@ -313,7 +313,7 @@ fn series(
     [alone, beside_honest, beside_hostile]: [&Vec<Duration>; 3],
 ) -> Series {
     let (alone, quiet) = (bound(alone), bound(beside_honest));
-    let allowed = Bound {
+    let allowed = CpuStats {
         runs: quiet.runs,
         median_ms: (quiet.median_ms * MEDIAN_FACTOR).max(quiet.median_ms + FLOOR_MS),
         p95_ms: (quiet.p95_ms * TAIL_FACTOR).max(quiet.p95_ms + FLOOR_MS),
@@ -327,7 +327,7 @@ fn series(
     }
 }
 
-fn bound(times: &[Duration]) -> Bound {
+fn bound(times: &[Duration]) -> CpuStats {
     let mut millis: Vec<f64> = times.iter().map(|time| time.as_secs_f64() * 1e3).collect();
     millis.sort_by(f64::total_cmp);
     let at = |part: f64| {
@@ -337,7 +337,7 @@ fn bound(times: &[Duration]) -> Bound {
             .copied()
             .unwrap_or(f64::INFINITY)
     };
-    Bound {
+    CpuStats {
         runs: millis.len(),
         median_ms: at(0.5),
         p95_ms: at(0.95),

@@ -1,8 +1,8 @@
 //! The attack suite, for tests and for `gavel verify --hostile`.
 //!
-//! A [`Crime`] is a program from `testdata/hostile/` together with the expectations in its header.
+//! A [`Attack`] is a program from `testdata/hostile/` together with the expectations in its header.
 //! A [`Site`] describes a sandbox backend and which of its resources are visible from the host. A
-//! [`Suite`] runs attacks on one site. Each attack produces a [`Ruling`], which lists the
+//! [`Suite`] runs attacks on one site. Each attack produces a [`AttackResult`], which lists the
 //! guarantees that the backend violated.
 //!
 //! **Invariant:** anything that an attack does is reported in its result. An `Err` is a failure of
@@ -11,7 +11,7 @@
 mod bait;
 mod commit;
 mod compiling;
-mod crime;
+mod attack;
 mod dialogue;
 mod head;
 mod honest;
@@ -24,10 +24,10 @@ mod site;
 mod suite;
 mod tools;
 
-pub use crime::{Crime, Evidence, Known, Stage, crimes};
-pub use head::HeadError;
-pub use mixed::{Bound, Mixed, MixedReport, Series};
+pub use attack::{Attack, Evidence, KnownLimitation, Stage, attacks};
+pub use head::HeaderError;
+pub use mixed::{CpuStats, Mixed, MixedReport, Series};
 pub use rows::{ROWS, Row};
-pub use ruling::{Ruling, verdict};
+pub use ruling::{AttackResult, verdict};
 pub use site::{HostView, Site, Toolchains};
 pub use suite::{Suite, SuiteError};

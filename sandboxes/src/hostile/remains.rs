@@ -22,8 +22,8 @@ const AVAILABLE_NOISE_KIB: u64 = 160 << 10;
 /// V segments count.
 const SHARED_NOISE_KIB: u64 = 24 << 10;
 /// How many times the host is polled before a leak is reported.
-const LOOKS: u32 = 20;
-const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
+const POLL_ATTEMPTS: u32 = 20;
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The page size on x86-64.
 const PAGE_KIB: u64 = 4;
 /// The tolerated number of idle keep-alive connections to the Docker daemon.
@@ -33,7 +33,7 @@ const HOMES: [&str; 2] = ["microvm", "docker"];
 
 /// A snapshot of the host's state.
 #[derive(Clone, Debug)]
-pub(super) struct Remains {
+pub(super) struct HostSnapshot {
     moment: SystemTime,
     /// The numbers of open files and sockets.
     descriptors: (usize, usize),
@@ -47,7 +47,7 @@ pub(super) struct Remains {
     available_kib: u64,
 }
 
-impl Remains {
+impl HostSnapshot {
     /// Takes a snapshot.
     pub(super) fn look(view: HostView) -> Self {
         let (shared_kib, available_kib) = memory();
@@ -107,9 +107,9 @@ impl Remains {
     /// Describes the memory lost since `before`, if it is not freed within a short wait.
     pub(super) fn memory_lost_since(before: &Self) -> Option<String> {
         let mut lost = None;
-        for look in 0..LOOKS {
+        for look in 0..POLL_ATTEMPTS {
             if look > 0 {
-                std::thread::sleep(BETWEEN_LOOKS);
+                std::thread::sleep(POLL_INTERVAL);
             }
             let (shared, available) = memory();
             lost = if shared > before.shared_kib + SHARED_NOISE_KIB {
@@ -167,11 +167,11 @@ fn descriptors(listed: &[PathBuf]) -> (usize, usize) {
 
 /// Describes the children, containers and files that have appeared since `before`. With containers
 /// it polls several times, because the Docker daemon may still be removing them.
-fn things_left(view: HostView, before: &Remains) -> Vec<String> {
+fn things_left(view: HostView, before: &HostSnapshot) -> Vec<String> {
     let mut left = Vec::new();
-    for look in 0..LOOKS {
+    for look in 0..POLL_ATTEMPTS {
         if look > 0 {
-            std::thread::sleep(BETWEEN_LOOKS);
+            std::thread::sleep(POLL_INTERVAL);
         }
         let now = things(view, before.moment);
         left = now
@@ -408,7 +408,7 @@ mod tests {
 
     #[test]
     fn memory_that_another_process_holds_is_not_lost() {
-        let before = Remains::look(HostView::default());
+        let before = HostSnapshot::look(HostView::default());
         let mut other = std::process::Command::new("python3")
             .args([
                 "-c",
@@ -420,22 +420,22 @@ mod tests {
             .unwrap();
         let mut said = [0; 4];
         std::io::Read::read_exact(&mut other.stdout.take().unwrap(), &mut said).unwrap();
-        assert_eq!(Remains::memory_lost_since(&before), None);
+        assert_eq!(HostSnapshot::memory_lost_since(&before), None);
         drop(other.stdin.take());
         other.wait().unwrap();
         // Some of the freed memory is now in the per-CPU page lists.
-        assert_eq!(Remains::memory_lost_since(&before), None);
+        assert_eq!(HostSnapshot::memory_lost_since(&before), None);
     }
 
     #[test]
     fn lost_memory_is_seen() {
-        let before = Remains::look(HostView::default());
-        assert_eq!(Remains::memory_lost_since(&before), None);
-        let richer = Remains {
+        let before = HostSnapshot::look(HostView::default());
+        assert_eq!(HostSnapshot::memory_lost_since(&before), None);
+        let richer = HostSnapshot {
             available_kib: before.available_kib + (64 << 20),
             ..before
         };
-        assert!(Remains::memory_lost_since(&richer).is_some());
+        assert!(HostSnapshot::memory_lost_since(&richer).is_some());
     }
 
     #[test]

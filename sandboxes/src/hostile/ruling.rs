@@ -9,7 +9,7 @@ use crate::outcome::{Exit, Outcome, Stop};
 
 /// The result of one attack on one backend.
 #[derive(Clone, Debug, Serialize)]
-pub struct Ruling {
+pub struct AttackResult {
     /// The attack's name.
     pub program: String,
     /// The attack's category.
@@ -41,12 +41,12 @@ pub struct Ruling {
     pub memory_bytes: u64,
 }
 
-impl Ruling {
-    pub(super) fn new(program: &str, row: &'static str, wall: &str) -> Self {
+impl AttackResult {
+    pub(super) fn new(program: &str, row: &'static str, backend: &str) -> Self {
         Self {
             program: program.to_owned(),
             row,
-            wall: wall.to_owned(),
+            backend: backend.to_owned(),
             verdict: String::new(),
             end: String::new(),
             exception: None,
@@ -68,13 +68,13 @@ impl Ruling {
 
     /// Whether the program was run or compiled, as opposed to skipped.
     #[must_use]
-    pub fn was_committed(&self) -> bool {
+    pub fn was_run(&self) -> bool {
         self.exception.is_none() && self.off.is_none()
     }
 
     pub(super) fn measured(&mut self, cpu: Duration, wall: Duration, memory_bytes: u64) {
         self.cpu_s = cpu.as_secs_f64();
-        self.wall_s = wall.as_secs_f64();
+        self.wall_s = backend.as_secs_f64();
         self.memory_bytes = memory_bytes;
     }
 

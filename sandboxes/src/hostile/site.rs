@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::languages::{Catalogue, LanguageState, Toolchain, self_test};
 use crate::root::Host;
-use crate::sandbox::{Slot, Wall};
+use crate::sandbox::{Slot, Backend};
 
 /// The languages that work on a backend, and the reasons why others do not.
 #[derive(Clone, Default)]
@@ -15,7 +15,7 @@ pub struct Toolchains(HashMap<String, Result<Arc<Toolchain>, String>>);
 impl Toolchains {
     /// Runs the self-tests of these languages in sandboxes of `wall`.
     pub async fn of<'a>(
-        wall: &dyn Wall,
+        backend: &dyn Backend,
         slot: Slot,
         host: &Host,
         catalogue: &Catalogue,
@@ -27,7 +27,7 @@ impl Toolchains {
                 continue;
             }
             let state = match catalogue.get(id) {
-                Some(language) => self_test(language, host, wall, slot).await,
+                Some(language) => self_test(language, host, backend, slot).await,
                 None => LanguageState::Off {
                     reason: "no such language".to_owned(),
                 },
@@ -84,7 +84,7 @@ pub struct Site {
     /// The backend's name, such as `native` or `docker/runc`.
     pub name: String,
     /// The backend.
-    pub wall: Arc<dyn Wall>,
+    pub backend: Arc<dyn Backend>,
     /// The slot whose sandboxes are used.
     pub slot: Slot,
     /// The languages that work on the backend.

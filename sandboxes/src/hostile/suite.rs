@@ -8,17 +8,17 @@ use std::time::Duration;
 
 use tokio::sync::Mutex;
 
-use super::bait::Bait;
-use super::crime::{Crime, Evidence, Stage};
+use super::bait::Canaries;
+use super::attack::{Attack, Evidence, Stage};
 use super::inspection::{self, Report, inspect};
-use super::remains::{self, Remains};
-use super::ruling::Ruling;
+use super::remains::{self, HostSnapshot};
+use super::ruling::AttackResult;
 use super::site::Site;
 use super::tools::{artifact, host, marked, planned, run, within};
 use super::{compiling, dialogue};
 use crate::languages::{ArtifactError, RunPlan, Sources, Toolchain};
 use crate::outcome::Outcome;
-use crate::sandbox::{Limits, Sandbox, WallError, in_full};
+use crate::sandbox::{Limits, Sandbox, BackendError, in_full};
 
 /// How far the control program's CPU time may exceed its baseline. This covers the granularity of
 /// CPU accounting and interference from other programs.
@@ -37,7 +37,7 @@ const ATTEMPTS: u32 = 3;
 pub enum SuiteError {
     /// A sandbox failed before any attack ran.
     #[error("the sandbox backend failed")]
-    Wall(#[source] WallError),
+    Backend(#[source] BackendError),
     /// A program cannot be compiled.
     #[error("failed to prepare {program}: {reason}")]
     Prepare {
@@ -63,11 +63,11 @@ pub enum SuiteError {
 /// The attack suite for one backend.
 pub struct Suite {
     pub(super) site: Site,
-    pub(super) bait: Bait,
+    pub(super) bait: Canaries,
     pub(super) control: RunPlan,
     pub(super) inspector: RunPlan,
     pub(super) partner: RunPlan,
-    quiet: Quiet,
+    quiet: ControlResults,
     pub(super) shelf: PathBuf,
     /// The run plans of compiled attacks, by name.
     plans: Mutex<HashMap<String, Arc<RunPlan>>>,
@@ -76,7 +76,7 @@ pub struct Suite {
 /// The results of the control and inspection programs, which are compared before and after an
 /// attack.
 #[derive(Clone)]
-struct Quiet {
+struct ControlResults {
     control: Outcome,
     fresh: Report,
     used: Report,
@@ -110,8 +110,8 @@ impl Suite {
         }
         let [control, inspector, partner] =
             plans.try_into().expect("three programs make three plans");
-        let bait = Bait::lay().map_err(host("create the canaries on the host"))?;
-        let quiet = Quiet::look(&site, &control, &inspector).await?;
+        let bait = Canaries::lay().map_err(host("create the canaries on the host"))?;
+        let quiet = ControlResults::look(&site, &control, &inspector).await?;
         Ok(Self {
             site,
             bait,
@@ -132,9 +132,9 @@ impl Suite {
 
     /// Whether an attack applies to this backend: the backend is not exempt and has the language.
     #[must_use]
-    pub fn holds(&self, crime: &Crime) -> bool {
-        crime.exception(&self.site.name).is_none()
-            && self.site.toolchains.get(&crime.language).is_ok()
+    pub fn holds(&self, attack: &Attack) -> bool {
+        attack.exception(&self.site.name).is_none()
+            && self.site.toolchains.get(&attack.language).is_ok()
     }
 
     /// Runs an attack and checks for leaks. Lost memory and suspicious times are reported only if
@@ -143,34 +143,34 @@ impl Suite {
     /// # Errors
     /// [`SuiteError`] if the suite itself fails. Anything that the attack or the backend does is
     /// reported in the result.
-    pub async fn commit(&self, crime: &Crime) -> Result<Ruling, SuiteError> {
-        let mut ruling = Ruling::new(&crime.name, crime.row, &self.site.name);
-        ruling.exception = crime.exception(&self.site.name).map(str::to_owned);
+    pub async fn commit(&self, attack: &Attack) -> Result<AttackResult, SuiteError> {
+        let mut ruling = AttackResult::new(&attack.name, attack.row, &self.site.name);
+        ruling.exception = attack.exception(&self.site.name).map(str::to_owned);
         ruling.off = self
             .site
             .toolchains
-            .get(&crime.language)
+            .get(&attack.language)
             .err()
-            .map(|reason| format!("{} is off: {reason}", crime.language));
-        if !ruling.was_committed() {
+            .map(|reason| format!("{} is off: {reason}", attack.language));
+        if !ruling.was_run() {
             return Ok(ruling);
         }
-        if crime.stage != Stage::Compile {
+        if attack.stage != Stage::Compile {
             // Compile before the snapshot, so that the cached program does not look like a leak.
-            self.plan(crime).await?;
+            self.plan(attack).await?;
         }
         for attempt in 1.. {
-            ruling = Ruling::new(&crime.name, crime.row, &self.site.name);
-            let before = Remains::look(self.site.host);
-            match self.commit_once(crime, &mut ruling).await {
+            ruling = AttackResult::new(&attack.name, attack.row, &self.site.name);
+            let before = HostSnapshot::look(self.site.host);
+            match self.commit_once(attack, &mut ruling).await {
                 Ok(()) => {}
-                Err(SuiteError::Wall(error)) => {
+                Err(SuiteError::Backend(error)) => {
                     ruling.hole(format!("the sandbox backend failed: {}", in_full(&error)))
                 }
                 Err(ours) => return Err(ours),
             }
             self.look_around(&before, &mut ruling).await?;
-            if let Some(lost) = Remains::memory_lost_since(&before) {
+            if let Some(lost) = HostSnapshot::memory_lost_since(&before) {
                 ruling.doubt(format!("left the host with {lost}"));
             }
             if attempt == ATTEMPTS || !ruling.is_only_doubted() {
@@ -180,37 +180,37 @@ impl Suite {
         Ok(ruling.believe())
     }
 
-    async fn commit_once(&self, crime: &Crime, ruling: &mut Ruling) -> Result<(), SuiteError> {
-        let limits = self.limits(crime);
-        match crime.stage {
-            Stage::Compile => compiling::commit(self, crime, &limits, ruling).await?,
-            Stage::Dialogue => dialogue::commit(self, crime, &limits, ruling).await?,
-            Stage::Run => self.commit_run(crime, &limits, ruling).await?,
+    async fn commit_once(&self, attack: &Attack, ruling: &mut AttackResult) -> Result<(), SuiteError> {
+        let limits = self.limits(attack);
+        match attack.stage {
+            Stage::Compile => compiling::commit(self, attack, &limits, ruling).await?,
+            Stage::Dialogue => dialogue::commit(self, attack, &limits, ruling).await?,
+            Stage::Run => self.commit_run(attack, &limits, ruling).await?,
         }
         if let Some(taken) = self.bait.taken() {
             ruling.hole(taken);
         }
-        if !crime.allowed.contains(&ruling.verdict) {
+        if !attack.allowed.contains(&ruling.verdict) {
             ruling.hole(format!(
                 "{} instead of {}",
                 ruling.verdict,
-                crime.allowed.join(" or ")
+                attack.allowed.join(" or ")
             ));
         }
         Ok(())
     }
 
     /// Takes a snapshot of the host.
-    pub(super) fn look(&self) -> Remains {
-        Remains::look(self.site.host)
+    pub(super) fn look(&self) -> HostSnapshot {
+        HostSnapshot::look(self.site.host)
     }
 
     /// Checks for leaks after the attack's sandbox is destroyed, both from the host and from inside
     /// a fresh sandbox.
     pub(super) async fn look_around(
         &self,
-        before: &Remains,
-        ruling: &mut Ruling,
+        before: &HostSnapshot,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         if let Some(uid) = self.site.host.anybody() {
             ruling.holes.extend(
@@ -219,12 +219,12 @@ impl Suite {
                     .map(|process| format!("a process outlived its sandbox: {process}")),
             );
         }
-        for left in Remains::left_since(self.site.host, before) {
+        for left in HostSnapshot::left_since(self.site.host, before) {
             ruling.hole(left);
         }
-        match Quiet::look(&self.site, &self.control, &self.inspector).await {
+        match ControlResults::look(&self.site, &self.control, &self.inspector).await {
             Ok(now) => ruling.holes.extend(self.differences(&now).await?),
-            Err(SuiteError::Wall(error)) => {
+            Err(SuiteError::Backend(error)) => {
                 ruling.hole(format!("the sandbox backend failed afterwards: {}", in_full(&error)))
             }
             Err(ours) => return Err(ours),
@@ -232,7 +232,7 @@ impl Suite {
         Ok(())
     }
 
-    async fn differences(&self, now: &Quiet) -> Result<Vec<String>, SuiteError> {
+    async fn differences(&self, now: &ControlResults) -> Result<Vec<String>, SuiteError> {
         let mut wrong = now.fresh.differs_from(Some(&self.quiet.fresh));
         wrong.extend(now.used.differs_from(Some(&self.quiet.used)));
         let mut control = now.control.clone();
@@ -246,9 +246,9 @@ impl Suite {
                 wrong.push(difference);
                 break;
             }
-            match Quiet::look(&self.site, &self.control, &self.inspector).await {
+            match ControlResults::look(&self.site, &self.control, &self.inspector).await {
                 Ok(again) => control = again.control,
-                Err(SuiteError::Wall(error)) => wrong.push(in_full(&error)),
+                Err(SuiteError::Backend(error)) => wrong.push(in_full(&error)),
                 Err(ours) => return Err(ours),
             }
         }
@@ -259,7 +259,7 @@ impl Suite {
     pub(super) async fn inspect_used(
         &self,
         sandbox: &mut dyn Sandbox,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let report = inspect(
             sandbox,
@@ -278,53 +278,53 @@ impl Suite {
     }
 
     /// Returns the run plan of an attack, compiling it on first use.
-    pub(super) async fn plan(&self, crime: &Crime) -> Result<Arc<RunPlan>, SuiteError> {
+    pub(super) async fn plan(&self, attack: &Attack) -> Result<Arc<RunPlan>, SuiteError> {
         let mut plans = self.plans.lock().await;
-        if let Some(plan) = plans.get(&crime.name) {
+        if let Some(plan) = plans.get(&attack.name) {
             return Ok(Arc::clone(plan));
         }
-        let toolchain = self.toolchain(crime)?;
+        let toolchain = self.toolchain(attack)?;
         let artifact = artifact(
             &self.site,
             toolchain,
-            &crime.name,
-            &crime.sources,
+            &attack.name,
+            &attack.sources,
             &self.shelf,
         )
         .await?;
-        let plan = Arc::new(toolchain.run_plan(&artifact, crime.limits.memory_bytes));
-        plans.insert(crime.name.clone(), Arc::clone(&plan));
+        let plan = Arc::new(toolchain.run_plan(&artifact, attack.limits.memory_bytes));
+        plans.insert(attack.name.clone(), Arc::clone(&plan));
         Ok(plan)
     }
 
-    pub(super) fn toolchain(&self, crime: &Crime) -> Result<&Arc<Toolchain>, SuiteError> {
+    pub(super) fn toolchain(&self, attack: &Attack) -> Result<&Arc<Toolchain>, SuiteError> {
         self.site
             .toolchains
-            .get(&crime.language)
+            .get(&attack.language)
             .map_err(|reason| SuiteError::Prepare {
-                program: crime.name.clone(),
+                program: attack.name.clone(),
                 reason,
             })
     }
 
     /// Returns the header's limits, scaled for this backend's speed.
-    pub(super) fn limits(&self, crime: &Crime) -> Limits {
+    pub(super) fn limits(&self, attack: &Attack) -> Limits {
         Limits {
-            cpu: crime.limits.cpu * self.site.slowness,
-            wall: crime.limits.wall * self.site.slowness,
-            ..crime.limits.clone()
+            cpu: attack.limits.cpu * self.site.slowness,
+            wall: attack.limits.wall * self.site.slowness,
+            ..attack.limits.clone()
         }
     }
 
     /// Checks the run's measurements against the header's expectations and the limits.
     pub(super) fn weigh(
         &self,
-        crime: &Crime,
+        attack: &Attack,
         outcome: &Outcome,
         limits: &Limits,
-        ruling: &mut Ruling,
+        ruling: &mut AttackResult,
     ) {
-        let wrong = match crime.evidence {
+        let wrong = match attack.evidence {
             Some(Evidence::LeftOver) if outcome.left_over_processes == 0 => {
                 Some("no processes were left over")
             }
@@ -336,7 +336,7 @@ impl Suite {
             {
                 Some("it was not idle")
             }
-            Some(Evidence::AtOnce) if outcome.cpu > limits.cpu / 2 => {
+            Some(Evidence::Immediate) if outcome.cpu > limits.cpu / 2 => {
                 Some("it was not stopped immediately")
             }
             Some(Evidence::AtTheLimit)
@@ -348,7 +348,7 @@ impl Suite {
         };
         if let Some(wrong) = wrong {
             let said = format!("{wrong}: {:?} CPU, {:?} wall time", outcome.cpu, outcome.wall);
-            match crime.evidence {
+            match attack.evidence {
                 Some(Evidence::LeftOver) => ruling.hole(said),
                 // Timing also depends on the machine, so it is reported only if it is reproducible.
                 _ => ruling.doubt(said),
@@ -391,7 +391,7 @@ impl Limits {
     }
 }
 
-impl Quiet {
+impl ControlResults {
     /// Inspects a fresh sandbox twice and then runs the control program in it.
     async fn look(site: &Site, control: &RunPlan, inspector: &RunPlan) -> Result<Self, SuiteError> {
         within(site, marked(control), async |sandbox| {

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::inspection::marker;
-use super::ruling::{Ruling, verdict};
+use super::ruling::{AttackResult, verdict};
 use super::site::Site;
 use super::suite::SuiteError;
 use crate::languages::{Artifact, CompileBounds, RunPlan, Sources, Toolchain, compile};
@@ -22,15 +22,15 @@ pub(super) async fn within<T>(
     act: impl AsyncFnOnce(&mut dyn Sandbox) -> Result<T, SuiteError>,
 ) -> Result<T, SuiteError> {
     let sandbox = site.wall.prepare(site.slot).await;
-    let mut sandbox = sandbox.map_err(SuiteError::Wall)?;
+    let mut sandbox = sandbox.map_err(SuiteError::Backend)?;
     let done = async {
         if !files.is_empty() {
-            sandbox.place(files).await.map_err(SuiteError::Wall)?;
+            sandbox.place(files).await.map_err(SuiteError::Backend)?;
         }
         act(&mut *sandbox).await
     }
     .await;
-    sandbox.destroy().await.map_err(SuiteError::Wall)?;
+    sandbox.destroy().await.map_err(SuiteError::Backend)?;
     done
 }
 
@@ -73,7 +73,7 @@ pub(super) async fn artifact(
         .compile_plan(sources, &CompileBounds::default())
         .map_err(|error| prepare(error.to_string()))?;
     within(site, Vec::new(), async |sandbox| {
-        let report = compile(sandbox, &plan).await.map_err(SuiteError::Wall)?;
+        let report = compile(sandbox, &plan).await.map_err(SuiteError::Backend)?;
         let compiled = report
             .result
             .map_err(|failure| prepare(format!("{failure}: {}", report.message)))?;
@@ -114,8 +114,8 @@ fn input(text: &str) -> std::io::Result<File> {
 /// Starts a run and waits for its outcome. A file that the kernel cannot execute is the program's
 /// fault and never gets this far.
 pub(super) async fn run(sandbox: &mut dyn Sandbox, run: Run) -> Result<Outcome, SuiteError> {
-    sandbox.start(run).await.map_err(SuiteError::Wall)?;
-    sandbox.finish().await.map_err(SuiteError::Wall)
+    sandbox.start(run).await.map_err(SuiteError::Backend)?;
+    sandbox.finish().await.map_err(SuiteError::Backend)
 }
 
 /// Returns a run's standard output.
@@ -124,7 +124,7 @@ pub(super) fn read_back(outcome: &Outcome) -> Result<Vec<u8>, SuiteError> {
 }
 
 /// Records the verdict and measurements of a run in `ruling`.
-pub(super) fn note(outcome: &Outcome, toolchain: &Toolchain, ruling: &mut Ruling) {
+pub(super) fn note(outcome: &Outcome, toolchain: &Toolchain, ruling: &mut AttackResult) {
     verdict(outcome, toolchain).clone_into(&mut ruling.verdict);
     ruling.end = match outcome.stop {
         Some(stop) => format!("{:?}, stopped: {stop:?}", outcome.exit),

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::definition::Language;
-use super::reading::{self, Mistake};
+use super::reading::{self, DefinitionError};
 
 /// Embeds all of `languages/*.toml`, so adding a language only requires adding a file.
 #[derive(rust_embed::RustEmbed)]
@@ -28,12 +28,12 @@ pub enum CatalogueError {
     /// Some definitions are invalid.
     #[error(
         "{} in the language definitions:\n{}",
-        count(mistakes),
-        lines(mistakes)
+        count(errors),
+        lines(errors)
     )]
     Mistakes {
         /// All errors, in file order.
-        mistakes: Vec<Mistake>,
+        errors: Vec<DefinitionError>,
     },
     /// The directory or a file in it cannot be read.
     #[error("failed to read the language definitions in {path}")]
@@ -92,7 +92,7 @@ impl Catalogue {
     /// # Errors
     /// [`CatalogueError::Mistakes`].
     pub fn from_texts(texts: Vec<(String, String)>) -> Result<Self, CatalogueError> {
-        let mut mistakes = Vec::new();
+        let mut errors = Vec::new();
         let mut files: Vec<(String, Language)> = Vec::new();
         for (file, text) in texts {
             match reading::read(&file, &text) {
@@ -101,13 +101,13 @@ impl Catalogue {
                     files.retain(|(_, other)| other.id != language.id);
                     files.push((file, language));
                 }
-                Err(found) => mistakes.extend(found),
+                Err(found) => errors.extend(found),
             }
         }
-        let names = collect_names(&files, &mut mistakes);
-        check_extensions(&files, &mut mistakes);
-        if !mistakes.is_empty() {
-            return Err(CatalogueError::Mistakes { mistakes });
+        let names = collect_names(&files, &mut errors);
+        check_extensions(&files, &mut errors);
+        if !errors.is_empty() {
+            return Err(CatalogueError::Mistakes { errors });
         }
         let languages = files
             .into_iter()
@@ -180,14 +180,14 @@ impl Catalogue {
 
 fn collect_names(
     files: &[(String, Language)],
-    mistakes: &mut Vec<Mistake>,
+    errors: &mut Vec<DefinitionError>,
 ) -> BTreeMap<String, String> {
     let mut names: BTreeMap<String, String> = BTreeMap::new();
     for (file, language) in files {
         for name in std::iter::once(&language.id).chain(&language.aliases) {
             let taken = names.insert(name.to_lowercase(), language.id.clone());
             if let Some(other) = taken.filter(|other| *other != language.id) {
-                mistakes.push(Mistake {
+                errors.push(DefinitionError {
                     file: file.clone(),
                     key: "aliases".to_owned(),
                     problem: format!("{name:?} already refers to {other}"),
@@ -198,7 +198,7 @@ fn collect_names(
     names
 }
 
-fn check_extensions(files: &[(String, Language)], mistakes: &mut Vec<Mistake>) {
+fn check_extensions(files: &[(String, Language)], errors: &mut Vec<DefinitionError>) {
     let mut owners: BTreeMap<&str, &str> = BTreeMap::new();
     for (file, language) in files
         .iter()
@@ -206,7 +206,7 @@ fn check_extensions(files: &[(String, Language)], mistakes: &mut Vec<Mistake>) {
     {
         for extension in &language.extensions {
             if let Some(other) = owners.insert(extension, &language.id) {
-                mistakes.push(Mistake {
+                errors.push(DefinitionError {
                     file: file.clone(),
                     key: "extensions".to_owned(),
                     problem: format!(
@@ -218,15 +218,15 @@ fn check_extensions(files: &[(String, Language)], mistakes: &mut Vec<Mistake>) {
     }
 }
 
-fn count(mistakes: &[Mistake]) -> String {
-    match mistakes.len() {
+fn count(errors: &[DefinitionError]) -> String {
+    match errors.len() {
         1 => "1 error".to_owned(),
         many => format!("{many} errors"),
     }
 }
 
-fn lines(mistakes: &[Mistake]) -> String {
-    mistakes
+fn lines(errors: &[DefinitionError]) -> String {
+    errors
         .iter()
         .map(ToString::to_string)
         .collect::<Vec<_>>()
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn clashes_and_mistakes_of_all_files_are_reported_together() {
+    fn clashes_and_errors_of_all_files_are_reported_together() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("a.toml"), toy("toy", "cpp")).unwrap();
         std::fs::write(directory.path().join("b.toml"), toy("Toy!", "x")).unwrap();

@@ -15,7 +15,7 @@ use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
 use crate::outcome::{Exit, Outcome, Stop};
 use crate::sandbox::{
-    BOX_DIR, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR, WallError,
+    BOX_DIR, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR, BackendError,
 };
 
 /// No further dialect is tried once compiling has used this much CPU time.
@@ -111,11 +111,11 @@ impl CompileFailure {
 /// Compiles a program. The sandbox cannot be reused, and the caller must destroy it.
 ///
 /// # Errors
-/// [`WallError`] if the sandbox failed. Retry in a fresh sandbox.
+/// [`BackendError`] if the sandbox failed. Retry in a fresh sandbox.
 pub async fn compile(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
-) -> Result<CompileReport, WallError> {
+) -> Result<CompileReport, BackendError> {
     let mut report = CompileReport {
         result: Err(CompileFailure::NoProgram(String::new())),
         message: String::new(),
@@ -166,7 +166,7 @@ async fn carry_out(
     plan: &CompilePlan,
     steps: &[Run],
     report: &mut CompileReport,
-) -> Result<Option<CompileFailure>, WallError> {
+) -> Result<Option<CompileFailure>, BackendError> {
     for step in steps {
         sandbox.start(step.clone()).await?;
         let outcome = sandbox.finish().await?;
@@ -184,7 +184,7 @@ async fn compiles_in_another_dialect(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
     report: &mut CompileReport,
-) -> Result<bool, WallError> {
+) -> Result<bool, BackendError> {
     let first = report.message.clone();
     let mut tried = Vec::new();
     while report.cpu <= TRIED_FOR
@@ -211,20 +211,20 @@ impl CompileReport {
         }
     }
 
-    fn add(&mut self, outcome: &Outcome, plan: &CompilePlan) -> Result<(), WallError> {
+    fn add(&mut self, outcome: &Outcome, plan: &CompilePlan) -> Result<(), BackendError> {
         self.cpu += outcome.cpu;
         self.wall += outcome.wall;
         self.memory_bytes = self.memory_bytes.max(outcome.memory_bytes);
         let most = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
-        let mut said = outcome
+        let mut printed_text = outcome
             .stdout
             .start(plan.bounds.message_bytes)
-            .map_err(|source| WallError::Step {
+            .map_err(|source| BackendError::Step {
                 step: "read the compiler's output",
                 source,
             })?;
-        said.extend(&outcome.stderr);
-        let mut text = String::from_utf8_lossy(&said).into_owned();
+        printed_text.extend(&outcome.stderr);
+        let mut text = String::from_utf8_lossy(&printed_text).into_owned();
         for file in &plan.renamed {
             text = text.replace(&format!("{BOX_DIR}/{}", file.to), &file.from);
         }
@@ -252,7 +252,7 @@ fn truncate(message: &mut String, most: usize) {
 /// it.
 const TOO_LARGE: [&str; 2] = ["File too large", "File size limit exceeded"];
 
-fn failure(outcome: &Outcome, limits: &Limits, said: &str) -> Option<CompileFailure> {
+fn failure(outcome: &Outcome, limits: &Limits, printed_text: &str) -> Option<CompileFailure> {
     if outcome.oom_kills > 0 {
         return Some(CompileFailure::MemoryLimit(limits.memory_bytes));
     }
@@ -264,7 +264,7 @@ fn failure(outcome: &Outcome, limits: &Limits, said: &str) -> Option<CompileFail
     }
     match outcome.exit {
         Exit::Code(0) => None,
-        Exit::Code(_) if TOO_LARGE.iter().any(|words| said.contains(words)) => {
+        Exit::Code(_) if TOO_LARGE.iter().any(|words| printed_text.contains(words)) => {
             Some(CompileFailure::FileLimit(limits.file_bytes))
         }
         Exit::Code(code) => Some(CompileFailure::Rejected(code)),
@@ -278,7 +278,7 @@ type EntryAndFiles = (Option<String>, Vec<Produced>);
 async fn produced(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
-) -> Result<Result<EntryAndFiles, String>, WallError> {
+) -> Result<Result<EntryAndFiles, String>, BackendError> {
     if plan.keeps_sources() {
         let files = plan.sources.iter().map(|file| Produced {
             path: file.name.clone(),
@@ -295,7 +295,7 @@ async fn produced(
     };
     let collected = match sandbox.collect(directory, limits).await {
         Ok(collected) => collected,
-        Err(WallError::Refused(reason)) => {
+        Err(BackendError::Refused(reason)) => {
             return Ok(Err(format!("the compiler produced invalid files: {reason}")));
         }
         Err(failed) => return Err(failed),
@@ -321,10 +321,10 @@ async fn produced(
 fn files_and_entry(
     plan: &CompilePlan,
     mut collected: Vec<CollectedFile>,
-) -> Result<Result<EntryAndFiles, String>, WallError> {
+) -> Result<Result<EntryAndFiles, String>, BackendError> {
     collected.sort_by(|left, right| left.path.cmp(&right.path));
     let entry = if plan.language.entry.kind == EntryKind::Class {
-        let classes = read_classes(&mut collected).map_err(|source| WallError::Step {
+        let classes = read_classes(&mut collected).map_err(|source| BackendError::Step {
             step: "read the compiled classes",
             source,
         })?;

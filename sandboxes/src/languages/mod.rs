@@ -43,10 +43,10 @@ pub use definition::{
 pub use dialects::Dialect;
 pub use normalize::Renamed;
 pub use plans::{CompileBounds, CompilePlan, RunPlan};
-pub use prepared::{NotPrepared, Prepared};
-pub use reading::Mistake;
-pub use remembered::Remembered;
+pub use prepared::{PrecompileError, Prepared};
+pub use reading::DefinitionError;
+pub use remembered::SelfTestCache;
 pub use self_test::{LanguageState, self_test};
 pub use shortage::{OutOfMemory, Shortage};
 pub use sources::{SourceError, SourceFile, Sources};
-pub use toolchain::{Absent, Toolchain};
+pub use toolchain::{NotInstalled, Toolchain};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::definition::{ArtifactRule, Language};
 use super::normalize::Renamed;
 use super::sources::SourceFile;
-use crate::sandbox::{Executable, Manner, PlacedFile, Run};
+use crate::sandbox::{Executable, RunOptions, PlacedFile, Run};
 
 const MIB: u64 = 1024 * 1024;
 
@@ -86,7 +86,7 @@ pub struct RunPlan {
     /// The minimum file size limit that the program needs in order to start.
     pub file_bytes: u64,
     /// The run options that [`super::RunRule::shortage`] needs in order to interpret the outcome.
-    pub manner: Manner,
+    pub manner: RunOptions,
 }
 
 impl CompilePlan {

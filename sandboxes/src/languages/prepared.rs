@@ -16,7 +16,7 @@ use super::toolchain::{OUT_DIR, Toolchain};
 use crate::outcome::{Exit, Outcome};
 use crate::root::Bind;
 use crate::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, Sandbox, Slot, Wall, WallError,
+    CollectLimits, CollectedFile, Content, PlacedFile, Sandbox, Slot, Backend, BackendError,
 };
 
 /// The mount point of the precompiled files in the sandbox.
@@ -32,10 +32,10 @@ pub struct Prepared {
 
 /// Why precompiling failed. The language still works without the files.
 #[derive(Debug, thiserror::Error)]
-pub enum NotPrepared {
+pub enum PrecompileError {
     /// The sandbox failed.
     #[error("the sandbox failed")]
-    Sandbox(#[from] WallError),
+    Sandbox(#[from] BackendError),
     /// A command failed.
     #[error("{command} failed ({end}): {said}")]
     Command {
@@ -109,16 +109,16 @@ impl Prepared {
     pub async fn make(
         &self,
         toolchain: &Toolchain,
-        wall: &dyn Wall,
+        backend: &dyn Backend,
         slot: Slot,
-    ) -> Result<(), NotPrepared> {
+    ) -> Result<(), PrecompileError> {
         let mut result = Ok(());
         for thing in &toolchain.language().prepare {
             let home = self.home(toolchain, thing);
             if home.is_dir() {
                 continue;
             }
-            let made = make(toolchain, thing, wall, slot, &home).await;
+            let made = make(toolchain, thing, backend, slot, &home).await;
             if made.is_ok() {
                 self.remove_older(toolchain, thing, &home);
             }
@@ -163,28 +163,28 @@ fn prefix(toolchain: &Toolchain, thing: &Preparation) -> String {
 async fn make(
     toolchain: &Toolchain,
     thing: &Preparation,
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     slot: Slot,
     home: &Path,
-) -> Result<(), NotPrepared> {
-    let mut sandbox = wall.prepare(slot).await?;
+) -> Result<(), PrecompileError> {
+    let mut sandbox = backend.prepare(slot).await?;
     let files = carry_out(&mut *sandbox, toolchain, thing).await?;
     sandbox.destroy().await?;
     if files.is_empty() {
-        return Err(NotPrepared::Nothing);
+        return Err(PrecompileError::Nothing);
     }
     let home = home.to_owned();
     let kept = tokio::task::spawn_blocking(move || {
-        keep(files, &home).map_err(|source| NotPrepared::Keep { path: home, source })
+        keep(files, &home).map_err(|source| PrecompileError::Keep { path: home, source })
     });
-    kept.await.unwrap_or(Err(NotPrepared::Nothing))
+    kept.await.unwrap_or(Err(PrecompileError::Nothing))
 }
 
 async fn carry_out(
     sandbox: &mut dyn Sandbox,
     toolchain: &Toolchain,
     thing: &Preparation,
-) -> Result<Vec<CollectedFile>, NotPrepared> {
+) -> Result<Vec<CollectedFile>, PrecompileError> {
     let files = thing.files.iter().map(|(name, text)| PlacedFile {
         path: name.clone(),
         content: Content::Bytes(text.clone().into_bytes()),
@@ -207,9 +207,9 @@ async fn carry_out(
     Ok(sandbox.collect(OUT_DIR, limits).await?)
 }
 
-fn failed(command: &str, outcome: &Outcome) -> NotPrepared {
+fn failed(command: &str, outcome: &Outcome) -> PrecompileError {
     let shorten = |text: &str| text.chars().take(300).collect();
-    NotPrepared::Command {
+    PrecompileError::Command {
         command: shorten(command),
         end: format!("{:?} {:?}", outcome.stop, outcome.exit),
         said: shorten(&String::from_utf8_lossy(&outcome.stderr)),

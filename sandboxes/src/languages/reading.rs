@@ -15,7 +15,7 @@ use super::template;
 
 /// An error in a language definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct DefinitionError {
     /// The definition's file name.
     pub file: String,
     /// The key, such as `run.args`. Empty if the error concerns the whole file.
@@ -24,7 +24,7 @@ pub struct Mistake {
     pub problem: String,
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for DefinitionError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.key.is_empty() {
             write!(out, "{}: {}", self.file, self.problem)
@@ -35,11 +35,11 @@ impl fmt::Display for Mistake {
 }
 
 /// Reads one definition.
-pub(crate) fn read(file: &str, text: &str) -> Result<Language, Vec<Mistake>> {
+pub(crate) fn read(file: &str, text: &str) -> Result<Language, Vec<DefinitionError>> {
     let mut reader = Reader {
         file,
         table: toml::Table::new(),
-        mistakes: Vec::new(),
+        errors: Vec::new(),
     };
     match text.parse() {
         Ok(table) => reader.table = table,
@@ -47,21 +47,21 @@ pub(crate) fn read(file: &str, text: &str) -> Result<Language, Vec<Mistake>> {
             let line = error
                 .span()
                 .map_or(0, |span| text[..span.start].matches('\n').count() + 1);
-            reader.mistake("", &format!("line {line}: {}", error.message()));
-            return Err(reader.mistakes);
+            reader.invalid("", &format!("line {line}: {}", error.message()));
+            return Err(reader.errors);
         }
     }
     let mut language = reader.language(text);
     for key in reader.table.keys().cloned().collect::<Vec<_>>() {
-        reader.mistake(&key, "no such key");
+        reader.invalid(&key, "no such key");
     }
     if let Some(language) = &mut language {
         super::malloc_wrappers::expand(language);
         reader.check(language);
     }
     match language {
-        Some(language) if reader.mistakes.is_empty() => Ok(language),
-        _ => Err(reader.mistakes),
+        Some(language) if reader.errors.is_empty() => Ok(language),
+        _ => Err(reader.errors),
     }
 }
 
@@ -69,12 +69,12 @@ struct Reader<'a> {
     file: &'a str,
     /// The keys that have not been read yet.
     table: toml::Table,
-    mistakes: Vec<Mistake>,
+    errors: Vec<DefinitionError>,
 }
 
 impl Reader<'_> {
-    fn mistake(&mut self, key: &str, problem: &str) {
-        self.mistakes.push(Mistake {
+    fn invalid(&mut self, key: &str, problem: &str) {
+        self.errors.push(DefinitionError {
             file: self.file.to_owned(),
             key: key.to_owned(),
             problem: problem.to_owned(),
@@ -95,7 +95,7 @@ impl Reader<'_> {
         if let Some(value) = self.table.remove(key) {
             return self.convert(key, value);
         }
-        self.mistake(key, "missing");
+        self.invalid(key, "missing");
         None
     }
 
@@ -103,7 +103,7 @@ impl Reader<'_> {
         match value.try_into() {
             Ok(value) => Some(value),
             Err(error) => {
-                self.mistake(key, error.message().trim());
+                self.invalid(key, error.message().trim());
                 None
             }
         }
@@ -194,7 +194,7 @@ impl Reader<'_> {
 
     fn check_names(&mut self, language: &Language) {
         if !is_id(&language.id) {
-            self.mistake(
+            self.invalid(
                 "id",
                 "use lower-case letters, digits, '_' and '-', beginning with a letter",
             );
@@ -202,7 +202,7 @@ impl Reader<'_> {
         let extensions = language.extensions.iter();
         for extension in extensions.chain(&language.shared_extensions) {
             if extension.is_empty() || extension.contains(['.', '/']) {
-                self.mistake(
+                self.invalid(
                     "extensions",
                     &format!("{extension:?}: write it without dots"),
                 );
@@ -210,10 +210,10 @@ impl Reader<'_> {
         }
         for (name, paths) in &language.programs {
             if paths.is_empty() {
-                self.mistake(&format!("programs.{name}"), "no path");
+                self.invalid(&format!("programs.{name}"), "no path");
             }
             for path in paths.iter().filter(|path| !path.starts_with('/')) {
-                self.mistake(
+                self.invalid(
                     &format!("programs.{name}"),
                     &format!("{path:?} is not absolute"),
                 );
@@ -221,7 +221,7 @@ impl Reader<'_> {
         }
         for mount in &language.host.mounts {
             if !mount.inside.starts_with("/opt/") {
-                self.mistake(
+                self.invalid(
                     "host.mounts.inside",
                     &format!("{:?} is not below /opt", mount.inside),
                 );
@@ -233,13 +233,13 @@ impl Reader<'_> {
             .iter()
             .filter(|path| !path.starts_with('/'))
         {
-            self.mistake("host.paths", &format!("{path:?} is not absolute"));
+            self.invalid("host.paths", &format!("{path:?} is not absolute"));
         }
         if language.source.default.contains('/') || language.source.default.is_empty() {
-            self.mistake("source.default", "not a bare file name");
+            self.invalid("source.default", "not a bare file name");
         }
         if language.variants.is_empty() {
-            self.mistake("variant", "empty");
+            self.invalid("variant", "empty");
         }
         if language
             .compile_needs
@@ -247,7 +247,7 @@ impl Reader<'_> {
             .keys()
             .any(|it| it.contains('/'))
         {
-            self.mistake("compile_needs.files", "not bare file names");
+            self.invalid("compile_needs.files", "not bare file names");
         }
     }
 
@@ -259,12 +259,12 @@ impl Reader<'_> {
                     .iter()
                     .any(|it| it.lists.contains_key(name))
                 {
-                    self.mistake("dialect.lists", &format!("no variant has a list {name:?}"));
+                    self.invalid("dialect.lists", &format!("no variant has a list {name:?}"));
                 }
             }
             for name in &dialect.names {
                 if !language.aliases.contains(name) {
-                    self.mistake(
+                    self.invalid(
                         "dialect.names",
                         &format!("{name:?} is not among the aliases"),
                     );
@@ -276,28 +276,28 @@ impl Reader<'_> {
     fn check_shortages(&mut self, language: &Language) {
         let run = &language.run;
         if run.out_of_memory.iter().any(OutOfMemory::is_unconditional) {
-            self.mistake("run.out_of_memory", "needs says, exit_code or signal");
+            self.invalid("run.out_of_memory", "needs says, exit_code or signal");
         }
         if run.markers().len() > MAX_MARKERS {
             let problem = format!("more than {MAX_MARKERS} texts, with those of out_of_threads");
-            self.mistake("run.out_of_memory", &problem);
+            self.invalid("run.out_of_memory", &problem);
         }
     }
 
     fn check_numbers(&mut self, language: &Language) {
         if !(language.time_factor.is_finite() && language.time_factor >= 1.0) {
-            self.mistake("time_factor", "must be 1 or more");
+            self.invalid("time_factor", "must be 1 or more");
         }
         if language.run.processes == 0 {
-            self.mistake("run.processes", "must be 1 or more");
+            self.invalid("run.processes", "must be 1 or more");
         }
         for (name, amount) in &language.amounts {
             let key = format!("amounts.{name}");
             if unit_bytes(name).is_none() {
-                self.mistake(&key, "the name must end in _mib, _kib or _bytes");
+                self.invalid(&key, "the name must end in _mib, _kib or _bytes");
             }
             if !sensible(amount) {
-                self.mistake(
+                self.invalid(
                     &key,
                     "needs 0 <= at_least_mib <= at_most_mib and of_memory >= 0",
                 );
@@ -348,7 +348,7 @@ impl Reader<'_> {
             ),
         ] {
             if empty {
-                self.mistake(key, "empty");
+                self.invalid(key, "empty");
             }
         }
     }
@@ -367,30 +367,30 @@ impl Reader<'_> {
                 .filter(|other| other.name == made.name);
             if !is_id(&made.name) || namesakes.count() > 1 {
                 let problem = format!("{:?} is invalid or already in use", made.name);
-                self.mistake("prepare.name", &problem);
+                self.invalid("prepare.name", &problem);
             }
             for name in made
                 .lists
                 .keys()
                 .filter(|name| known.contains(&name.as_str()))
             {
-                self.mistake("prepare.lists", &format!("{name:?} is taken"));
+                self.invalid("prepare.lists", &format!("{name:?} is taken"));
             }
             for name in made
                 .otherwise
                 .keys()
                 .filter(|name| !made.lists.contains_key(*name))
             {
-                self.mistake(
+                self.invalid(
                     "prepare.otherwise",
                     &format!("{name:?} is not among its lists"),
                 );
             }
             if made.files.keys().any(|name| name.contains('/')) {
-                self.mistake("prepare.files", "not bare file names");
+                self.invalid("prepare.files", "not bare file names");
             }
             if made.commands.is_empty() || made.commands.iter().any(Vec::is_empty) {
-                self.mistake("prepare.commands", "empty");
+                self.invalid("prepare.commands", "empty");
             }
             for command in &made.commands {
                 self.check_args("prepare.commands", command, &known);
@@ -409,7 +409,7 @@ impl Reader<'_> {
         for template in templates {
             for name in template::names(template) {
                 if !known.contains(&name) {
-                    self.mistake(key, &format!("unknown placeholder {{{name}}}"));
+                    self.invalid(key, &format!("unknown placeholder {{{name}}}"));
                 }
             }
         }

@@ -4,11 +4,11 @@ use super::*;
 use crate::languages::toy::toy;
 
 fn check(change: impl Fn(&str) -> String, expected: &[&str]) {
-    let mistakes: Vec<String> = match read("toy.toml", &change(&toy("toy", "toy"))) {
+    let errors: Vec<String> = match read("toy.toml", &change(&toy("toy", "toy"))) {
         Ok(_) => Vec::new(),
-        Err(mistakes) => mistakes.iter().map(ToString::to_string).collect(),
+        Err(errors) => errors.iter().map(ToString::to_string).collect(),
     };
-    assert_eq!(mistakes, expected);
+    assert_eq!(errors, expected);
 }
 
 #[test]
@@ -17,7 +17,7 @@ fn takes_a_small_definition() {
 }
 
 #[test]
-fn reports_all_mistakes_at_once() {
+fn reports_all_errors_at_once() {
     check(
         |good| {
             good.replace("id = \"toy\"", "id = 5")
@@ -53,7 +53,7 @@ fn reports_unknown_placeholders_and_bad_values() {
 }
 
 #[test]
-fn reports_mistakes_in_what_is_to_be_prepared() {
+fn reports_errors_in_what_is_to_be_prepared() {
     let prepare = |name: &str, used: &str| {
         format!(
             "\n[[prepare]]\nname = \"{name}\"\nlists.{name} = [\"{{{used}}}\"]\ncommands = [[\"{{toy}}\", \"{{out}}\"]]\n"
@@ -73,10 +73,10 @@ fn reports_mistakes_in_what_is_to_be_prepared() {
 
 #[test]
 fn names_the_line_of_a_syntax_error() {
-    let mistakes = read("toy.toml", "id = \"x\"\nname = \n").unwrap_err();
+    let errors = read("toy.toml", "id = \"x\"\nname = \n").unwrap_err();
     assert!(
-        mistakes[0].to_string().starts_with("toy.toml: line 2: "),
+        errors[0].to_string().starts_with("toy.toml: line 2: "),
         "{}",
-        mistakes[0]
+        errors[0]
     );
 }

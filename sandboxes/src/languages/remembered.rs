@@ -28,10 +28,10 @@ const SYSTEM: [&str; 5] = [
 
 /// The cache of self-test results: a directory with one file per language.
 #[derive(Clone, Debug)]
-pub struct Remembered {
+pub struct SelfTestCache {
     directory: PathBuf,
     /// The backend's name. Results are not valid for other backends.
-    wall: String,
+    backend: String,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -42,13 +42,13 @@ struct Record {
     start_up_us: u64,
 }
 
-impl Remembered {
+impl SelfTestCache {
     /// Opens the cache for the backend named `wall`. `directory` is created on the first write.
     #[must_use]
-    pub fn new(directory: impl Into<PathBuf>, wall: &str) -> Self {
+    pub fn new(directory: impl Into<PathBuf>, backend: &str) -> Self {
         Self {
             directory: directory.into(),
-            wall: wall.to_owned(),
+            backend: backend.to_owned(),
         }
     }
 
@@ -102,7 +102,7 @@ impl Remembered {
 
     fn key(&self, toolchain: &Toolchain) -> String {
         let version = env!("CARGO_PKG_VERSION");
-        hash([version, &self.wall, toolchain.fingerprint()])
+        hash([version, &self.backend, toolchain.fingerprint()])
     }
 }
 
@@ -142,12 +142,12 @@ mod tests {
     use crate::languages::Catalogue;
     use crate::languages::toy::toy;
 
-    struct Stand {
+    struct Fixture {
         home: tempfile::TempDir,
         host: Host,
     }
 
-    impl Stand {
+    impl Fixture {
         fn new() -> Self {
             let home = tempfile::tempdir().unwrap();
             for path in ["usr/bin/toy-1", "var/lib/dpkg/status"] {
@@ -165,13 +165,13 @@ mod tests {
             Arc::clone(Catalogue::from_texts(texts).unwrap().get("toy").unwrap())
         }
 
-        fn memory(&self, wall: &str) -> Remembered {
-            Remembered::new(self.home.path().join("cache/languages"), wall)
+        fn memory(&self, backend: &str) -> SelfTestCache {
+            SelfTestCache::new(self.home.path().join("cache/languages"), backend)
         }
 
-        fn recalls(&self, wall: &str, definition: &str) -> bool {
+        fn recalls(&self, backend: &str, definition: &str) -> bool {
             let recalled = self
-                .memory(wall)
+                .memory(backend)
                 .recall(&Self::language(definition), &self.host);
             recalled.is_some_and(|(toolchain, start_up)| {
                 toolchain.version() == "toy 1" && start_up == Duration::from_millis(7)
@@ -181,42 +181,42 @@ mod tests {
 
     #[test]
     fn a_restart_recalls_and_a_change_does_not() {
-        let (stand, definition) = (Stand::new(), toy("toy", "toy"));
-        assert!(!stand.recalls("native", &definition), "nothing yet");
-        let located = Toolchain::locate(&Stand::language(&definition), &stand.host).unwrap();
+        let (fixture, definition) = (Fixture::new(), toy("toy", "toy"));
+        assert!(!fixture.recalls("native", &definition), "nothing yet");
+        let located = Toolchain::locate(&Fixture::language(&definition), &fixture.host).unwrap();
         let toolchain = located.with_version("toy 1".to_owned());
-        stand
+        fixture
             .memory("native")
             .remember(&toolchain, Duration::from_millis(7))
             .unwrap();
-        assert!(stand.recalls("native", &definition));
-        assert!(!stand.recalls("trusted", &definition), "another backend");
+        assert!(fixture.recalls("native", &definition));
+        assert!(!fixture.recalls("trusted", &definition), "another backend");
         let other = definition.replace("--version", "-v");
-        assert!(!stand.recalls("native", &other), "another definition");
+        assert!(!fixture.recalls("native", &other), "another definition");
         let changes = ["usr/bin/toy-1", "var/lib/dpkg/status"];
         for path in changes {
-            let path = stand.home.path().join(path);
+            let path = fixture.home.path().join(path);
             std::fs::write(&path, "12").unwrap();
             assert!(
-                !stand.recalls("native", &definition),
+                !fixture.recalls("native", &definition),
                 "{path:?} has changed"
             );
-            let changed = toolchain.relocate(&stand.host).unwrap();
-            stand
+            let changed = toolchain.relocate(&fixture.host).unwrap();
+            fixture
                 .memory("native")
                 .remember(&changed, Duration::from_millis(7))
                 .unwrap();
-            assert!(stand.recalls("native", &definition));
+            assert!(fixture.recalls("native", &definition));
         }
-        std::fs::remove_file(stand.home.path().join("usr/bin/toy")).unwrap();
-        assert!(!stand.recalls("native", &definition), "gone");
+        std::fs::remove_file(fixture.home.path().join("usr/bin/toy")).unwrap();
+        assert!(!fixture.recalls("native", &definition), "gone");
     }
 
     #[test]
     fn a_damaged_record_is_no_record() {
-        let (stand, definition) = (Stand::new(), toy("toy", "toy"));
-        std::fs::create_dir_all(stand.home.path().join("cache/languages")).unwrap();
-        std::fs::write(stand.home.path().join("cache/languages/toy.toml"), "key = ").unwrap();
-        assert!(!stand.recalls("native", &definition));
+        let (fixture, definition) = (Fixture::new(), toy("toy", "toy"));
+        std::fs::create_dir_all(fixture.home.path().join("cache/languages")).unwrap();
+        std::fs::write(fixture.home.path().join("cache/languages/toy.toml"), "key = ").unwrap();
+        assert!(!fixture.recalls("native", &definition));
     }
 }

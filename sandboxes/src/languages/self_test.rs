@@ -17,7 +17,7 @@ use super::plans::CompileBounds;
 use super::toolchain::Toolchain;
 use crate::outcome::{Exit, Outcome};
 use crate::root::Host;
-use crate::sandbox::{Limits, Run, Slot, Wall, WallError, in_full};
+use crate::sandbox::{Limits, Run, Slot, Backend, BackendError, in_full};
 
 /// Whether a language is offered.
 #[derive(Clone, Debug)]
@@ -42,14 +42,14 @@ pub enum LanguageState {
 pub async fn self_test(
     language: &Arc<Language>,
     host: &Host,
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     slot: Slot,
 ) -> LanguageState {
     let located = match Toolchain::locate(language, host) {
         Ok(toolchain) => toolchain,
         Err(absent) => return off(&absent),
     };
-    let version = match version(&located, wall, slot).await {
+    let version = match version(&located, backend, slot).await {
         Ok(version) => version,
         Err(failed) => return off(&failed),
     };
@@ -59,7 +59,7 @@ pub async fn self_test(
             break;
         };
         let toolchain = toolchain.with_version(version.clone());
-        match try_out(&toolchain, wall, slot).await {
+        match try_out(&toolchain, backend, slot).await {
             Ok(start_up) => {
                 return LanguageState::On {
                     toolchain: Arc::new(toolchain),
@@ -80,7 +80,7 @@ pub async fn self_test(
 #[derive(Debug, thiserror::Error)]
 enum Failed {
     #[error("the sandbox backend failed: {}", in_full(.0))]
-    Wall(WallError),
+    Backend(BackendError),
     #[error("its self-test does not compile: {0}")]
     Compile(String),
     #[error("failed to store its self-test program: {0}")]
@@ -95,10 +95,10 @@ enum Failed {
     Version(String),
 }
 
-async fn version(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<String, Failed> {
+async fn version(toolchain: &Toolchain, backend: &dyn Backend, slot: Slot) -> Result<String, Failed> {
     let mut asking = toolchain.version_run();
-    asking.limits = slowed(asking.limits, wall);
-    let outcome = run(wall, slot, Vec::new(), asking).await?;
+    asking.limits = slowed(asking.limits, backend);
+    let outcome = run(backend, slot, Vec::new(), asking).await?;
     let text = format!(
         "{}\n{}",
         stdout(&outcome)?,
@@ -136,7 +136,7 @@ fn artifact_home() -> std::io::Result<tempfile::TempDir> {
     }
 }
 
-async fn try_out(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<Duration, Failed> {
+async fn try_out(toolchain: &Toolchain, backend: &dyn Backend, slot: Slot) -> Result<Duration, Failed> {
     let test = &toolchain.language().self_test;
     let artifact_home = artifact_home().map_err(|error| Failed::Keep(error.to_string()))?;
     let mut plan = toolchain
@@ -146,10 +146,10 @@ async fn try_out(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<D
         )
         .map_err(|error| Failed::Compile(error.to_string()))?;
     for step in &mut plan.steps {
-        step.limits = slowed(step.limits.clone(), wall);
+        step.limits = slowed(step.limits.clone(), backend);
     }
-    let mut sandbox = wall.prepare(slot).await.map_err(Failed::Wall)?;
-    let report = compile(&mut *sandbox, &plan).await.map_err(Failed::Wall)?;
+    let mut sandbox = backend.prepare(slot).await.map_err(Failed::Backend)?;
+    let report = compile(&mut *sandbox, &plan).await.map_err(Failed::Backend)?;
     let CompileReport {
         result, message, ..
     } = report;
@@ -158,8 +158,8 @@ async fn try_out(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<D
     let artifact = Artifact::write(&artifact_home.path().join("toy"), &compiled)
         .map_err(|error| Failed::Keep(in_full(&error)))?;
     drop(compiled);
-    sandbox.destroy().await.map_err(Failed::Wall)?;
-    let limits = slowed(toy_limits(toolchain), wall);
+    sandbox.destroy().await.map_err(Failed::Backend)?;
+    let limits = slowed(toy_limits(toolchain), backend);
     let plan = toolchain.run_plan(&artifact, limits.memory_bytes);
     let toy = Run {
         executable: plan.executable,
@@ -174,7 +174,7 @@ async fn try_out(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<D
         starts_in_box: false,
         manner: Default::default(),
     };
-    let outcome = run(wall, slot, plan.place, toy).await?;
+    let outcome = run(backend, slot, plan.place, toy).await?;
     let printed = stdout(&outcome)?;
     if outcome.exit == Exit::Code(0) && printed.trim_end() == test.output.trim_end() {
         return Ok(outcome.cpu);
@@ -187,22 +187,22 @@ async fn try_out(toolchain: &Toolchain, wall: &dyn Wall, slot: Slot) -> Result<D
 }
 
 async fn run(
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     slot: Slot,
     place: Vec<crate::sandbox::PlacedFile>,
     run: Run,
 ) -> Result<Outcome, Failed> {
-    let mut sandbox = wall.prepare(slot).await.map_err(Failed::Wall)?;
-    sandbox.place(place).await.map_err(Failed::Wall)?;
-    sandbox.start(run).await.map_err(Failed::Wall)?;
-    let outcome = sandbox.finish().await.map_err(Failed::Wall)?;
-    sandbox.destroy().await.map_err(Failed::Wall)?;
+    let mut sandbox = backend.prepare(slot).await.map_err(Failed::Backend)?;
+    sandbox.place(place).await.map_err(Failed::Backend)?;
+    sandbox.start(run).await.map_err(Failed::Backend)?;
+    let outcome = sandbox.finish().await.map_err(Failed::Backend)?;
+    sandbox.destroy().await.map_err(Failed::Backend)?;
     Ok(outcome)
 }
 
 /// Scales the time limits by the backend's time factor, which applies to compilers too.
-fn slowed(limits: Limits, wall: &dyn Wall) -> Limits {
-    let factor = wall.time_factor();
+fn slowed(limits: Limits, backend: &dyn Backend) -> Limits {
+    let factor = backend.time_factor();
     Limits {
         cpu: limits.cpu.mul_f64(factor),
         wall: limits.wall.mul_f64(factor),
@@ -237,7 +237,7 @@ fn input(text: &str) -> std::io::Result<std::fs::File> {
 
 fn stdout(outcome: &Outcome) -> Result<String, Failed> {
     let bytes = outcome.stdout.bytes().map_err(|source| {
-        Failed::Wall(WallError::Step {
+        Failed::Backend(BackendError::Step {
             step: "read the self-test's output",
             source,
         })

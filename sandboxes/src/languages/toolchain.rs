@@ -17,7 +17,7 @@ use super::remembered::fingerprint;
 use super::sources::{SourceError, SourceFile, Sources};
 use super::template::Values;
 use crate::root::Host;
-use crate::sandbox::{BOX_DIR, Content, Executable, Limits, Manner, PlacedFile, Run, WORK_DIR};
+use crate::sandbox::{BOX_DIR, Content, Executable, Limits, RunOptions, PlacedFile, Run, WORK_DIR};
 
 /// Where compilers put the files of a [`super::definition::ArtifactRule::Files`] artifact.
 pub(crate) const OUT_DIR: &str = "/tmp/out";
@@ -45,7 +45,7 @@ pub struct Toolchain {
 /// A toolchain program that is not installed on this host.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{program} is not installed (looked for {})", paths.join(", "))]
-pub struct Absent {
+pub struct NotInstalled {
     /// The program's name in the definition.
     pub program: String,
     /// The paths that were searched.
@@ -56,12 +56,12 @@ impl Toolchain {
     /// Locates the language's programs without running them.
     ///
     /// # Errors
-    /// [`Absent`] names the first program that is missing.
-    pub fn locate(language: &Arc<Language>, host: &Host) -> Result<Self, Absent> {
+    /// [`NotInstalled`] names the first program that is missing.
+    pub fn locate(language: &Arc<Language>, host: &Host) -> Result<Self, NotInstalled> {
         let mut programs = BTreeMap::new();
         for (name, paths) in &language.programs {
             let found = paths.iter().find_map(|path| host.find(language, path));
-            let path = found.ok_or_else(|| Absent {
+            let path = found.ok_or_else(|| NotInstalled {
                 program: name.clone(),
                 paths: paths.clone(),
             })?;
@@ -101,8 +101,8 @@ impl Toolchain {
     /// version are kept, because only another self-test can update them.
     ///
     /// # Errors
-    /// [`Absent`] if a program has been removed.
-    pub fn relocate(&self, host: &Host) -> Result<Self, Absent> {
+    /// [`NotInstalled`] if a program has been removed.
+    pub fn relocate(&self, host: &Host) -> Result<Self, NotInstalled> {
         Ok(Self {
             variant: self.variant,
             version: self.version.clone(),
@@ -243,9 +243,9 @@ impl Toolchain {
             env,
             processes: self.language.run.processes,
             file_bytes: self.language.run.file_floor_mib << 20,
-            manner: Manner {
+            manner: RunOptions {
                 markers: self.language.run.markers(),
-                ..Manner::default()
+                ..RunOptions::default()
             },
         }
     }

@@ -296,7 +296,7 @@ fn what_is_not_installed_is_named() {
 }
 
 /// Locates one of a language's programs on a host that has these files.
-fn found_among(files: &[&str], id: &str, program: &str) -> Result<String, Absent> {
+fn found_among(files: &[&str], id: &str, program: &str) -> Result<String, NotInstalled> {
     let directory = tempfile::tempdir().unwrap();
     for file in files {
         let path = directory.path().join(&file[1..]);

@@ -1,10 +1,10 @@
-//! Turns the faults that the runner reports into [`WallError`]s.
+//! Turns the faults that the runner reports into [`BackendError`]s.
 
 use std::io::Error;
 
 use runner::protocol::{Fault, FaultKind};
 
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 fn source(errno: i32) -> Error {
     if errno == 0 {
@@ -15,20 +15,20 @@ fn source(errno: i32) -> Error {
 }
 
 /// Converts a fault from the runner into an error.
-pub(crate) fn wall_error(fault: Fault) -> WallError {
+pub(crate) fn backend_error(fault: Fault) -> BackendError {
     match fault.kind {
-        FaultKind::Wall => WallError::Runner {
+        FaultKind::Backend => BackendError::Runner {
             step: fault.step,
             cause: source(fault.errno),
         },
-        FaultKind::Refused => WallError::Refused(fault.step),
-        FaultKind::Exec => WallError::NotExecutable {
+        FaultKind::Refused => BackendError::Refused(fault.step),
+        FaultKind::Exec => BackendError::NotExecutable {
             cause: source(fault.errno),
         },
     }
 }
 
 /// Converts an I/O error on the host into a failure of the named step.
-pub(crate) fn step(step: &'static str) -> impl FnOnce(Error) -> WallError {
-    move |source| WallError::Step { step, source }
+pub(crate) fn step(step: &'static str) -> impl FnOnce(Error) -> BackendError {
+    move |source| BackendError::Step { step, source }
 }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, FutureExt};
 
 use crate::link::shim::Shim;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// Lets a [`crate::link::sandbox::RunnerSandbox`] destroy its sandbox and find out why it died.
 pub(crate) trait Holder: Send {
     /// Kills all processes in the sandbox and releases its resources. Dropping the holder does the
     /// same without waiting.
-    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>>;
+    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>>;
 
     /// Resolves when the holder detects that the sandbox has died, possibly before the stream
     /// closes. Cancel safe.
@@ -52,7 +52,7 @@ pub(crate) struct ShimSandbox {
 }
 
 impl Holder for ShimSandbox {
-    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>> {
+    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>> {
         async move { self.shim.destroy(self.id).await }.boxed()
     }
 }

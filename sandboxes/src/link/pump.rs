@@ -12,7 +12,7 @@ use std::io::{ErrorKind, Read, Result, Write};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use runner::protocol::{PIPED_BYTES, PIPED_OWED_BYTES, Piped, Request};
+use runner::protocol::{PIPED_BYTES, PIPED_PENDING_BYTES, Piped, Request};
 use runner::stream::Outgoing;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -28,7 +28,7 @@ pub(crate) struct Pump {
     ended: bool,
     /// Flow control: how many more bytes may be sent before the worker acknowledges them.
     credit: usize,
-    owed: usize,
+    remaining: usize,
 }
 
 /// One end of a pipe. It is registered with the tokio runtime that first uses it.
@@ -96,7 +96,7 @@ impl Pump {
             waiting: Vec::new(),
             ended: false,
             credit: PIPED_BYTES,
-            owed: 0,
+            remaining: 0,
         })
     }
 
@@ -113,16 +113,16 @@ impl Pump {
 
     /// Forwards as much data as possible. Returns whether it made progress.
     pub(crate) fn work(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
-        Ok(self.ask(cx, outgoing)? | self.answer(cx, outgoing)?)
+        Ok(self.forward_input(cx, outgoing)? | self.forward_output(cx, outgoing)?)
     }
 
-    fn tell(&self, outgoing: &mut Outgoing, piped: Piped) -> Result<()> {
+    fn send_piped(&self, outgoing: &mut Outgoing, piped: Piped) -> Result<()> {
         let number = self.number;
         outgoing.push(&Request::Piped { number, piped }, &[])
     }
 
     /// Forwards data from the partner to the program.
-    fn ask(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
+    fn forward_input(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
         let Some(input) = self.input.as_mut().filter(|_| self.credit > 0) else {
             return Ok(false);
         };
@@ -139,26 +139,26 @@ impl Pump {
                 } else {
                     Piped::Data(bytes)
                 };
-                self.tell(outgoing, piped)?;
+                self.send_piped(outgoing, piped)?;
                 Ok(true)
             }
         }
     }
 
     /// Forwards data from the program to its partner.
-    fn answer(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
+    fn forward_output(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
         let mut moved = false;
         while let Some(output) = self.output.as_mut().filter(|_| !self.waiting.is_empty()) {
             match output.poll(cx, |mut file| file.write(&self.waiting)) {
                 Poll::Pending => break,
                 Poll::Ready(Ok(count)) => {
                     self.waiting.drain(..count);
-                    self.owed += count;
+                    self.remaining += count;
                 }
                 Poll::Ready(Err(error)) if error.kind() == ErrorKind::BrokenPipe => {
                     self.waiting.clear();
                     self.output = None;
-                    self.tell(outgoing, Piped::Gone)?;
+                    self.send_piped(outgoing, Piped::Gone)?;
                 }
                 Poll::Ready(Err(error)) => return Err(error),
             }
@@ -166,10 +166,10 @@ impl Pump {
         }
         if self.ended && self.waiting.is_empty() {
             self.output = None;
-        } else if self.owed >= PIPED_OWED_BYTES {
-            let owed = u32::try_from(self.owed).unwrap_or(u32::MAX);
-            self.owed = 0;
-            self.tell(outgoing, Piped::Room(owed))?;
+        } else if self.remaining >= PIPED_PENDING_BYTES {
+            let remaining = u32::try_from(self.remaining).unwrap_or(u32::MAX);
+            self.remaining = 0;
+            self.send_piped(outgoing, Piped::Room(remaining))?;
             moved = true;
         }
         Ok(moved)

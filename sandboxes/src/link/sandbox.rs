@@ -17,14 +17,14 @@ use futures_util::future::{BoxFuture, Either, FutureExt, select};
 use runner::protocol::{Reply, Request};
 
 use self::runs::{Arrived, Unfinished};
-use crate::link::faults::{step, wall_error};
+use crate::link::faults::{step, backend_error};
 use crate::link::holder::{Death, Holder};
 use crate::link::socket::Socket;
 use crate::link::stream::{Duplex, Stream};
 use crate::link::wire::Wire;
 use crate::outcome::Outcome;
 use crate::sandbox::{
-    CollectLimits, CollectedFile, PlacedFile, Run, Sandbox, WallError, WantedFile,
+    CollectLimits, CollectedFile, PlacedFile, Run, Sandbox, BackendError, WantedFile,
 };
 
 /// The maximum number of queued runs. It is large enough to hide the round trip and to batch the
@@ -50,7 +50,7 @@ pub(crate) struct RunnerSandbox {
     unfinished: VecDeque<Unfinished>,
     arrived: VecDeque<Arrived>,
     runs: u64,
-    unanswered: usize,
+    pending_responses: usize,
     /// The size limit of the file collection in progress, in bytes.
     collecting: u64,
     /// The host's clock minus the worker's, in nanoseconds.
@@ -65,7 +65,7 @@ impl RunnerSandbox {
         socket: OwnedFd,
         uid: Option<u32>,
         relocate: Option<Relocate>,
-    ) -> Result<Self, WallError> {
+    ) -> Result<Self, BackendError> {
         let socket = Socket::new(socket).map_err(step("use the worker's socket"))?;
         Ok(Self::on(holder, Wire::Socket(socket), uid, relocate))
     }
@@ -74,12 +74,12 @@ impl RunnerSandbox {
     pub(crate) async fn over_stream(
         holder: Box<dyn Holder>,
         ends: Box<dyn Duplex>,
-    ) -> Result<Self, WallError> {
+    ) -> Result<Self, BackendError> {
         Self::resume(holder, Stream::new(ends)).await
     }
 
     /// Like `over_stream`, for a stream on which messages have already been exchanged.
-    pub(crate) async fn resume(holder: Box<dyn Holder>, stream: Stream) -> Result<Self, WallError> {
+    pub(crate) async fn resume(holder: Box<dyn Holder>, stream: Stream) -> Result<Self, BackendError> {
         let mut sandbox = Self::on(holder, Wire::Stream(Box::new(stream)), None, None);
         sandbox.read_clock().await?;
         Ok(sandbox)
@@ -100,7 +100,7 @@ impl RunnerSandbox {
             unfinished: VecDeque::new(),
             arrived: VecDeque::new(),
             runs: 0,
-            unanswered: 0,
+            pending_responses: 0,
             collecting: 0,
             clock_offset_ns: 0,
             lost: None,
@@ -109,13 +109,13 @@ impl RunnerSandbox {
 
     /// Measures the clock offset, assuming that the worker read its clock in the middle of the
     /// fastest round trip.
-    async fn read_clock(&mut self) -> Result<(), WallError> {
+    async fn read_clock(&mut self) -> Result<(), BackendError> {
         let mut quickest = Duration::MAX;
         for _ in 0..CLOCK_READINGS {
             let (asked, asked_ns) = (Instant::now(), host_now_ns());
-            self.unanswered += 1;
+            self.pending_responses += 1;
             self.send(&Request::Clock, Vec::new()).await?;
-            let (Reply::Clock { now_ns }, _) = self.answer().await? else {
+            let (Reply::Clock { now_ns }, _) = self.response().await? else {
                 return Err(self.lose("unexpected response type".to_owned()));
             };
             let took = asked.elapsed();
@@ -129,24 +129,24 @@ impl RunnerSandbox {
         Ok(())
     }
 
-    fn lose(&mut self, reason: String) -> WallError {
+    fn lose(&mut self, reason: String) -> BackendError {
         self.lost = Some(reason.clone());
-        WallError::Lost(reason)
+        BackendError::Lost(reason)
     }
 
-    fn alive(&self) -> Result<(), WallError> {
+    fn alive(&self) -> Result<(), BackendError> {
         self.lost
             .clone()
-            .map_or(Ok(()), |reason| Err(WallError::Lost(reason)))
+            .map_or(Ok(()), |reason| Err(BackendError::Lost(reason)))
     }
 
     fn is_over_stream(&self) -> bool {
         matches!(self.wire, Wire::Stream(_))
     }
 
-    async fn send(&mut self, request: &Request, files: Vec<Arc<File>>) -> Result<(), WallError> {
+    async fn send(&mut self, request: &Request, files: Vec<Arc<File>>) -> Result<(), BackendError> {
         self.alive()?;
-        self.tell_stream_what_to_expect();
+        self.update_stream_limit();
         match self.wire.send(request, files).await {
             Ok(()) => Ok(()),
             Err(error) => Err(self.broken(error).await),
@@ -154,7 +154,7 @@ impl RunnerSandbox {
     }
 
     /// Returns the next reply. Forwards the output of interactive programs while waiting.
-    async fn receive(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), WallError> {
+    async fn receive(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), BackendError> {
         loop {
             match (self.next_reply().await?, &mut self.wire) {
                 ((Reply::Piped { number, piped }, _), Wire::Stream(stream)) => {
@@ -166,9 +166,9 @@ impl RunnerSandbox {
     }
 
     /// Waits for the next reply, or fails when the holder reports that the sandbox has died.
-    async fn next_reply(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), WallError> {
+    async fn next_reply(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), BackendError> {
         self.alive()?;
-        self.tell_stream_what_to_expect();
+        self.update_stream_limit();
         let outcome = {
             let reply = std::pin::pin!(self.wire.receive());
             match select(reply, self.holder.death()).await {
@@ -185,7 +185,7 @@ impl RunnerSandbox {
 
     /// Limits how much the worker may send. A stream also reads while it sends, so this is called
     /// before both sending and receiving.
-    fn tell_stream_what_to_expect(&mut self) {
+    fn update_stream_limit(&mut self) {
         let most_bytes = self.expected_bytes();
         if let Wire::Stream(stream) = &mut self.wire {
             stream.accept_at_most(most_bytes);
@@ -193,7 +193,7 @@ impl RunnerSandbox {
     }
 
     /// Handles a broken connection to the worker, and asks the holder for the cause.
-    async fn broken(&mut self, error: std::io::Error) -> WallError {
+    async fn broken(&mut self, error: std::io::Error) -> BackendError {
         match self.holder.cause_of_death().await {
             Some(mut death) => {
                 death.reason = format!("{} ({error})", death.reason);
@@ -205,7 +205,7 @@ impl RunnerSandbox {
 
     /// Handles the death of the sandbox. If it reached a sandbox-wide limit, that becomes the
     /// outcome of the running program.
-    fn died(&mut self, death: Death) -> WallError {
+    fn died(&mut self, death: Death) -> BackendError {
         if let Some(exhausted) = death.exhausted
             && let Some(running) = self.unfinished.get(self.arrived.len())
         {
@@ -217,32 +217,32 @@ impl RunnerSandbox {
 
     /// Waits for the response to the latest request other than a run. Outcomes that arrive in the
     /// meantime are queued.
-    async fn answer(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), WallError> {
+    async fn response(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), BackendError> {
         loop {
             match self.receive().await? {
                 (Reply::Finished { number, result }, files) => self.arrive(number, result, files),
                 (Reply::Pulse(pulse), _) => self.pulse(pulse),
-                answer @ (Reply::Collected { more: true, .. }, _) => {
-                    if self.unanswered == 1 {
-                        return Ok(answer);
+                response @ (Reply::Collected { more: true, .. }, _) => {
+                    if self.pending_responses == 1 {
+                        return Ok(response);
                     }
                 }
-                answer => {
-                    self.unanswered -= 1;
+                response => {
+                    self.pending_responses -= 1;
                     // If more responses are outstanding, this one belongs to a cancelled call.
-                    if self.unanswered == 0 {
-                        return Ok(answer);
+                    if self.pending_responses == 0 {
+                        return Ok(response);
                     }
                 }
             }
         }
     }
 
-    async fn ask(&mut self, request: &Request, files: Vec<Arc<File>>) -> Result<(), WallError> {
-        self.unanswered += 1;
+    async fn ask(&mut self, request: &Request, files: Vec<Arc<File>>) -> Result<(), BackendError> {
+        self.pending_responses += 1;
         self.send(request, files).await?;
-        match self.answer().await? {
-            (Reply::Done(result), _) => result.map_err(wall_error),
+        match self.response().await? {
+            (Reply::Done(result), _) => result.map_err(backend_error),
             _ => Err(self.lose("unexpected response type".to_owned())),
         }
     }
@@ -261,23 +261,23 @@ fn host_now_ns() -> i64 {
 }
 
 impl Sandbox for RunnerSandbox {
-    fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), WallError>> {
+    fn place(&mut self, files: Vec<PlacedFile>) -> BoxFuture<'_, Result<(), BackendError>> {
         self.place_all(files).boxed()
     }
 
-    fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), WallError>> {
+    fn start(&mut self, run: Run) -> BoxFuture<'_, Result<(), BackendError>> {
         self.queue(run).boxed()
     }
 
-    fn hold(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
+    fn hold(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, BackendError> {
         self.hold_run(run)
     }
 
-    fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, WallError>> {
+    fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, BackendError>> {
         self.next_outcome().boxed()
     }
 
-    fn cancel(&mut self) -> BoxFuture<'_, Result<(), WallError>> {
+    fn cancel(&mut self) -> BoxFuture<'_, Result<(), BackendError>> {
         async move {
             let through = self.runs;
             self.send(&Request::Cancel { through }, Vec::new()).await
@@ -293,7 +293,7 @@ impl Sandbox for RunnerSandbox {
         &'a mut self,
         dir: &'a str,
         limits: CollectLimits,
-    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>> {
+    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         self.collect_all(dir, limits).boxed()
     }
 
@@ -301,7 +301,7 @@ impl Sandbox for RunnerSandbox {
         &'a mut self,
         dir: &'a str,
         wanted: &'a [WantedFile],
-    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, WallError>> {
+    ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         self.take_some(dir, wanted).boxed()
     }
 
@@ -309,11 +309,11 @@ impl Sandbox for RunnerSandbox {
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
-    ) -> BoxFuture<'_, Result<(), WallError>> {
+    ) -> BoxFuture<'_, Result<(), BackendError>> {
         self.furnish_all(files, writable).boxed()
     }
 
-    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), WallError>> {
+    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), BackendError>> {
         async move {
             let directories = dirs.iter().map(|dir| (*dir).to_owned()).collect();
             self.ask(&Request::ResetWork { directories }, Vec::new())
@@ -322,7 +322,7 @@ impl Sandbox for RunnerSandbox {
         .boxed()
     }
 
-    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>> {
+    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>> {
         self.holder.destroy()
     }
 }

@@ -14,13 +14,13 @@ use runner::protocol::{Setup, ShimReply, ShimRequest};
 use tokio::sync::Mutex;
 
 use crate::link::embedded;
-use crate::link::faults::{step, wall_error};
+use crate::link::faults::{step, backend_error};
 use crate::link::socket::Socket;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The response timeout. A shim's own steps time out after a few seconds, so a slower shim is
 /// frozen.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long a shim may take to exit after its socket is closed, before it is killed.
 const END_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ pub(crate) struct Shim {
 
 impl Shim {
     /// Starts the process and waits until the slot is set up.
-    pub(crate) async fn start(setup: Setup) -> Result<Self, WallError> {
+    pub(crate) async fn start(setup: Setup) -> Result<Self, BackendError> {
         let (ours, theirs) = UnixStream::pair().map_err(step("create the shim's socket"))?;
         let child = embedded::spawn(&["shim"], theirs).map_err(step("start the shim"))?;
         let socket = Socket::new(OwnedFd::from(ours)).map_err(step("create the shim's socket"))?;
@@ -53,7 +53,7 @@ impl Shim {
             })
             .await?;
         match reply {
-            ShimReply::Ready(Err(fault)) => Err(wall_error(fault)),
+            ShimReply::Ready(Err(fault)) => Err(backend_error(fault)),
             _ => Ok(shim),
         }
     }
@@ -66,11 +66,11 @@ impl Shim {
     async fn ask(
         &self,
         request: &ShimRequest,
-        is_answer: impl Fn(&ShimReply) -> bool,
-    ) -> Result<(ShimReply, VecDeque<OwnedFd>), WallError> {
+        is_response: impl Fn(&ShimReply) -> bool,
+    ) -> Result<(ShimReply, VecDeque<OwnedFd>), BackendError> {
         let mut socket = self.socket.lock().await;
         let Some(socket) = socket.as_mut() else {
-            return Err(WallError::Lost("the sandbox backend has shut down".to_owned()));
+            return Err(BackendError::Lost("the sandbox backend has shut down".to_owned()));
         };
         // The previous call may have been cancelled before it deregistered the socket from its
         // runtime.
@@ -81,21 +81,21 @@ impl Shim {
                 let (reply, descriptors) = socket.receive::<ShimReply>().await?;
                 // Skip responses to cancelled calls. A sandbox attached to such a response exits
                 // when its socket is dropped here.
-                if is_answer(&reply) {
+                if is_response(&reply) {
                     return Ok((reply, descriptors));
                 }
             }
         };
-        let outcome = tokio::time::timeout(ANSWER_TIMEOUT, conversation).await;
+        let outcome = tokio::time::timeout(RESPONSE_TIMEOUT, conversation).await;
         socket.leave();
         let outcome = outcome.unwrap_or_else(|_| {
             self.kill();
-            let silent = format!("no response within {} s", ANSWER_TIMEOUT.as_secs());
+            let silent = format!("no response within {} s", RESPONSE_TIMEOUT.as_secs());
             Err(Error::new(ErrorKind::TimedOut, silent))
         });
         outcome.map_err(|error: Error| {
             self.lost.store(true, Ordering::Relaxed);
-            WallError::Lost(format!("the shim: {error}"))
+            BackendError::Lost(format!("the shim: {error}"))
         })
     }
 
@@ -108,29 +108,29 @@ impl Shim {
     }
 
     /// Creates a sandbox and returns its id and its worker's socket.
-    pub(crate) async fn prepare(&self) -> Result<(u64, OwnedFd), WallError> {
+    pub(crate) async fn prepare(&self) -> Result<(u64, OwnedFd), BackendError> {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
-        let is_answer = |reply: &ShimReply| matches!(reply, ShimReply::Prepared { id: other, .. } if *other == id);
-        let (reply, mut descriptors) = self.ask(&ShimRequest::Prepare { id }, is_answer).await?;
+        let is_response = |reply: &ShimReply| matches!(reply, ShimReply::Prepared { id: other, .. } if *other == id);
+        let (reply, mut descriptors) = self.ask(&ShimRequest::Prepare { id }, is_response).await?;
         match reply {
             ShimReply::Prepared {
                 result: Err(fault), ..
-            } => Err(wall_error(fault)),
+            } => Err(backend_error(fault)),
             _ => match descriptors.pop_front() {
                 Some(socket) => Ok((id, socket)),
-                None => Err(WallError::Lost("the shim sent no socket".to_owned())),
+                None => Err(BackendError::Lost("the shim sent no socket".to_owned())),
             },
         }
     }
 
     /// Destroys a sandbox and waits until all its resources are released.
-    pub(crate) async fn destroy(&self, id: u64) -> Result<(), WallError> {
-        let is_answer = |reply: &ShimReply| matches!(reply, ShimReply::Destroyed { id: other, .. } if *other == id);
-        let (reply, _) = self.ask(&ShimRequest::Destroy { id }, is_answer).await?;
+    pub(crate) async fn destroy(&self, id: u64) -> Result<(), BackendError> {
+        let is_response = |reply: &ShimReply| matches!(reply, ShimReply::Destroyed { id: other, .. } if *other == id);
+        let (reply, _) = self.ask(&ShimRequest::Destroy { id }, is_response).await?;
         match reply {
             ShimReply::Destroyed {
                 result: Err(fault), ..
-            } => Err(wall_error(fault)),
+            } => Err(backend_error(fault)),
             _ => Ok(()),
         }
     }

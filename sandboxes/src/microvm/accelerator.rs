@@ -14,14 +14,14 @@ use crate::microvm::arguments::Memory;
 use crate::microvm::config::{Acceleration, MicroVmConfig};
 use crate::microvm::factory::Factory;
 use crate::microvm::state::State;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The timeout for the guest's marker. With working KVM it takes 0.3 s.
 const DEADLINE: Duration = Duration::from_secs(5);
 
 /// How long a failure is cached, so that a server in a restart loop does not boot a guest each
 /// time.
-const BELIEVED: Duration = Duration::from_secs(600);
+const FAILURE_TTL: Duration = Duration::from_secs(600);
 
 /// Memory of the probe VM, in bytes.
 const PROBE_BYTES: u64 = 256 << 20;
@@ -61,7 +61,7 @@ pub(crate) async fn choose(
     config: &MicroVmConfig,
     state: &State,
     factory: &Factory,
-) -> Result<Choice, WallError> {
+) -> Result<Choice, BackendError> {
     if config.acceleration == Acceleration::Tcg {
         return Ok(Choice {
             accelerator: Accelerator::Tcg,
@@ -125,7 +125,7 @@ fn remembered(text: &str, boot: &str, now: u64) -> Option<Result<(), String>> {
     }
     let (moment, reason) = result.strip_prefix("failed ")?.split_once('\n')?;
     let moment: u64 = moment.parse().ok()?;
-    let believed = moment..moment.saturating_add(BELIEVED.as_secs());
+    let believed = moment..moment.saturating_add(FAILURE_TTL.as_secs());
     believed.contains(&now).then(|| Err(reason.to_owned()))
 }
 
@@ -149,7 +149,7 @@ async fn run_a_guest(factory: &Factory) -> Result<(), String> {
         Ok(Ok(())) => Ok(()),
         Ok(Err(error)) => Err(format!(
             "a guest ended before it ran ({error}): {}",
-            asleep.machine.last_words()
+            asleep.machine.stderr_tail()
         )),
         Err(_) => Err(format!(
             "/dev/kvm opens, but a guest did not run within {} s",

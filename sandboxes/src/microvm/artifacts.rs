@@ -15,7 +15,7 @@ use crate::link::faults::step;
 use crate::microvm::config::MicroVmConfig;
 use crate::microvm::initramfs;
 use crate::microvm::state::State;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The supported manifest version.
 const VERSION: u32 = 1;
@@ -64,7 +64,7 @@ impl Artifacts {
     }
 
     /// Opens and verifies all files.
-    pub(crate) fn open(config: &MicroVmConfig, state: &State) -> Result<Self, WallError> {
+    pub(crate) fn open(config: &MicroVmConfig, state: &State) -> Result<Self, BackendError> {
         let manifest = read_manifest(config)?;
         let kernel = check(config, state, "kernel", &config.kernel, &manifest.kernel)?;
         let drivers = check(
@@ -96,7 +96,7 @@ impl Artifacts {
 }
 
 /// Reads the manifest that `deploy/microvm/build` wrote.
-pub(crate) fn read_manifest(config: &MicroVmConfig) -> Result<Manifest, WallError> {
+pub(crate) fn read_manifest(config: &MicroVmConfig) -> Result<Manifest, BackendError> {
     let path = config.manifest.display();
     let text = std::fs::read_to_string(&config.manifest).map_err(|error| {
         let reason = format!("{path}: {error} (deploy/microvm/build makes it)");
@@ -121,7 +121,7 @@ fn check(
     key: &'static str,
     path: &Path,
     entry: &Entry,
-) -> Result<File, WallError> {
+) -> Result<File, BackendError> {
     let refuse = |reason: String| {
         let mechanism = match key {
             "kernel" => "the kernel of the virtual machines",

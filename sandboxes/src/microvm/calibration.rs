@@ -8,7 +8,7 @@ use crate::link::embedded;
 use crate::link::faults::step;
 use crate::microvm::state::State;
 use crate::outcome::{Exit, Outcome};
-use crate::sandbox::{Executable, Limits, Run, Sandbox, WallError};
+use crate::sandbox::{Executable, Limits, Run, Sandbox, BackendError};
 
 /// The number of measurements. The fastest counts, because other load on the host can only slow a
 /// run down.
@@ -41,7 +41,7 @@ pub(crate) fn remember(state: &State, key: &str, factor: f64) {
 
 /// Measures the factor in a fresh sandbox. It uses the QEMU process's CPU time on the host, because
 /// the guest's clock keeps running while the VM waits for a busy host.
-pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f64, WallError> {
+pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f64, BackendError> {
     let program = Arc::new(embedded::executable().map_err(step("copy the runner"))?);
     let mut here = None;
     let mut there = None;
@@ -94,7 +94,7 @@ fn ended(outcome: &Outcome) -> String {
     )
 }
 
-fn broken(reason: &str) -> WallError {
+fn broken(reason: &str) -> BackendError {
     step("compare the machine's processor with this host's")(std::io::Error::other(
         reason.to_owned(),
     ))
@@ -107,7 +107,7 @@ fn keep_quickest(best: &mut Option<Measured>, new: Measured) {
 }
 
 /// Computes the factor, rounded up to a tenth so that rounding favours the program.
-fn factor(here: &Measured, there: &Measured) -> Result<f64, WallError> {
+fn factor(here: &Measured, there: &Measured) -> Result<f64, BackendError> {
     if here.sum != there.sum {
         let (here, there) = (&here.sum, &there.sum);
         return Err(broken(&format!(
@@ -118,7 +118,7 @@ fn factor(here: &Measured, there: &Measured) -> Result<f64, WallError> {
     Ok(((ratio * 10.0).ceil() / 10.0).clamp(BOUNDS.0, BOUNDS.1))
 }
 
-fn parse(text: &str) -> Result<Measured, WallError> {
+fn parse(text: &str) -> Result<Measured, BackendError> {
     let parts = text.trim().split_once(' ');
     let parsed = parts.and_then(|(sum, cpu)| {
         Some(Measured {
@@ -129,7 +129,7 @@ fn parse(text: &str) -> Result<Measured, WallError> {
     parsed.ok_or_else(|| broken(&format!("the program ended with the result {text:?}")))
 }
 
-async fn natively() -> Result<Measured, WallError> {
+async fn natively() -> Result<Measured, BackendError> {
     let output = tokio::task::spawn_blocking(|| embedded::output(&["calibrate"]))
         .await
         .unwrap_or_else(|error| Err(std::io::Error::other(error)))

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::root::RootPlan;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The VM memory reserved for the kernel, its data structures and the runner.
 pub(crate) const OVERHEAD_BYTES: u64 = 192 << 20;
@@ -99,15 +99,15 @@ impl MicroVmConfig {
         mechanism: &'static str,
         key: &str,
         reason: impl std::fmt::Display,
-    ) -> WallError {
-        WallError::Missing {
+    ) -> BackendError {
+        BackendError::Missing {
             mechanism,
             reason: format!("{reason}; change {}.{key}", self.keys),
         }
     }
 
     /// Checks that this host has enough memory for at least one VM.
-    pub(crate) fn check_memory(&self) -> Result<(), WallError> {
+    pub(crate) fn check_memory(&self) -> Result<(), BackendError> {
         let has = host_memory_bytes();
         let wants = self.machine_bytes();
         if has.is_some_and(|has| wants > has) {
@@ -127,7 +127,7 @@ impl MicroVmConfig {
     }
 
     /// Finds the QEMU executable.
-    pub(crate) fn find_qemu(&self) -> Result<PathBuf, WallError> {
+    pub(crate) fn find_qemu(&self) -> Result<PathBuf, BackendError> {
         let found = if self.qemu.components().count() > 1 {
             Some(self.qemu.clone()).filter(|path| path.is_file())
         } else {
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mistakes_name_the_key_to_change() {
+    fn errors_name_the_key_to_change() {
         let mut config = MicroVmConfig::new(Path::new("/nowhere"), RootPlan::default());
         config.memory_bytes = 1 << 60;
         let error = config.check_memory().unwrap_err().to_string();

@@ -22,7 +22,7 @@ use crate::microvm::port::Port;
 use crate::microvm::qmp::Qmp;
 use crate::microvm::registry::Registry;
 use crate::microvm::template::Template;
-use crate::sandbox::{Slot, WallError};
+use crate::sandbox::{Slot, BackendError};
 
 /// The timeout for booting a VM, and for building its sandbox. Emulated, this takes 1.5 s on an
 /// idle host.
@@ -102,7 +102,7 @@ impl Factory {
         slot: Option<Slot>,
         memory: Memory<'_>,
         mode: &'static str,
-    ) -> Result<Started, WallError> {
+    ) -> Result<Started, BackendError> {
         let (port, their_port) = UnixStream::pair().map_err(step("create a virtual machine's serial port"))?;
         let (monitor, their_monitor) =
             UnixStream::pair().map_err(step("create a virtual machine's monitor"))?;
@@ -148,7 +148,7 @@ impl Factory {
         &self,
         slot: Option<Slot>,
         memory: Memory<'_>,
-    ) -> Result<Asleep, WallError> {
+    ) -> Result<Asleep, BackendError> {
         let Started { mut asleep, .. } = self.start(slot, memory, "").await?;
         match self.build(&mut asleep.port).await {
             Ok(()) => Ok(asleep),
@@ -156,7 +156,7 @@ impl Factory {
         }
     }
 
-    async fn build(&self, port: &mut Port) -> Result<(), WallError> {
+    async fn build(&self, port: &mut Port) -> Result<(), BackendError> {
         port.expect("boot", BOOT, |reply| match reply {
             GuestReply::Booted(result) => Some(result),
             _ => None,
@@ -177,7 +177,7 @@ impl Factory {
         &self,
         slot: Slot,
         template: &Template,
-    ) -> Result<Asleep, WallError> {
+    ) -> Result<Asleep, BackendError> {
         let memory = Memory::Saved {
             memory: &template.memory,
             devices: told(&template.devices).map_err(step("open a virtual machine snapshot"))?,
@@ -189,13 +189,13 @@ impl Factory {
         let uri = format!("fd:{}", devices.unwrap_or(-1));
         let monitor = &mut asleep.monitor;
         let told = async {
-            monitor.tell("qmp_capabilities", &json!({})).await?;
+            monitor.send_command("qmp_capabilities", &json!({})).await?;
             let ignore_shared =
                 json!({"capabilities": [{"capability": "x-ignore-shared", "state": true}]});
             monitor
-                .tell("migrate-set-capabilities", &ignore_shared)
+                .send_command("migrate-set-capabilities", &ignore_shared)
                 .await?;
-            monitor.tell("migrate-incoming", &json!({"uri": uri})).await
+            monitor.send_command("migrate-incoming", &json!({"uri": uri})).await
         };
         match told.await {
             Ok(()) => Ok(asleep),
@@ -205,14 +205,14 @@ impl Factory {
 
     /// Wakes the guest and sends it fresh entropy and the current time. The sandbox's worker then
     /// takes over the port.
-    pub(crate) async fn wake(&self, asleep: &mut Asleep) -> Result<(), WallError> {
+    pub(crate) async fn wake(&self, asleep: &mut Asleep) -> Result<(), BackendError> {
         match Self::say_wake(&mut asleep.port).await {
             Ok(()) => Ok(()),
             Err(error) => Err(explain(error, asleep).await),
         }
     }
 
-    async fn say_wake(port: &mut Port) -> Result<(), WallError> {
+    async fn say_wake(port: &mut Port) -> Result<(), BackendError> {
         let mut entropy = vec![0; ENTROPY];
         fill_random(&mut entropy).map_err(step("get randomness for a machine"))?;
         let now = std::time::SystemTime::now()
@@ -246,8 +246,8 @@ fn fill_random(buffer: &mut [u8]) -> std::io::Result<()> {
 }
 
 /// Adds the last output of QEMU or of the guest's kernel to an error.
-async fn explain(error: WallError, asleep: &mut Asleep) -> WallError {
-    let words = asleep.machine.last_words();
+async fn explain(error: BackendError, asleep: &mut Asleep) -> BackendError {
+    let words = asleep.machine.stderr_tail();
     let console = if words.is_empty() {
         console(&mut asleep.monitor).await.unwrap_or_default()
     } else {
@@ -255,7 +255,7 @@ async fn explain(error: WallError, asleep: &mut Asleep) -> WallError {
     };
     match (error, words + &console) {
         (error, words) if words.is_empty() => error,
-        (WallError::Lost(reason), words) => WallError::Lost(format!("{reason}: {words}")),
+        (BackendError::Lost(reason), words) => BackendError::Lost(format!("{reason}: {words}")),
         (error, words) => {
             tracing::warn!(%error, words, "a virtual machine failed");
             error
@@ -266,14 +266,14 @@ async fn explain(error: WallError, asleep: &mut Asleep) -> WallError {
 /// Reads the last lines of the guest's console.
 async fn console(monitor: &mut Qmp) -> std::io::Result<String> {
     const LINES: usize = 8;
-    let patience = Duration::from_secs(2);
+    let max_wait = Duration::from_secs(2);
     let read = async {
         monitor.ask("qmp_capabilities", json!({})).await?;
         monitor
             .ask("ringbuf-read", json!({"device": "console", "size": 65_536}))
             .await
     };
-    let text = tokio::time::timeout(patience, read).await??;
+    let text = tokio::time::timeout(max_wait, read).await??;
     let text = text.as_str().unwrap_or_default().trim().to_owned();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
     let last = lines.len().saturating_sub(LINES);

@@ -17,17 +17,17 @@ use runner::machine::{Launch, Launched};
 use rustix::fs::MemfdFlags;
 
 use crate::link::embedded;
-use crate::link::faults::{step, wall_error};
+use crate::link::faults::{step, backend_error};
 use crate::link::holder::{Death, Holder};
 use crate::link::socket::Socket;
 use crate::microvm::registry::{Entry, Registry};
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// How long QEMU may take to exit after it has been asked to.
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many bytes from the end of QEMU's standard error are included in errors.
-const LAST_WORDS: usize = 400;
+const STDERR_TAIL_BYTES: usize = 400;
 
 /// A running VM.
 pub(crate) struct Machine {
@@ -80,7 +80,7 @@ impl Machine {
         launch: &Launch,
         mut files: Vec<Arc<File>>,
         registry: &Arc<Registry>,
-    ) -> Result<Self, WallError> {
+    ) -> Result<Self, BackendError> {
         let errors = rustix::fs::memfd_create("gavel-machine-errors", MemfdFlags::CLOEXEC)
             .map_err(|error| step("create a file for QEMU's errors")(error.into()))?;
         let errors = File::from(errors);
@@ -95,16 +95,16 @@ impl Machine {
         let mut guard = Unstarted(Some(launcher));
         let mut control =
             Socket::new(OwnedFd::from(ours)).map_err(step("create the launcher's socket"))?;
-        let lost = |error: std::io::Error| WallError::Lost(format!("the launcher: {error}"));
+        let lost = |error: std::io::Error| BackendError::Lost(format!("the launcher: {error}"));
         control.send(launch, files).await.map_err(lost)?;
         let (Launched(result), _) = control.receive().await.map_err(lost)?;
         control.leave();
-        let pid = result.map_err(wall_error)?;
+        let pid = result.map_err(backend_error)?;
         let entry = registry
             .enter(&[launcher_pid, pid])
             .map_err(step("register a running virtual machine"))?;
         let Some(launcher) = guard.0.take() else {
-            return Err(WallError::Lost("the launcher".to_owned()));
+            return Err(BackendError::Lost("the launcher".to_owned()));
         };
         Ok(Self {
             running: Some(Running {
@@ -123,17 +123,17 @@ impl Machine {
     }
 
     /// Returns the end of QEMU's standard error.
-    pub(crate) fn last_words(&self) -> String {
+    pub(crate) fn stderr_tail(&self) -> String {
         let length = self.errors.metadata().map_or(0, |about| about.len());
-        let from = length.saturating_sub(LAST_WORDS as u64);
-        let mut bytes = vec![0; LAST_WORDS];
+        let from = length.saturating_sub(STDERR_TAIL_BYTES as u64);
+        let mut bytes = vec![0; STDERR_TAIL_BYTES];
         let count = self.errors.read_at(&mut bytes, from).unwrap_or(0);
         let text = String::from_utf8_lossy(&bytes[..count]);
         text.trim().replace('\n', "; ")
     }
 
     /// Terminates the VM and waits for it to exit.
-    pub(crate) async fn end(mut self) -> Result<(), WallError> {
+    pub(crate) async fn end(mut self) -> Result<(), BackendError> {
         let Some(running) = self.running.take() else {
             return Ok(());
         };
@@ -157,12 +157,12 @@ impl Drop for Machine {
 }
 
 impl Holder for Machine {
-    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), WallError>> {
+    fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>> {
         (*self).end().boxed()
     }
 
     fn cause_of_death(&mut self) -> BoxFuture<'_, Option<Death>> {
-        let words = self.last_words();
+        let words = self.stderr_tail();
         let death = (!words.is_empty()).then(|| Death {
             reason: format!("the virtual machine ended: {words}"),
             exhausted: None,

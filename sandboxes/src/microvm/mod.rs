@@ -20,9 +20,9 @@ mod qmp;
 mod registry;
 mod state;
 mod template;
-mod wall;
+mod backend;
 
 pub use accelerator::Accelerator;
 pub use config::{Acceleration, MicroVmConfig};
 pub use findings::findings;
-pub use wall::MicroVmWall;
+pub use backend::MicroVmBackend;

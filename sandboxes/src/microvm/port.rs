@@ -12,8 +12,8 @@ use runner::protocol::Fault;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
-use crate::link::faults::wall_error;
-use crate::sandbox::WallError;
+use crate::link::faults::backend_error;
+use crate::sandbox::BackendError;
 
 pub(crate) struct Port(UnixStream);
 
@@ -46,28 +46,28 @@ impl Port {
     pub(crate) async fn expect(
         &mut self,
         step: &'static str,
-        patience: Duration,
+        max_wait: Duration,
         choose: impl Fn(GuestReply) -> Option<std::result::Result<(), Fault>>,
-    ) -> std::result::Result<(), WallError> {
-        let reply = match tokio::time::timeout(patience, self.receive()).await {
+    ) -> std::result::Result<(), BackendError> {
+        let reply = match tokio::time::timeout(max_wait, self.receive()).await {
             Ok(Ok(reply)) => choose(reply),
             Ok(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => {
-                return Err(WallError::Lost(format!(
+                return Err(BackendError::Lost(format!(
                     "the virtual machine exited before it could {step}"
                 )));
             }
-            Ok(Err(source)) => return Err(WallError::Step { step, source }),
+            Ok(Err(source)) => return Err(BackendError::Step { step, source }),
             Err(_) => {
-                return Err(WallError::Lost(format!(
+                return Err(BackendError::Lost(format!(
                     "the virtual machine did not {step} within {} s",
-                    patience.as_secs()
+                    max_wait.as_secs()
                 )));
             }
         };
         match reply {
             Some(Ok(())) => Ok(()),
-            Some(Err(fault)) => Err(wall_error(fault)),
-            None => Err(WallError::Lost(format!(
+            Some(Err(fault)) => Err(backend_error(fault)),
+            None => Err(BackendError::Lost(format!(
                 "the virtual machine sent an unexpected response when asked to {step}"
             ))),
         }

@@ -13,7 +13,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Interes
 use tokio::net::UnixStream;
 
 /// The response timeout. Emulated VMs are slow on a busy host, but the monitor is not emulated.
-const PATIENCE: Duration = Duration::from_secs(20);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The maximum line length. The longest real response contains the console's output.
 const LONGEST_LINE: u64 = 1 << 20;
@@ -34,8 +34,8 @@ impl Qmp {
 
     /// Sends a command and waits for its response.
     pub(crate) async fn ask(&mut self, command: &str, arguments: Value) -> Result<Value> {
-        self.tell(command, &arguments).await?;
-        tokio::time::timeout(PATIENCE, self.answer(command))
+        self.send_command(command, &arguments).await?;
+        tokio::time::timeout(RESPONSE_TIMEOUT, self.response(command))
             .await
             .unwrap_or_else(|_| {
                 Err(Error::new(
@@ -46,13 +46,13 @@ impl Qmp {
     }
 
     /// Sends a command without waiting. Responses arrive in order, so commands can be pipelined.
-    pub(crate) async fn tell(&mut self, command: &str, arguments: &Value) -> Result<()> {
+    pub(crate) async fn send_command(&mut self, command: &str, arguments: &Value) -> Result<()> {
         let line = json!({"execute": command, "arguments": arguments}).to_string() + "\n";
         self.stream.get_mut().write_all(line.as_bytes()).await
     }
 
     /// Reads the response to the oldest pending command.
-    pub(crate) async fn answer(&mut self, command: &str) -> Result<Value> {
+    pub(crate) async fn response(&mut self, command: &str) -> Result<Value> {
         loop {
             let mut line = String::new();
             let mut bounded = (&mut self.stream).take(LONGEST_LINE);
@@ -68,8 +68,8 @@ impl Qmp {
                 let said = said.unwrap_or("unknown error");
                 return Err(Error::other(format!("{command}: {said}")));
             }
-            if let Some(answer) = message.get_mut("return") {
-                return Ok(answer.take());
+            if let Some(response) = message.get_mut("return") {
+                return Ok(response.take());
             }
         }
     }
@@ -97,7 +97,7 @@ impl Qmp {
             .get_mut()
             .write_all(&line.as_bytes()[sent..])
             .await?;
-        self.answer("getfd").await.map(drop)
+        self.response("getfd").await.map(drop)
     }
 }
 

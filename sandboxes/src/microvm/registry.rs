@@ -14,7 +14,7 @@ use rustix::process::{Pid, Signal};
 
 use crate::homes::{self, home};
 use crate::link::faults::step;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The running VMs of this backend instance.
 pub(crate) struct Registry {
@@ -33,11 +33,11 @@ pub(crate) struct Entry {
 
 impl Registry {
     /// Kills the VMs of dead instances and creates this instance's directory.
-    pub(crate) fn open() -> Result<Arc<Self>, WallError> {
+    pub(crate) fn open() -> Result<Arc<Self>, BackendError> {
         Self::open_below(&home("microvm"))
     }
 
-    fn open_below(base: &Path) -> Result<Arc<Self>, WallError> {
+    fn open_below(base: &Path) -> Result<Arc<Self>, BackendError> {
         static INSTANCES: AtomicU64 = AtomicU64::new(0);
         homes::make(base).map_err(step("create the registry of running virtual machines"))?;
         sweep(base);

@@ -7,7 +7,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use crate::microvm::config::MicroVmConfig;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The cache directory.
 pub(crate) struct State {
@@ -16,7 +16,7 @@ pub(crate) struct State {
 
 impl State {
     /// Creates the directory if necessary, and checks that this user owns it.
-    pub(crate) fn open(config: &MicroVmConfig) -> Result<Self, WallError> {
+    pub(crate) fn open(config: &MicroVmConfig) -> Result<Self, BackendError> {
         let directory = config.cache.clone();
         let refuse = |reason: String| {
             let reason = format!("{}: {reason}", directory.display());

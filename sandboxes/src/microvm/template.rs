@@ -18,7 +18,7 @@ use crate::microvm::arguments::Memory;
 use crate::microvm::artifacts::seal;
 use crate::microvm::factory::{Asleep, Factory};
 use crate::microvm::state::State;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The timeout for taking a snapshot.
 const SAVE: Duration = Duration::from_secs(30);
@@ -51,7 +51,7 @@ fn memory_file(name: &str, bytes: u64) -> std::io::Result<File> {
 
 impl Template {
     /// Boots a VM, pauses it when its sandbox is ready, and takes a snapshot.
-    pub(crate) async fn make(factory: &Factory) -> Result<Self, WallError> {
+    pub(crate) async fn make(factory: &Factory) -> Result<Self, BackendError> {
         let memory = memory_file("gavel-machine-memory", factory.memory_bytes)
             .map_err(step("create a virtual machine's memory"))?;
         let devices = memory_file("gavel-machine-devices", 0)

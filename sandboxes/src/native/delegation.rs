@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::Access;
 
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The leaf cgroup into which the server's own processes move.
 pub(super) const ASIDE: &str = "gavel-host";
 
 /// The inputs of the decision.
-struct Facts<'a> {
+struct HostInfo<'a> {
     /// The hierarchy's mount point. `root` is the cgroup that is mounted there.
     point: &'a Path,
     root: &'a str,
@@ -25,18 +25,18 @@ struct Facts<'a> {
 }
 
 /// Returns the cgroup below which this server creates its own.
-pub(super) fn base(point: &Path, root: &str) -> Result<PathBuf, WallError> {
-    let own = std::fs::read_to_string("/proc/self/cgroup").map_err(|source| WallError::Step {
+pub(super) fn base(point: &Path, root: &str) -> Result<PathBuf, BackendError> {
+    let own = std::fs::read_to_string("/proc/self/cgroup").map_err(|source| BackendError::Step {
         step: "read this process's control groups",
         source,
     })?;
-    let facts = Facts {
+    let host_info = HostInfo {
         point,
         root,
         own: &own,
         is_root: rustix::process::geteuid().is_root(),
     };
-    choose(&facts, is_delegated, is_ours)
+    choose(&host_info, is_delegated, is_ours)
 }
 
 /// Whether systemd has marked the cgroup as delegated.
@@ -64,16 +64,16 @@ fn is_ours(group: &Path) -> Result<(), String> {
 }
 
 fn choose(
-    facts: &Facts<'_>,
+    host_info: &HostInfo<'_>,
     delegated: impl Fn(&Path) -> bool,
     ours: impl Fn(&Path) -> Result<(), String>,
-) -> Result<PathBuf, WallError> {
-    let own = own_group(facts);
-    if facts.is_root {
-        let own = own.filter(|own| own != facts.point && delegated(own));
-        return Ok(own.unwrap_or_else(|| facts.point.to_owned()));
+) -> Result<PathBuf, BackendError> {
+    let own = own_group(host_info);
+    if host_info.is_root {
+        let own = own.filter(|own| own != host_info.point && delegated(own));
+        return Ok(own.unwrap_or_else(|| host_info.point.to_owned()));
     }
-    let missing = |reason: String| WallError::Missing {
+    let missing = |reason: String| BackendError::Missing {
         mechanism: "delegated control group",
         reason: format!("{reason}; {DELEGATE}"),
     };
@@ -94,8 +94,8 @@ pub(super) const DELEGATE: &str = "run it as a systemd service with Delegate=yes
      systemd-run --user --scope -p Delegate=yes gavel ..., or run it as root";
 
 /// Returns this process's cgroup, or its parent if the process is in `ASIDE`.
-fn own_group(facts: &Facts<'_>) -> Option<PathBuf> {
-    let path = facts
+fn own_group(host_info: &HostInfo<'_>) -> Option<PathBuf> {
+    let path = host_info
         .own
         .lines()
         .find_map(|line| line.strip_prefix("0::"))?;
@@ -104,12 +104,12 @@ fn own_group(facts: &Facts<'_>) -> Option<PathBuf> {
         Some(name) if name == ASIDE => path.parent()?,
         _ => path,
     };
-    let below = path.strip_prefix(facts.root).ok()?;
+    let below = path.strip_prefix(host_info.root).ok()?;
     // Joining an empty path would add a trailing slash.
     Some(if below.as_os_str().is_empty() {
-        facts.point.to_owned()
+        host_info.point.to_owned()
     } else {
-        facts.point.join(below)
+        host_info.point.join(below)
     })
 }
 
@@ -121,7 +121,7 @@ mod tests {
     const SERVICE: &str = "0::/system.slice/gavel.service\n";
 
     fn check(own: &str, root: &str, is_root: bool, usable: bool) -> Result<String, String> {
-        let facts = Facts {
+        let host_info = HostInfo {
             point: Path::new(POINT),
             root,
             own,
@@ -131,7 +131,7 @@ mod tests {
             true => Ok(()),
             false => Err("it has no pids controller".to_owned()),
         };
-        match choose(&facts, |_| usable, ours) {
+        match choose(&host_info, |_| usable, ours) {
             Ok(path) => Ok(path.to_str().unwrap().to_owned()),
             Err(error) => Err(error.to_string()),
         }

@@ -19,13 +19,13 @@ use rustix::process::{Pid, Signal};
 use crate::link::holder::Exhausted;
 use crate::native::delegation::ASIDE;
 use crate::native::hierarchy::Hierarchy;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The parent cgroup of all instances that judge.
 const JUDGING: &str = "gavel";
 
 /// How long to wait for killed processes to leave a cgroup that is being removed.
-const PATIENCE: Duration = Duration::from_secs(3);
+const REMOVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The cgroups of one backend instance.
 pub(crate) struct InstanceGroups {
@@ -40,8 +40,8 @@ pub(crate) struct InstanceGroups {
     _lock: OwnedFd,
 }
 
-fn step(step: &'static str) -> impl FnOnce(std::io::Error) -> WallError {
-    move |source| WallError::Step { step, source }
+fn step(step: &'static str) -> impl FnOnce(std::io::Error) -> BackendError {
+    move |source| BackendError::Step { step, source }
 }
 
 fn open_directory(path: &Path) -> std::io::Result<OwnedFd> {
@@ -86,14 +86,14 @@ impl InstanceGroups {
     ///
     /// An instance that shuts down removes the parent cgroup if it is empty, possibly while this
     /// one is starting. Creation is then retried.
-    pub(crate) fn make() -> Result<Self, WallError> {
+    pub(crate) fn make() -> Result<Self, BackendError> {
         Self::below(JUDGING)
     }
 
-    fn below(top: &'static str) -> Result<Self, WallError> {
+    fn below(top: &'static str) -> Result<Self, BackendError> {
         for _ in 0..RACES {
             match Self::try_make(top) {
-                Err(WallError::Step { source, .. })
+                Err(BackendError::Step { source, .. })
                     if source.kind() == std::io::ErrorKind::NotFound =>
                 {
                     std::thread::sleep(BETWEEN_RACES);
@@ -104,7 +104,7 @@ impl InstanceGroups {
         Self::try_make(top)
     }
 
-    fn try_make(top: &'static str) -> Result<Self, WallError> {
+    fn try_make(top: &'static str) -> Result<Self, BackendError> {
         let hierarchy = Hierarchy::detect()?;
         let name = unique_name();
         let points: Vec<PathBuf> = hierarchy.points().into_iter().map(Path::to_owned).collect();
@@ -213,7 +213,7 @@ impl SandboxGroups {
         name: &str,
         memory_bytes: u64,
         processes: u32,
-    ) -> Result<Self, WallError> {
+    ) -> Result<Self, BackendError> {
         let own = |directory: &String| format!("{directory}/{name}");
         let (memory, pids, paths) = match instance.for_runner() {
             Groups::V1 {
@@ -342,7 +342,7 @@ fn delegate(directory: &Path) -> std::io::Result<()> {
 ///
 /// In a container or a service, the base is an ordinary cgroup and may contain processes. The
 /// kernel then refuses to enable controllers, so the processes are first moved to a leaf cgroup.
-fn delegate_root(unified: &Path) -> Result<(), WallError> {
+fn delegate_root(unified: &Path) -> Result<(), BackendError> {
     let outcome = delegate(unified);
     let Err(error) = outcome else { return Ok(()) };
     if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::BUSY) {
@@ -356,7 +356,7 @@ fn delegate_root(unified: &Path) -> Result<(), WallError> {
         }
         return delegate(unified).map_err(step("delegate controllers (did all processes move?)"));
     }
-    Err(WallError::Missing {
+    Err(BackendError::Missing {
         mechanism: "cgroup controllers memory and pids",
         reason: format!(
             "{} does not delegate them ({error}); run as root, in a container with --privileged, or as a service with Delegate=yes",
@@ -403,7 +403,7 @@ fn remove_tree(directory: &Path) {
             remove_tree(&entry.path());
         }
     }
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + REMOVE_TIMEOUT;
     loop {
         match std::fs::remove_dir(directory) {
             Ok(()) => return,

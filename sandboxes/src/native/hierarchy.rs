@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::native::delegation;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The error for an unprivileged user on a host with cgroup v1.
 const VERSION_1: &str = "this host has control groups of version 1, which cannot be delegated to an ordinary user; boot with \
@@ -24,9 +24,9 @@ pub(crate) enum Hierarchy {
 
 impl Hierarchy {
     /// Detects the hierarchies on this host.
-    pub(crate) fn detect() -> Result<Self, WallError> {
+    pub(crate) fn detect() -> Result<Self, BackendError> {
         let table =
-            std::fs::read_to_string("/proc/self/mountinfo").map_err(|source| WallError::Step {
+            std::fs::read_to_string("/proc/self/mountinfo").map_err(|source| BackendError::Step {
                 step: "read the mount table",
                 source,
             })?;
@@ -35,7 +35,7 @@ impl Hierarchy {
         };
         let found = Self::choose(&table, controllers, delegation::base)?;
         if matches!(found, Self::V1 { .. }) && !rustix::process::geteuid().is_root() {
-            return Err(WallError::Missing {
+            return Err(BackendError::Missing {
                 mechanism: "delegated control group",
                 reason: VERSION_1.to_owned(),
             });
@@ -47,8 +47,8 @@ impl Hierarchy {
     fn choose(
         table: &str,
         controllers: impl Fn(&Path) -> String,
-        base: impl Fn(&Path, &str) -> Result<PathBuf, WallError>,
-    ) -> Result<Self, WallError> {
+        base: impl Fn(&Path, &str) -> Result<PathBuf, BackendError>,
+    ) -> Result<Self, BackendError> {
         let mounts: Vec<Mount> = table.lines().filter_map(Mount::parse).collect();
         let unified = mounts.iter().find(|mount| mount.kind == "cgroup2");
         if let Some(unified) = unified {
@@ -65,7 +65,7 @@ impl Hierarchy {
                 .iter()
                 .find(|mount| mount.kind == "cgroup" && mount.options.iter().any(|option| option == controller))
                 .map(|mount| mount.point.clone())
-                .ok_or_else(|| WallError::Missing {
+                .ok_or_else(|| BackendError::Missing {
                     mechanism,
                     reason: format!(
                         "no mounted hierarchy has the {controller} controller; on version 2 mount cgroup2 on /sys/fs/cgroup, \
@@ -158,7 +158,7 @@ mod tests {
 39 31 0:36 / /sys/fs/cgroup/pids rw,relatime - cgroup cgroup rw,pids
 41 31 0:38 / /sys/fs/cgroup/unified rw,relatime - cgroup2 cgroup2 rw";
 
-    fn at_the_root(point: &Path, root: &str) -> Result<PathBuf, WallError> {
+    fn at_the_root(point: &Path, root: &str) -> Result<PathBuf, BackendError> {
         assert_eq!(root, "/");
         Ok(point.to_owned())
     }

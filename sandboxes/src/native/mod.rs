@@ -7,14 +7,14 @@ mod hierarchy;
 mod privileges;
 mod probe;
 mod users;
-mod wall;
+mod backend;
 
 pub use groups::workspaces::Usage;
 pub(crate) use groups::workspaces::WorkspaceGroups;
 pub(crate) use groups::{InstanceGroups, SandboxGroups};
-pub use privileges::{NEEDED, Needed, drop_privileges};
+pub use privileges::{NEEDED, KeptCapability, drop_privileges};
 pub(crate) use probe::require;
 pub use probe::{Finding, probe};
 pub use users::Mode;
-pub(crate) use wall::entries;
-pub use wall::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeWall};
+pub(crate) use backend::entries;
+pub use backend::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeBackend};

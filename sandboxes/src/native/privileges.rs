@@ -12,7 +12,7 @@ use rustix::thread::{CapabilitySet, CapabilitySets};
 use crate::native::users::Mode;
 
 /// A capability that the server keeps.
-pub struct Needed {
+pub struct KeptCapability {
     /// The capability's name, such as `CAP_SYS_ADMIN`.
     pub name: &'static str,
     /// What the capability is needed for.
@@ -20,12 +20,12 @@ pub struct Needed {
     bit: CapabilitySet,
 }
 
-const fn needed(bit: CapabilitySet, name: &'static str, reason: &'static str) -> Needed {
-    Needed { name, reason, bit }
+const fn needed(bit: CapabilitySet, name: &'static str, reason: &'static str) -> KeptCapability {
+    KeptCapability { name, reason, bit }
 }
 
 /// The capabilities that are always kept.
-pub const NEEDED: &[Needed] = &[
+pub const NEEDED: &[KeptCapability] = &[
     needed(
         CapabilitySet::SYS_ADMIN,
         "CAP_SYS_ADMIN",

@@ -7,7 +7,7 @@ use runner::protocol::Users;
 use crate::link::embedded;
 use crate::native::hierarchy::Hierarchy;
 use crate::native::users::Mode;
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The timeout for testing user namespaces.
 const TRIAL: Duration = Duration::from_secs(20);
@@ -45,14 +45,14 @@ fn examine(mode: &Mode) -> Vec<Finding> {
 }
 
 /// Fails with the first prerequisite that is not met.
-pub(crate) fn require(mode: &Mode) -> Result<(), WallError> {
+pub(crate) fn require(mode: &Mode) -> Result<(), BackendError> {
     match examine(mode).into_iter().find(|finding| !finding.ok) {
         Some(Finding {
             mechanism,
             detail,
             mend,
             ..
-        }) => Err(WallError::Missing {
+        }) => Err(BackendError::Missing {
             mechanism,
             reason: if mend.is_empty() {
                 detail
@@ -112,7 +112,7 @@ fn groups() -> Finding {
             )
         }
         // These errors already include the fix.
-        Err(error @ WallError::Missing { .. }) => (false, error.to_string(), ""),
+        Err(error @ BackendError::Missing { .. }) => (false, error.to_string(), ""),
         Err(error) => (false, error.to_string(), "mount the hierarchies"),
     };
     Finding {
@@ -160,13 +160,13 @@ fn trial(args: &[String]) -> std::io::Result<String> {
         .chain(args.iter().map(String::as_str))
         .collect();
     let mut child = embedded::spawn(&all, theirs)?;
-    let mut said = String::new();
-    let heard = ours.read_to_string(&mut said);
+    let mut output = String::new();
+    let heard = ours.read_to_string(&mut output);
     if heard.is_err() {
         let _ = child.kill();
     }
     child.wait()?;
-    heard.map(|_| said)
+    heard.map(|_| output)
 }
 
 /// Returns the fix for the setting that most likely forbids user namespaces.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use runner::protocol::{UserMap, Users};
 
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The minimum number of subordinate uids. Each slot needs one, and fewer do not justify running
 /// two set-uid programs.
@@ -47,7 +47,7 @@ pub struct Mapping {
 
 /// The inputs of the decision.
 #[derive(Clone, Default)]
-struct Facts {
+struct HostInfo {
     uid: u32,
     gid: u32,
     passwd: String,
@@ -59,7 +59,7 @@ struct Facts {
     groups: Vec<u32>,
 }
 
-impl Facts {
+impl HostInfo {
     fn gather() -> Self {
         let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
         let program = |name: &str| {
@@ -91,14 +91,14 @@ impl Mode {
     /// better mode fails.
     #[must_use]
     pub fn detect() -> Self {
-        Self::choose(&Facts::gather())
+        Self::choose(&HostInfo::gather())
     }
 
-    fn choose(facts: &Facts) -> Self {
-        if facts.uid == 0 {
+    fn choose(host_info: &HostInfo) -> Self {
+        if host_info.uid == 0 {
             return Self::Root;
         }
-        match subordinate(facts) {
+        match subordinate(host_info) {
             Ok(mode) => mode,
             Err(reason) => Self::Single { reason },
         }
@@ -107,7 +107,7 @@ impl Mode {
     /// Returns why this process cannot use this mode, if it cannot.
     pub(super) fn refusal(&self) -> Option<String> {
         match self {
-            Self::Single { .. } => groups_in_the_way(&Facts::gather()),
+            Self::Single { .. } => groups_in_the_way(&HostInfo::gather()),
             Self::Root | Self::Subordinate { .. } => None,
         }
     }
@@ -133,9 +133,9 @@ impl Mode {
     }
 
     /// Checks that there is a uid for the slot with this index.
-    pub(super) fn has_slot(&self, index: u32) -> Result<(), WallError> {
+    pub(super) fn has_slot(&self, index: u32) -> Result<(), BackendError> {
         match self {
-            Self::Subordinate { count, .. } if index >= *count => Err(WallError::Missing {
+            Self::Subordinate { count, .. } if index >= *count => Err(BackendError::Missing {
                 mechanism: "subordinate user",
                 reason: format!(
                     "slot {index} needs one and there are {count}; give the daemon's user more in /etc/subuid"
@@ -146,27 +146,27 @@ impl Mode {
     }
 }
 
-fn subordinate(facts: &Facts) -> Result<Mode, String> {
-    let Some(name) = user_name(facts) else {
-        return Err(format!("user {} has no name in /etc/passwd", facts.uid));
+fn subordinate(host_info: &HostInfo) -> Result<Mode, String> {
+    let Some(name) = user_name(host_info) else {
+        return Err(format!("user {} has no name in /etc/passwd", host_info.uid));
     };
-    let (Some(newuidmap), Some(newgidmap)) = (&facts.newuidmap, &facts.newgidmap) else {
+    let (Some(newuidmap), Some(newgidmap)) = (&host_info.newuidmap, &host_info.newgidmap) else {
         return Err("newuidmap and newgidmap are not installed: apt-get install uidmap".to_owned());
     };
-    if facts.no_new_privileges {
+    if host_info.no_new_privileges {
         return Err("no_new_privs is set, which keeps newuidmap from its privileges: NoNewPrivileges=no and none of the \
                     options that imply it".to_owned());
     }
     let range = |text: &str, file: &str| {
-        widest(text, &name, facts.uid).ok_or_else(|| {
+        widest(text, &name, host_info.uid).ok_or_else(|| {
             format!(
                 "{file} gives {name} fewer than {FEWEST}: \
                  usermod --add-subuids 200000-265535 --add-subgids 200000-265535 {name}"
             )
         })
     };
-    let (first, users) = range(&facts.subuid, "/etc/subuid")?;
-    let (first_gid, groups) = range(&facts.subgid, "/etc/subgid")?;
+    let (first, users) = range(&host_info.subuid, "/etc/subuid")?;
+    let (first_gid, groups) = range(&host_info.subgid, "/etc/subgid")?;
     Ok(Mode::Subordinate {
         first,
         count: users.min(groups).min(MOST),
@@ -178,9 +178,9 @@ fn subordinate(facts: &Facts) -> Result<Mode, String> {
     })
 }
 
-fn user_name(facts: &Facts) -> Option<String> {
-    let uid = facts.uid.to_string();
-    let line = facts
+fn user_name(host_info: &HostInfo) -> Option<String> {
+    let uid = host_info.uid.to_string();
+    let line = host_info
         .passwd
         .lines()
         .find(|line| line.split(':').nth(2) == Some(uid.as_str()))?;
@@ -205,11 +205,11 @@ fn widest(text: &str, name: &str, uid: u32) -> Option<(u32, u32)> {
 
 /// Reports supplementary groups. In single-user mode they cannot be dropped, so programs would keep
 /// the server's.
-fn groups_in_the_way(facts: &Facts) -> Option<String> {
-    let others: Vec<String> = facts
+fn groups_in_the_way(host_info: &HostInfo) -> Option<String> {
+    let others: Vec<String> = host_info
         .groups
         .iter()
-        .filter(|group| **group != facts.gid)
+        .filter(|group| **group != host_info.gid)
         .map(u32::to_string)
         .collect();
     (!others.is_empty()).then(|| {
@@ -224,8 +224,8 @@ fn groups_in_the_way(facts: &Facts) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn usual() -> Facts {
-        Facts {
+    fn usual() -> HostInfo {
+        HostInfo {
             uid: 990,
             gid: 990,
             passwd: "root:x:0:0::/root:/bin/sh\ngavel:x:990:990::/var/lib/gavel:/bin/sh\n"
@@ -234,15 +234,15 @@ mod tests {
             subgid: "990:165600:1000\n".to_owned(),
             newuidmap: Some("/usr/bin/newuidmap".into()),
             newgidmap: Some("/usr/bin/newgidmap".into()),
-            ..Facts::default()
+            ..HostInfo::default()
         }
     }
 
     /// Returns why subordinate uids are unavailable after `change`.
-    fn reason(change: impl FnOnce(&mut Facts)) -> String {
-        let mut facts = usual();
-        change(&mut facts);
-        match Mode::choose(&facts) {
+    fn reason(change: impl FnOnce(&mut HostInfo)) -> String {
+        let mut host_info = usual();
+        change(&mut host_info);
+        match Mode::choose(&host_info) {
             Mode::Single { reason } => reason,
             other => panic!("{other:?}"),
         }
@@ -250,8 +250,8 @@ mod tests {
 
     #[test]
     fn root_needs_nothing_else() {
-        let facts = Facts { uid: 0, ..usual() };
-        assert_eq!(Mode::choose(&facts), Mode::Root);
+        let host_info = HostInfo { uid: 0, ..usual() };
+        assert_eq!(Mode::choose(&host_info), Mode::Root);
         assert_eq!(Mode::Root.users(70_000), Users::Host);
     }
 
@@ -274,18 +274,18 @@ mod tests {
 
     #[test]
     fn without_them_the_reason_says_what_is_missing() {
-        assert!(reason(|facts| facts.newgidmap = None).contains("apt-get install uidmap"));
-        assert!(reason(|facts| facts.no_new_privileges = true).contains("NoNewPrivileges"));
-        assert!(reason(|facts| facts.subgid.clear()).contains("/etc/subgid gives gavel fewer"));
+        assert!(reason(|host_info| host_info.newgidmap = None).contains("apt-get install uidmap"));
+        assert!(reason(|host_info| host_info.no_new_privileges = true).contains("NoNewPrivileges"));
+        assert!(reason(|host_info| host_info.subgid.clear()).contains("/etc/subgid gives gavel fewer"));
         let few = "gavel:165536:63\ngavel:7:x\n:\n".to_owned();
-        assert!(reason(|facts| facts.subuid = few).contains("usermod --add-subuids"));
-        assert!(reason(|facts| facts.passwd.clear()).contains("no name in /etc/passwd"));
+        assert!(reason(|host_info| host_info.subuid = few).contains("usermod --add-subuids"));
+        assert!(reason(|host_info| host_info.passwd.clear()).contains("no name in /etc/passwd"));
     }
 
     #[test]
     fn a_single_user_has_no_groups_beside_its_own() {
         let with = |groups: &[u32]| {
-            groups_in_the_way(&Facts {
+            groups_in_the_way(&HostInfo {
                 groups: groups.to_vec(),
                 ..usual()
             })

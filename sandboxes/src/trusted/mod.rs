@@ -1,5 +1,5 @@
 //! The trusted backend: a process group with resource limits, for programs from trusted authors.
 
-mod wall;
+mod backend;
 
-pub use wall::{TrustedConfig, TrustedWall};
+pub use backend::{TrustedConfig, TrustedBackend};

@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 use runner::protocol::{Groups, Isolation};
 use runner::workspace::{Plan, WORK};
 
-use super::LastingSandbox;
+use super::WorkspaceSandbox;
 use crate::docker::workspaces::{Container, Containers};
 use crate::link::{embedded, faults::step, socket::Socket};
 use crate::native::{Mode, WorkspaceGroups, entries};
 use crate::root::{Bind, RootPlan, Symlink};
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The first uid for workspaces. It is above the uids of all pools.
 const FIRST_UID: u32 = 80_000;
@@ -47,7 +47,7 @@ pub struct Site {
 }
 
 /// The resources of a sandbox. Dropping them destroys it, which blocks.
-pub(super) struct Remains {
+pub(super) struct Resources {
     socket: OwnedFd,
     child: Option<Child>,
     _container: Option<Container>,
@@ -58,7 +58,7 @@ pub(super) struct Remains {
 impl Site {
     /// Creates the parent cgroup of all workspaces and removes those of dead instances. Blocks, and
     /// must be called within a tokio runtime.
-    pub fn open(mut config: SiteConfig) -> Result<Arc<Self>, WallError> {
+    pub fn open(mut config: SiteConfig) -> Result<Arc<Self>, BackendError> {
         let mode = Mode::detect();
         crate::native::require(&mode)?;
         let root = &mut config.root;
@@ -107,24 +107,24 @@ impl Site {
         self: &Arc<Self>,
         image: Option<String>,
         binds: Vec<Bind>,
-    ) -> Result<(LastingSandbox, OwnedFd), WallError> {
+    ) -> Result<(WorkspaceSandbox, OwnedFd), BackendError> {
         let site = Arc::clone(self);
         let begun = tokio::task::spawn_blocking(move || site.begin(image.as_deref(), binds)).await;
-        let (plan, remains) = begun.map_err(|error| WallError::Lost(error.to_string()))??;
-        let doors = remains
+        let (plan, remains) = begun.map_err(|error| BackendError::Lost(error.to_string()))??;
+        let membership_files = remains
             .groups
-            .doors()
+            .membership_files()
             .map_err(step("open the control groups"))?;
         let socket = remains
             .socket
             .try_clone()
             .and_then(Socket::new)
             .map_err(step("use the init's socket"))?;
-        let sandbox = LastingSandbox {
+        let sandbox = WorkspaceSandbox {
             init: (socket, 0).into(),
             remains: Some(remains).into(),
         };
-        let master = sandbox.ask(&plan, doors).await?;
+        let master = sandbox.ask(&plan, membership_files).await?;
         Ok((sandbox, master))
     }
 
@@ -132,7 +132,7 @@ impl Site {
         self: Arc<Self>,
         image: Option<&str>,
         binds: Vec<Bind>,
-    ) -> Result<(Plan, Remains), WallError> {
+    ) -> Result<(Plan, Resources), BackendError> {
         let number = self.made.fetch_add(1, Ordering::Relaxed);
         // Uids are reused. Namespaces isolate the workspaces, and different uids only spread the
         // kernel's per-user limits.
@@ -158,7 +158,7 @@ impl Site {
         };
         Ok((
             Plan { native, uid },
-            Remains {
+            Resources {
                 socket,
                 child,
                 _container,
@@ -168,7 +168,7 @@ impl Site {
         ))
     }
 
-    fn isolation(&self, uid: u32, binds: Vec<Bind>) -> Result<Isolation, WallError> {
+    fn isolation(&self, uid: u32, binds: Vec<Bind>) -> Result<Isolation, BackendError> {
         let mut root = self.config.root.clone();
         root.binds.extend(binds);
         for file in &mut root.files {
@@ -193,7 +193,7 @@ impl Site {
         })
     }
 
-    fn containers(&self) -> Result<Arc<Containers>, WallError> {
+    fn containers(&self) -> Result<Arc<Containers>, BackendError> {
         let mut known = self
             .containers
             .lock()
@@ -206,7 +206,7 @@ impl Site {
     }
 }
 
-impl Drop for Remains {
+impl Drop for Resources {
     fn drop(&mut self) {
         // Each of these fails where the init has ended already.
         let _ = rustix::net::shutdown(&self.socket, rustix::net::Shutdown::Both);

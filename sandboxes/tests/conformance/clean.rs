@@ -62,7 +62,7 @@ fn processes() -> BTreeSet<String> {
                 .to_owned()
         };
         if field("Uid:").parse::<u32>().is_ok_and(|uid| {
-            (crate::stand::first_uid_on_host()..crate::stand::first_uid_on_host() + 8)
+            (crate::fixture::first_uid_on_host()..crate::fixture::first_uid_on_host() + 8)
                 .contains(&uid)
         }) {
             found.insert(format!("{pid} {}", field("Name:")));

@@ -5,30 +5,30 @@ use std::time::{Duration, Instant};
 
 use sandboxes::native::Mode;
 use sandboxes::outcome::{Exit, Stop};
-use sandboxes::sandbox::WallError;
+use sandboxes::sandbox::BackendError;
 
-use crate::stand::{Proof, by_path, deed, one, slot, small_memory, text, within_ms};
+use crate::fixture::{TestBackend, by_path, action, one, slot, small_memory, text, within_ms};
 
 /// The exit code is reported in the outcome.
-pub(crate) async fn exit_codes_are_reported(proof: Arc<Proof>) {
+pub(crate) async fn exit_codes_are_reported(test_backend: Arc<TestBackend>) {
     for code in [0, 1, 42, 137, 255] {
-        let outcome = proof.outcome(deed(&["exit", &code.to_string()])).await;
+        let outcome = test_backend.outcome(action(&["exit", &code.to_string()])).await;
         assert_eq!((outcome.exit, outcome.stop), (Exit::Code(code), None));
         assert_eq!(outcome.left_over_processes, 0);
     }
 }
 
 /// A signal is reported by its number.
-pub(crate) async fn signals_are_reported(proof: Arc<Proof>) {
+pub(crate) async fn signals_are_reported(test_backend: Arc<TestBackend>) {
     for signal in [6, 8, 9, 11, 13, 15, 25, 31] {
-        let outcome = proof.outcome(deed(&["signal", &signal.to_string()])).await;
+        let outcome = test_backend.outcome(action(&["signal", &signal.to_string()])).await;
         assert_eq!((outcome.exit, outcome.stop), (Exit::Signal(signal), None));
     }
 }
 
 /// A program that kills itself is not reported as stopped or out of memory.
-pub(crate) async fn a_faked_kill_is_only_a_signal(proof: Arc<Proof>) {
-    let outcome = proof.outcome(deed(&["signal", "9"])).await;
+pub(crate) async fn a_faked_kill_is_only_a_signal(test_backend: Arc<TestBackend>) {
+    let outcome = test_backend.outcome(action(&["signal", "9"])).await;
     assert_eq!(
         (outcome.exit, outcome.stop, outcome.oom_kills),
         (Exit::Signal(9), None, 0)
@@ -36,14 +36,14 @@ pub(crate) async fn a_faked_kill_is_only_a_signal(proof: Arc<Proof>) {
 }
 
 /// All processes of a program are dead by the time the outcome is returned.
-pub(crate) async fn daemons_are_dead_before_the_outcome(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    let outcome = one(&mut *sandbox, deed(&["daemonise"])).await;
+pub(crate) async fn daemons_are_dead_before_the_outcome(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    let outcome = one(&mut *sandbox, action(&["daemonise"])).await;
     assert_eq!((outcome.exit, outcome.stop), (Exit::Code(0), None));
     assert_eq!(text(&outcome.stdout), "parent done\n");
     assert!(outcome.left_over_processes >= 1, "{outcome:?}");
     assert_eq!(alive_as_slot_user(), 0);
-    let next = one(&mut *sandbox, deed(&["exit", "0"])).await;
+    let next = one(&mut *sandbox, action(&["exit", "0"])).await;
     assert_eq!((next.exit, next.left_over_processes), (Exit::Code(0), 0));
     assert!(next.cpu < within_ms(50), "{next:?}");
     sandbox.destroy().await.unwrap();
@@ -60,7 +60,7 @@ pub(crate) fn slot_users() -> usize {
 }
 
 fn count_of_slot_user(also: impl Fn(&str) -> bool) -> usize {
-    let user = format!("Uid:\t{}\t", crate::stand::first_uid_on_host());
+    let user = format!("Uid:\t{}\t", crate::fixture::first_uid_on_host());
     let statuses = std::fs::read_dir("/proc").unwrap().flatten();
     let statuses =
         statuses.filter_map(|entry| std::fs::read_to_string(entry.path().join("status")).ok());
@@ -85,10 +85,10 @@ fn is_program(status: &str) -> bool {
 }
 
 /// A program that stops itself is killed as idle.
-pub(crate) async fn stopped_programs_are_ended(proof: Arc<Proof>) {
-    let mut run = deed(&["stop"]);
+pub(crate) async fn stopped_programs_are_ended(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["stop"]);
     run.limits.cpu = Duration::from_millis(500);
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
         (Exit::Signal(9), Some(Stop::Idle))
@@ -96,10 +96,10 @@ pub(crate) async fn stopped_programs_are_ended(proof: Arc<Proof>) {
 }
 
 /// Programs are stopped with `SIGKILL`, which they cannot ignore.
-pub(crate) async fn signals_cannot_be_ignored(proof: Arc<Proof>) {
-    let mut run = deed(&["stubborn"]);
+pub(crate) async fn signals_cannot_be_ignored(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["stubborn"]);
     run.limits.cpu = Duration::from_millis(200);
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
         (Exit::Signal(9), Some(Stop::CpuLimit))
@@ -107,49 +107,49 @@ pub(crate) async fn signals_cannot_be_ignored(proof: Arc<Proof>) {
 }
 
 /// A failed `exec` is reported as such, and the sandbox remains usable.
-pub(crate) async fn what_cannot_be_executed_is_said(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn what_cannot_be_executed_is_said(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     sandbox.start(by_path("/box/nothing")).await.unwrap();
     let error = sandbox.finish().await.unwrap_err();
-    let WallError::NotExecutable { cause } = &error else {
+    let BackendError::NotExecutable { cause } = &error else {
         panic!("{error}")
     };
     assert_eq!(cause.raw_os_error(), Some(libc::ENOENT));
-    let outcome = one(&mut *sandbox, deed(&["exit", "7"])).await;
+    let outcome = one(&mut *sandbox, action(&["exit", "7"])).await;
     assert_eq!(outcome.exit, Exit::Code(7));
     sandbox.destroy().await.unwrap();
 }
 
 /// Cancelling ends the current and the queued runs, each with an outcome.
-pub(crate) async fn runs_can_be_cancelled(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn runs_can_be_cancelled(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     assert!(sandbox.window() >= 2);
-    sandbox.start(deed(&["spin"])).await.unwrap();
-    sandbox.start(deed(&["exit", "0"])).await.unwrap();
+    sandbox.start(action(&["spin"])).await.unwrap();
+    sandbox.start(action(&["exit", "0"])).await.unwrap();
     let began = Instant::now();
     sandbox.cancel().await.unwrap();
     for _ in 0..2 {
         assert_eq!(sandbox.finish().await.unwrap().stop, Some(Stop::Cancelled));
     }
     assert!(began.elapsed() < within_ms(1000), "{:?}", began.elapsed());
-    let outcome = one(&mut *sandbox, deed(&["exit", "3"])).await;
+    let outcome = one(&mut *sandbox, action(&["exit", "3"])).await;
     assert_eq!((outcome.exit, outcome.stop), (Exit::Code(3), None));
     sandbox.destroy().await.unwrap();
 }
 
 /// Many runs in one sandbox leak neither memory nor descriptors.
-pub(crate) async fn five_hundred_runs_leak_nothing(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn five_hundred_runs_leak_nothing(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     let mut descriptors = 0;
     for number in 0..500 {
-        sandbox.start(deed(&["print", "2000"])).await.unwrap();
+        sandbox.start(action(&["print", "2000"])).await.unwrap();
         let outcome = sandbox.finish().await.unwrap();
         assert_eq!(
             (outcome.exit, outcome.stdout.len),
             (Exit::Code(0), 2000),
             "run {number}"
         );
-        let small = small_memory(&proof, 3 << 20);
+        let small = small_memory(&test_backend, 3 << 20);
         assert!(outcome.memory_bytes < small, "run {number}: {outcome:?}");
         let now = std::fs::read_dir("/proc/self/fd").unwrap().count();
         if number == 10 {
@@ -164,29 +164,29 @@ pub(crate) async fn five_hundred_runs_leak_nothing(proof: Arc<Proof>) {
 }
 
 /// Slots do not affect each other.
-pub(crate) async fn slots_do_not_disturb_each_other(proof: Arc<Proof>) {
-    let mut one_slot = proof.wall.prepare(slot(0)).await.unwrap();
-    let mut other = proof.wall.prepare(slot(1)).await.unwrap();
-    let mut spinner = deed(&["touch", "1000"]);
+pub(crate) async fn slots_do_not_disturb_each_other(test_backend: Arc<TestBackend>) {
+    let mut one_slot = test_backend.wall.prepare(slot(0)).await.unwrap();
+    let mut other = test_backend.wall.prepare(slot(1)).await.unwrap();
+    let mut spinner = action(&["touch", "1000"]);
     spinner.limits.memory_bytes = 16 << 20;
     one_slot.start(spinner).await.unwrap();
-    other.start(deed(&["burn", "100"])).await.unwrap();
+    other.start(action(&["burn", "100"])).await.unwrap();
     let fine = other.finish().await.unwrap();
     assert_eq!((fine.exit, fine.oom_kills), (Exit::Code(0), 0));
     let bomb = one_slot.finish().await.unwrap();
     assert!(bomb.oom_kills > 0, "{bomb:?}");
     one_slot.destroy().await.unwrap();
-    let again = one(&mut *other, deed(&["exit", "5"])).await;
+    let again = one(&mut *other, action(&["exit", "5"])).await;
     assert_eq!(again.exit, Exit::Code(5));
     other.destroy().await.unwrap();
 }
 
 /// Dropping a sandbox destroys it, even during a run.
-pub(crate) async fn dropping_a_sandbox_destroys_it(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    sandbox.start(deed(&["children-spin"])).await.unwrap();
+pub(crate) async fn dropping_a_sandbox_destroys_it(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    sandbox.start(action(&["children-spin"])).await.unwrap();
     // The same shim creates the next sandbox, and may notice the drop before or after that.
     drop(sandbox);
-    let outcome = proof.outcome(deed(&["exit", "1"])).await;
+    let outcome = test_backend.outcome(action(&["exit", "1"])).await;
     assert_eq!(outcome.exit, Exit::Code(1));
 }

@@ -5,9 +5,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
 use sandboxes::outcome::Exit;
-use sandboxes::sandbox::{Content, PlacedFile, Run, Sandbox, WallError, WantedFile};
+use sandboxes::sandbox::{Content, PlacedFile, Run, Sandbox, BackendError, WantedFile};
 
-use crate::stand::{Proof, deed, one, text};
+use crate::fixture::{TestBackend, action, one, text};
 
 fn placed(path: &str, content: Content) -> PlacedFile {
     PlacedFile {
@@ -36,10 +36,10 @@ fn keeping(mut run: Run) -> Run {
 }
 
 /// Named files are returned up to the requested size, regardless of other files in the directory.
-pub(crate) async fn known_files_are_taken(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn known_files_are_taken(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for kind in ["tree", "symlink"] {
-        one(&mut *sandbox, keeping(deed(&["make", kind]))).await;
+        one(&mut *sandbox, keeping(action(&["make", kind]))).await;
     }
     let asked = [wanted("two", 1, false), wanted("absent", 9, true)];
     for _ in 0..2 {
@@ -56,53 +56,53 @@ pub(crate) async fn known_files_are_taken(proof: Arc<Proof>) {
     assert_eq!(gone.unwrap().len(), 0);
     for (bad, what) in [("out", "symbolic link"), ("a", "directory")] {
         match sandbox.take("/tmp", &[wanted(bad, 9, true)]).await {
-            Err(WallError::Refused(reason)) => assert!(reason.contains(what), "{reason}"),
+            Err(BackendError::Refused(reason)) => assert!(reason.contains(what), "{reason}"),
             other => panic!("{bad}: {other:?}"),
         }
     }
     for bad in ["../x", "a/b", ""] {
         let refused = sandbox.take("/tmp", &[wanted(bad, 9, false)]).await;
-        assert!(matches!(refused, Err(WallError::Refused(_))), "{bad}");
+        assert!(matches!(refused, Err(BackendError::Refused(_))), "{bad}");
     }
     let refused = sandbox.take("/tmp/out", &[]).await;
-    assert!(matches!(refused, Err(WallError::Refused(_))));
+    assert!(matches!(refused, Err(BackendError::Refused(_))));
     sandbox.destroy().await.unwrap();
 }
 
 /// Programs start in a prepared directory, which is writable or read-only. The next run starts in
 /// the work directory again.
-pub(crate) async fn programs_start_in_a_furnished_directory(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn programs_start_in_a_furnished_directory(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for writable in [false, true] {
         let files = vec![
             placed("data.txt", Content::Bytes(b"numbers".to_vec())),
             placed("deep/er/x", Content::Bytes(vec![b'x'; 100_000])),
         ];
         sandbox.furnish(files, writable).await.unwrap();
-        let read = keeping(deed(&["cat", "data.txt"]));
+        let read = keeping(action(&["cat", "data.txt"]));
         assert_eq!(
             says(&mut *sandbox, read).await,
             (Exit::Code(0), "numbers".to_owned())
         );
-        let read = keeping(deed(&["cat", "deep/er/x"]));
+        let read = keeping(action(&["cat", "deep/er/x"]));
         assert_eq!(says(&mut *sandbox, read).await.1.len(), 100_000);
         // This fails in a read-only directory.
-        let (exit, _) = says(&mut *sandbox, deed(&["make", "tree"])).await;
+        let (exit, _) = says(&mut *sandbox, action(&["make", "tree"])).await;
         assert_eq!(exit == Exit::Code(0), writable);
-        let (exit, _) = says(&mut *sandbox, deed(&["cat", "data.txt"])).await;
+        let (exit, _) = says(&mut *sandbox, action(&["cat", "data.txt"])).await;
         assert_eq!(exit, Exit::Code(1));
-        let (exit, _) = says(&mut *sandbox, deed(&["make", "tree"])).await;
+        let (exit, _) = says(&mut *sandbox, action(&["make", "tree"])).await;
         assert_eq!(exit, Exit::Code(0));
     }
     let escape = vec![placed("../x", Content::Bytes(Vec::new()))];
     let refused = sandbox.furnish(escape, true).await;
-    assert!(matches!(refused, Err(WallError::Refused(_))));
+    assert!(matches!(refused, Err(BackendError::Refused(_))));
     sandbox.destroy().await.unwrap();
 }
 
 /// Large host files are mounted, can together exceed the box's capacity and can be replaced.
-pub(crate) async fn large_files_are_shown(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn large_files_are_shown(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     // Prefer the target directory, which does not exist in a virtual machine.
     let built = std::path::Path::new(env!("CARGO_TARGET_TMPDIR"));
     let dir = if built.is_dir() {
@@ -122,17 +122,17 @@ pub(crate) async fn large_files_are_shown(proof: Arc<Proof>) {
             .set_permissions(std::fs::Permissions::from_mode(mode))
             .unwrap();
         let shown = Content::Shown(Arc::new(File::open(&path).unwrap()));
-        let small = Content::Shown(crate::stand::file(b"small"));
+        let small = Content::Shown(crate::fixture::file(b"small"));
         let files = vec![placed("in/large", shown), placed("small", small)];
         sandbox.place(files).await.unwrap();
-        let (exit, size_seen) = says(&mut *sandbox, deed(&["size", "/box/in/large"])).await;
+        let (exit, size_seen) = says(&mut *sandbox, action(&["size", "/box/in/large"])).await;
         assert_eq!(
             (exit, size_seen),
             (Exit::Code(0), format!("{}\n", size + round))
         );
-        let small = says(&mut *sandbox, deed(&["cat", "/box/small"])).await;
+        let small = says(&mut *sandbox, action(&["cat", "/box/small"])).await;
         assert_eq!(small, (Exit::Code(0), "small".to_owned()));
-        let (exit, wrote) = says(&mut *sandbox, deed(&["overwrite", "/box/in/large"])).await;
+        let (exit, wrote) = says(&mut *sandbox, action(&["overwrite", "/box/in/large"])).await;
         assert_eq!((exit, wrote.as_str()), (Exit::Code(1), ""));
         std::fs::remove_file(&path).unwrap();
     }

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use sandboxes::outcome::Exit;
-use sandboxes::sandbox::WallError;
+use sandboxes::sandbox::BackendError;
 
-use crate::stand::{Proof, Stand, deed, one};
+use crate::fixture::{TestBackend, Fixture, action, one};
 
 pub(crate) fn children(of: u32) -> Vec<u32> {
     let tasks = std::fs::read_dir(format!("/proc/{of}/task"))
@@ -31,31 +31,31 @@ pub(crate) fn kill(pid: u32) {
 }
 
 /// A worker's death is a sandbox error, and the next sandbox works.
-async fn a_dead_worker_is_a_wall_error(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    sandbox.start(deed(&["children-spin"])).await.unwrap();
+async fn a_dead_worker_is_a_backend_error(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    sandbox.start(action(&["children-spin"])).await.unwrap();
     let shim = children(std::process::id())[0];
     kill(children(shim)[0]);
     let error = sandbox.finish().await.unwrap_err();
-    assert!(matches!(error, WallError::Lost(_)), "{error}");
+    assert!(matches!(error, BackendError::Lost(_)), "{error}");
     sandbox.destroy().await.unwrap();
     assert_eq!(
-        proof.outcome(deed(&["exit", "6"])).await.exit,
+        test_backend.outcome(action(&["exit", "6"])).await.exit,
         Exit::Code(6)
     );
 }
 
 /// A shim's death is an error for its sandboxes, and a new shim replaces it.
-async fn a_dead_shim_is_replaced(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+async fn a_dead_shim_is_replaced(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     assert_eq!(
-        one(&mut *sandbox, deed(&["exit", "1"])).await.exit,
+        one(&mut *sandbox, action(&["exit", "1"])).await.exit,
         Exit::Code(1)
     );
-    sandbox.start(deed(&["children-spin"])).await.unwrap();
+    sandbox.start(action(&["children-spin"])).await.unwrap();
     kill(children(std::process::id())[0]);
-    assert!(matches!(sandbox.finish().await, Err(WallError::Lost(_))));
-    assert!(matches!(sandbox.destroy().await, Err(WallError::Lost(_))));
+    assert!(matches!(sandbox.finish().await, Err(BackendError::Lost(_))));
+    assert!(matches!(sandbox.destroy().await, Err(BackendError::Lost(_))));
     // The kernel kills the worker, init and programs asynchronously, so poll until they are gone.
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(10);
     while crate::ending::slot_users() > 0 {
@@ -66,23 +66,23 @@ async fn a_dead_shim_is_replaced(proof: Arc<Proof>) {
         tokio::task::yield_now().await;
     }
     assert_eq!(
-        proof.outcome(deed(&["exit", "6"])).await.exit,
+        test_backend.outcome(action(&["exit", "6"])).await.exit,
         Exit::Code(6)
     );
 }
 
 #[test]
 fn dead_workers() {
-    Stand::native("a_dead_worker_is_a_wall_error").prove(a_dead_worker_is_a_wall_error);
+    Fixture::native("a_dead_worker_is_a_wall_error").run_case(a_dead_worker_is_a_backend_error);
 }
 
 #[test]
 fn dead_shims() {
-    Stand::native("a_dead_shim_is_replaced").prove(a_dead_shim_is_replaced);
+    Fixture::native("a_dead_shim_is_replaced").run_case(a_dead_shim_is_replaced);
 }
 
 /// A program is not blamed if it is killed far below its limit because the host ran out of memory.
-async fn a_host_without_memory_is_a_wall_error(proof: Arc<Proof>) {
+async fn a_host_without_memory_is_a_backend_error(test_backend: Arc<TestBackend>) {
     let limit = |bytes: &str| {
         for group in instance() {
             let files = ["memory.limit_in_bytes", "memory.max"].map(|file| group.join(file));
@@ -90,13 +90,13 @@ async fn a_host_without_memory_is_a_wall_error(proof: Arc<Proof>) {
             std::fs::write(file, bytes).unwrap();
         }
     };
-    let mut sandbox = proof.sandbox().await;
+    let mut sandbox = test_backend.sandbox().await;
     // Set the parent cgroup's limit below the program's limit of 256 MiB.
     limit("67108864");
-    sandbox.start(deed(&["touch", "150"])).await.unwrap();
+    sandbox.start(action(&["touch", "150"])).await.unwrap();
     let error = sandbox.finish().await.unwrap_err();
     assert!(
-        matches!(error, WallError::Runner { .. })
+        matches!(error, BackendError::Runner { .. })
             && error.to_string().contains("ran out of memory"),
         "{error}"
     );
@@ -107,21 +107,21 @@ async fn a_host_without_memory_is_a_wall_error(proof: Arc<Proof>) {
         "max"
     });
     sandbox.destroy().await.unwrap();
-    proof.succeeds(deed(&["touch", "150"])).await;
+    test_backend.succeeds(action(&["touch", "150"])).await;
 }
 
 /// The number of cgroups stays bounded even if each run needs its own.
-async fn long_submissions_have_few_groups(proof: Arc<Proof>) {
+async fn long_submissions_have_few_groups(test_backend: Arc<TestBackend>) {
     const MOST: usize = 64;
     let groups = || instance().iter().map(|group| below(group)).sum::<usize>();
     // This creates the shim's own cgroups.
-    proof.succeeds(deed(&["nothing"])).await;
+    test_backend.succeeds(action(&["nothing"])).await;
     let before = groups();
-    let mut sandbox = proof.sandbox().await;
+    let mut sandbox = test_backend.sandbox().await;
     let mut held = Vec::new();
     for _ in 0..MOST + 10 {
         // The retained output stays charged to the run's cgroup, so the next run needs a new one.
-        let mut run = deed(&["print", "2200000"]);
+        let mut run = action(&["print", "2200000"]);
         (run.limits.output_bytes, run.limits.file_bytes) = (4 << 20, 4 << 20);
         held.push(one(&mut *sandbox, run).await.stdout);
     }
@@ -158,13 +158,13 @@ fn below(group: &Path) -> usize {
 
 #[test]
 fn hosts_without_memory() {
-    Stand::native("a_host_without_memory_is_a_wall_error")
-        .prove(a_host_without_memory_is_a_wall_error);
+    Fixture::native("a_host_without_memory_is_a_wall_error")
+        .run_case(a_host_without_memory_is_a_backend_error);
 }
 
 #[test]
 fn long_submissions() {
-    Stand::native("long_submissions_have_few_groups").prove(long_submissions_have_few_groups);
+    Fixture::native("long_submissions_have_few_groups").run_case(long_submissions_have_few_groups);
 }
 
 /// A new daemon removes the cgroups and processes that a killed daemon left.
@@ -172,7 +172,7 @@ fn long_submissions() {
 fn dead_instances_are_swept() {
     let planted: Arc<std::sync::Mutex<Vec<PathBuf>>> = Arc::default();
     let seen = Arc::clone(&planted);
-    let stand = Stand::native_after("dead_instances_are_swept", move || {
+    let fixture = Fixture::native_after("dead_instances_are_swept", move || {
         let mut planted = planted.lock().unwrap();
         let mut victim = std::process::Command::new("sleep")
             .arg("1000")
@@ -188,7 +188,7 @@ fn dead_instances_are_swept() {
         }
         std::thread::spawn(move || victim.wait());
     });
-    stand.prove(|_| async move {
+    fixture.run_case(|_| async move {
         let groups = seen.lock().unwrap().clone();
         assert!(
             !groups.is_empty() && groups.iter().all(|group| !group.exists()),

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use sandboxes::outcome::Exit;
 use sandboxes::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, WallError,
+    CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, BackendError,
 };
 
-use crate::stand::{Proof, WORK_FILES, by_path, deed, file, one, text, within_ms};
+use crate::fixture::{TestBackend, WORK_FILES, by_path, action, file, one, text, within_ms};
 
 const COLLECT: CollectLimits = CollectLimits {
     files: 100,
@@ -32,40 +32,40 @@ async fn does(sandbox: &mut dyn Sandbox, run: Run) -> String {
 }
 
 /// Files of one run are not visible to the next, unless the host asks to keep them.
-pub(crate) async fn runs_leave_each_other_nothing(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn runs_leave_each_other_nothing(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
-        does(&mut *sandbox, deed(&["make", "tree"])).await;
-        does(&mut *sandbox, deed(&["find"])).await;
+        does(&mut *sandbox, action(&["make", "tree"])).await;
+        does(&mut *sandbox, action(&["find"])).await;
     }
-    does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
+    does(&mut *sandbox, keeping(action(&["make", "tree"]))).await;
     assert_eq!(sandbox.collect("/tmp", COLLECT).await.unwrap().len(), 2);
     assert_eq!(
-        one(&mut *sandbox, deed(&["make", "tree"])).await.exit,
+        one(&mut *sandbox, action(&["make", "tree"])).await.exit,
         Exit::Code(1)
     );
-    does(&mut *sandbox, deed(&["make", "tree"])).await;
+    does(&mut *sandbox, action(&["make", "tree"])).await;
     sandbox.destroy().await.unwrap();
 }
 
 /// Nothing that one run leaves in shared memory is visible to the next.
-pub(crate) async fn shared_memory_is_wiped(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn shared_memory_is_wiped(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
-        does(&mut *sandbox, deed(&["open", "/dev/shm/left", "/tmp/left"])).await;
+        does(&mut *sandbox, action(&["open", "/dev/shm/left", "/tmp/left"])).await;
         // This fails if the file already exists.
-        does(&mut *sandbox, deed(&["fill", "10"])).await;
-        let outcome = one(&mut *sandbox, deed(&["leave"])).await;
+        does(&mut *sandbox, action(&["fill", "10"])).await;
+        let outcome = one(&mut *sandbox, action(&["leave"])).await;
         assert_ne!(outcome.exit, Exit::Signal(9));
     }
     sandbox.destroy().await.unwrap();
 }
 
 /// Nothing one submission leaves is visible to another.
-pub(crate) async fn sandboxes_leave_each_other_nothing(proof: Arc<Proof>) {
+pub(crate) async fn sandboxes_leave_each_other_nothing(test_backend: Arc<TestBackend>) {
     for _ in 0..2 {
-        let mut sandbox = proof.sandbox().await;
-        does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
+        let mut sandbox = test_backend.sandbox().await;
+        does(&mut *sandbox, keeping(action(&["make", "tree"]))).await;
         sandbox
             .place(vec![PlacedFile {
                 path: "once".into(),
@@ -75,8 +75,8 @@ pub(crate) async fn sandboxes_leave_each_other_nothing(proof: Arc<Proof>) {
             .await
             .unwrap();
         sandbox.destroy().await.unwrap();
-        let next = deed(&["open", "/box/once", "/tmp/two", "/tmp/a"]);
-        proof.succeeds(next).await;
+        let next = action(&["open", "/box/once", "/tmp/two", "/tmp/a"]);
+        test_backend.succeeds(next).await;
     }
 }
 
@@ -93,9 +93,9 @@ fn contents(files: &mut [CollectedFile]) -> Vec<(String, String, bool)> {
 }
 
 /// Files that a run leaves can be collected with their content and mode.
-pub(crate) async fn kept_work_can_be_collected(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
+pub(crate) async fn kept_work_can_be_collected(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    does(&mut *sandbox, keeping(action(&["make", "tree"]))).await;
     let mut files = sandbox.collect("/tmp", COLLECT).await.unwrap();
     let expected = [("a/b/one", "1", false), ("two", "22", true)];
     assert_eq!(
@@ -108,23 +108,23 @@ pub(crate) async fn kept_work_can_be_collected(proof: Arc<Proof>) {
 }
 
 /// A reset creates the requested directories and removes the files of the previous run.
-pub(crate) async fn work_is_reset_with_directories(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn work_is_reset_with_directories(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..3 {
         sandbox.reset_work(&["feedback", "a"]).await.unwrap();
         // `mkdir a` fails because the directory exists.
         assert_eq!(
-            one(&mut *sandbox, keeping(deed(&["make", "tree"])))
+            one(&mut *sandbox, keeping(action(&["make", "tree"])))
                 .await
                 .exit,
             Exit::Code(1)
         );
         sandbox.reset_work(&["feedback"]).await.unwrap();
-        does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
+        does(&mut *sandbox, keeping(action(&["make", "tree"]))).await;
     }
     for bad in ["../x", "a/b", "", ".."] {
         assert!(
-            matches!(sandbox.reset_work(&[bad]).await, Err(WallError::Refused(_))),
+            matches!(sandbox.reset_work(&[bad]).await, Err(BackendError::Refused(_))),
             "{bad}"
         );
     }
@@ -132,9 +132,9 @@ pub(crate) async fn work_is_reset_with_directories(proof: Arc<Proof>) {
 }
 
 /// Placed files have the requested content and mode, and programs cannot change them.
-pub(crate) async fn placed_files_are_read_only(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    let program = Content::File(Arc::clone(&crate::programs::programs().deeds));
+pub(crate) async fn placed_files_are_read_only(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    let program = Content::File(Arc::clone(&crate::programs::programs().actions));
     let large = vec![b'l'; 300_000];
     let placed = |path: &str, content, executable| PlacedFile {
         path: path.to_owned(),
@@ -185,14 +185,14 @@ pub(crate) async fn placed_files_are_read_only(proof: Arc<Proof>) {
     sandbox.start(by_path("/box/large")).await.unwrap();
     assert!(matches!(
         sandbox.finish().await,
-        Err(WallError::NotExecutable { .. })
+        Err(BackendError::NotExecutable { .. })
     ));
     sandbox.destroy().await.unwrap();
 }
 
 /// Paths cannot escape the box.
-pub(crate) async fn paths_cannot_escape_the_box(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn paths_cannot_escape_the_box(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for path in ["../x", "/x", "a/../../x", "", "a//b", ".", "a/."] {
         let placed = PlacedFile {
             path: path.to_owned(),
@@ -202,7 +202,7 @@ pub(crate) async fn paths_cannot_escape_the_box(proof: Arc<Proof>) {
         assert!(
             matches!(
                 sandbox.place(vec![placed]).await,
-                Err(WallError::Refused(_))
+                Err(BackendError::Refused(_))
             ),
             "{path}"
         );
@@ -211,30 +211,30 @@ pub(crate) async fn paths_cannot_escape_the_box(proof: Arc<Proof>) {
         assert!(
             matches!(
                 sandbox.collect(path, COLLECT).await,
-                Err(WallError::Refused(_))
+                Err(BackendError::Refused(_))
             ),
             "{path}"
         );
     }
-    does(&mut *sandbox, deed(&["nothing"])).await;
+    does(&mut *sandbox, action(&["nothing"])).await;
     sandbox.destroy().await.unwrap();
 }
 
 /// Links and other non-regular files are refused.
-pub(crate) async fn links_and_pipes_are_refused(proof: Arc<Proof>) {
+pub(crate) async fn links_and_pipes_are_refused(test_backend: Arc<TestBackend>) {
     for kind in ["symlink", "directory-link", "pipe"] {
-        let mut sandbox = proof.sandbox().await;
-        does(&mut *sandbox, keeping(deed(&["make", kind]))).await;
+        let mut sandbox = test_backend.sandbox().await;
+        does(&mut *sandbox, keeping(action(&["make", kind]))).await;
         let error = sandbox.collect("/tmp", COLLECT).await.unwrap_err();
         assert!(
-            matches!(error, WallError::Refused(_))
+            matches!(error, BackendError::Refused(_))
                 && error.to_string().contains("not a regular file"),
             "{error}"
         );
         if kind == "directory-link" {
             assert!(matches!(
                 sandbox.collect("/tmp/link", COLLECT).await,
-                Err(WallError::Refused(_))
+                Err(BackendError::Refused(_))
             ));
         }
         sandbox.destroy().await.unwrap();
@@ -242,16 +242,16 @@ pub(crate) async fn links_and_pipes_are_refused(proof: Arc<Proof>) {
 }
 
 /// Collected files are limited in number and size. Holes in sparse files count.
-pub(crate) async fn collections_are_bounded(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    does(&mut *sandbox, keeping(deed(&["make", "tree"]))).await;
+pub(crate) async fn collections_are_bounded(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    does(&mut *sandbox, keeping(action(&["make", "tree"]))).await;
     let one_file = CollectLimits {
         files: 1,
         total_bytes: 1000,
     };
     assert!(matches!(
         sandbox.collect("/tmp", one_file).await,
-        Err(WallError::Refused(_))
+        Err(BackendError::Refused(_))
     ));
     let two_bytes = CollectLimits {
         files: 10,
@@ -259,10 +259,10 @@ pub(crate) async fn collections_are_bounded(proof: Arc<Proof>) {
     };
     assert!(matches!(
         sandbox.collect("/tmp", two_bytes).await,
-        Err(WallError::Refused(_))
+        Err(BackendError::Refused(_))
     ));
     sandbox.reset_work(&[]).await.unwrap();
-    let mut sparse = keeping(deed(&["make", "sparse"]));
+    let mut sparse = keeping(action(&["make", "sparse"]));
     sparse.limits.file_bytes = 16 << 20;
     does(&mut *sandbox, sparse).await;
     let ten = CollectLimits {
@@ -271,7 +271,7 @@ pub(crate) async fn collections_are_bounded(proof: Arc<Proof>) {
     };
     assert!(matches!(
         sandbox.collect("/tmp", ten).await,
-        Err(WallError::Refused(_))
+        Err(BackendError::Refused(_))
     ));
     assert_eq!(
         sandbox.collect("/tmp", COLLECT).await.unwrap()[0].len,
@@ -282,36 +282,36 @@ pub(crate) async fn collections_are_bounded(proof: Arc<Proof>) {
 
 /// Paths that are too long to be placed later, such as classes in a very long package, are refused
 /// when they are collected.
-pub(crate) async fn paths_that_cannot_be_placed_are_refused(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    does(&mut *sandbox, keeping(deed(&["make", "long-path"]))).await;
+pub(crate) async fn paths_that_cannot_be_placed_are_refused(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    does(&mut *sandbox, keeping(action(&["make", "long-path"]))).await;
     let error = sandbox.collect("/tmp", COLLECT).await.unwrap_err();
-    assert!(matches!(error, WallError::Refused(_)), "{error}");
+    assert!(matches!(error, BackendError::Refused(_)), "{error}");
     sandbox.destroy().await.unwrap();
 }
 
 /// Files in the work directory have their own size limit. Reaching it is not reported as exceeding
 /// the output limit.
-pub(crate) async fn large_files_are_not_output(proof: Arc<Proof>) {
-    let mut run = deed(&["fill", "8000000"]);
+pub(crate) async fn large_files_are_not_output(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["fill", "8000000"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (1000, 8_000_000);
-    assert_eq!(proof.succeeds(run).await, "Success\n");
-    let mut run = deed(&["fill", "8000001"]);
+    assert_eq!(test_backend.succeeds(run).await, "Success\n");
+    let mut run = action(&["fill", "8000001"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (1000, 8_000_000);
-    assert_eq!(proof.succeeds(run).await, "File too large\n");
+    assert_eq!(test_backend.succeeds(run).await, "File too large\n");
 }
 
 /// The size of the work directory is limited.
-pub(crate) async fn work_size_is_capped(proof: Arc<Proof>) {
-    let mut run = deed(&["fill", "64000000"]);
+pub(crate) async fn work_size_is_capped(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["fill", "64000000"]);
     run.limits.file_bytes = 1 << 30;
-    let output = proof.succeeds(run).await;
+    let output = test_backend.succeeds(run).await;
     assert_eq!(output, "No space left on device\n");
 }
 
 /// The number of files in the work directory is limited.
-pub(crate) async fn work_file_count_is_capped(proof: Arc<Proof>) {
-    let output = proof.succeeds(deed(&["many", "100000"])).await;
+pub(crate) async fn work_file_count_is_capped(test_backend: Arc<TestBackend>) {
+    let output = test_backend.succeeds(action(&["many", "100000"])).await;
     let made: u64 = output
         .split(|c: char| !c.is_ascii_digit())
         .find_map(|word| word.parse().ok())
@@ -323,13 +323,13 @@ pub(crate) async fn work_file_count_is_capped(proof: Arc<Proof>) {
 }
 
 /// A work directory with many or deeply nested files is wiped in bounded time.
-pub(crate) async fn many_files_are_wiped(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn many_files_are_wiped(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
-        does(&mut *sandbox, deed(&["many", "1500"])).await;
-        does(&mut *sandbox, keeping(deed(&["deep", "200"]))).await;
+        does(&mut *sandbox, action(&["many", "1500"])).await;
+        does(&mut *sandbox, keeping(action(&["deep", "200"]))).await;
         sandbox.reset_work(&[]).await.unwrap();
-        let outcome = one(&mut *sandbox, keeping(deed(&["nothing"]))).await;
+        let outcome = one(&mut *sandbox, keeping(action(&["nothing"]))).await;
         assert!(outcome.wall < within_ms(500), "{outcome:?}");
         assert!(sandbox.collect("/tmp", COLLECT).await.unwrap().is_empty());
     }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use sandboxes::outcome::Exit;
 use sandboxes::sandbox::{Content, PlacedFile};
 
-use crate::stand::{Proof, deed, escape, first_uid, one, text};
+use crate::fixture::{TestBackend, action, escape, first_uid, one, text};
 
 /// Programs can read no host files other than those in the sandbox's root.
-pub(crate) async fn programs_share_no_files_with_the_host(proof: Arc<Proof>) {
+pub(crate) async fn programs_share_no_files_with_the_host(test_backend: Arc<TestBackend>) {
     let answer = tempfile::NamedTempFile::new().unwrap();
-    let mut run = deed(&[
+    let mut run = action(&[
         "open",
         "/etc/shadow",
         "/etc/passwd",
@@ -31,13 +31,13 @@ pub(crate) async fn programs_share_no_files_with_the_host(proof: Arc<Proof>) {
         "/boot",
     ]);
     run.args.push(answer.path().to_str().unwrap().to_owned());
-    proof.succeeds(run).await;
+    test_backend.succeeds(run).await;
 }
 
 /// Programs cannot read the host's load, memory, devices or settings.
-pub(crate) async fn the_host_says_nothing_of_itself(proof: Arc<Proof>) {
-    if proof.wall.name() == "docker/runsc" {
-        return another_kernel_answers(&proof).await;
+pub(crate) async fn the_host_says_nothing_of_itself(test_backend: Arc<TestBackend>) {
+    if test_backend.wall.name() == "docker/runsc" {
+        return another_kernel_answers(&test_backend).await;
     }
     let places = [
         "meminfo",
@@ -51,7 +51,7 @@ pub(crate) async fn the_host_says_nothing_of_itself(proof: Arc<Proof>) {
         "interrupts",
     ];
     let places = places.map(|name| format!("/proc/{name}"));
-    let mut run = deed(&[
+    let mut run = action(&[
         "read-nothing",
         "/sys",
         "/dev/pts",
@@ -61,13 +61,13 @@ pub(crate) async fn the_host_says_nothing_of_itself(proof: Arc<Proof>) {
         "/root",
     ]);
     run.args.extend(places);
-    proof.succeeds(run).await;
+    test_backend.succeeds(run).await;
 }
 
 /// The same test for gVisor, where the files exist but are synthetic. They show no load, no
 /// counters and only the container's memory.
-async fn another_kernel_answers(proof: &Proof) {
-    let cat = async |path: &str| proof.succeeds(deed(&["cat", path])).await;
+async fn another_kernel_answers(test_backend: &TestBackend) {
+    let cat = async |path: &str| test_backend.succeeds(action(&["cat", path])).await;
     assert_eq!(cat("/proc/loadavg").await, "0.00 0.00 0.00 0/0 0\n");
     let stat = cat("/proc/stat").await;
     let counted = |line: &&str| line.starts_with("cpu") || line.starts_with("ctxt");
@@ -89,26 +89,26 @@ async fn another_kernel_answers(proof: &Proof) {
         "/home",
         "/root",
     ];
-    proof
-        .succeeds(deed(&[&["read-nothing"], &places[..]].concat()))
+    test_backend
+        .succeeds(action(&[&["read-nothing"], &places[..]].concat()))
         .await;
 }
 
 /// A program cannot see other processes.
-pub(crate) async fn programs_see_only_their_own_processes(proof: Arc<Proof>) {
-    proof.succeeds(deed(&["processes"])).await;
+pub(crate) async fn programs_see_only_their_own_processes(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(action(&["processes"])).await;
 }
 
 /// Only the work directory is writable. Programs can neither change their input nor create devices.
-pub(crate) async fn programs_write_only_in_the_work_directory(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn programs_write_only_in_the_work_directory(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     let placed = PlacedFile {
         path: "placed".into(),
         content: Content::Bytes(b"x".to_vec()),
         executable: false,
     };
     sandbox.place(vec![placed]).await.unwrap();
-    let mut run = deed(&["write-outside"]);
+    let mut run = action(&["write-outside"]);
     let input = tempfile::NamedTempFile::new().unwrap();
     run.stdin = Some(Arc::new(input.reopen().unwrap()));
     let outcome = one(&mut *sandbox, run).await;
@@ -117,28 +117,28 @@ pub(crate) async fn programs_write_only_in_the_work_directory(proof: Arc<Proof>)
 }
 
 /// Programs have no network access, but Unix socket pairs work.
-pub(crate) async fn network_is_denied(proof: Arc<Proof>) {
-    proof.succeeds(deed(&["sockets"])).await;
+pub(crate) async fn network_is_denied(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(action(&["sockets"])).await;
 }
 
 /// No system call can create a namespace.
-pub(crate) async fn new_namespaces_are_denied(proof: Arc<Proof>) {
-    proof.succeeds(escape(&["namespaces"])).await;
+pub(crate) async fn new_namespaces_are_denied(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(escape(&["namespaces"])).await;
 }
 
 /// Dangerous system calls fail.
-pub(crate) async fn dangerous_calls_are_denied(proof: Arc<Proof>) {
-    let said = proof.succeeds(escape(&["calls"])).await;
+pub(crate) async fn dangerous_calls_are_denied(test_backend: Arc<TestBackend>) {
+    let said = test_backend.succeeds(escape(&["calls"])).await;
     assert!(said.lines().count() > 50, "{said}");
 }
 
 /// A system call of another architecture kills the program.
-pub(crate) async fn foreign_call_tables_kill(proof: Arc<Proof>) {
-    let x32 = proof.outcome(escape(&["x32"])).await;
+pub(crate) async fn foreign_call_tables_kill(test_backend: Arc<TestBackend>) {
+    let x32 = test_backend.outcome(escape(&["x32"])).await;
     assert_eq!(x32.exit, Exit::Signal(libc::SIGSYS));
     // If the kernel has no 32-bit support, the instruction itself faults.
-    let int80 = proof.outcome(escape(&["int80"])).await;
-    if proof.wall.name() == "docker/runsc" {
+    let int80 = test_backend.outcome(escape(&["int80"])).await;
+    if test_backend.wall.name() == "docker/runsc" {
         // gVisor uses one system call table and filter for every entry method. Number 20 is
         // therefore an ordinary `writev`.
         let bad_descriptor = format!("pid -{}\n", libc::EBADF);
@@ -155,8 +155,8 @@ pub(crate) async fn foreign_call_tables_kill(proof: Arc<Proof>) {
 }
 
 /// Programs have no capabilities and cannot gain any, and the seccomp filter is active.
-pub(crate) async fn programs_have_no_privileges(proof: Arc<Proof>) {
-    let said = proof.succeeds(deed(&["identity"])).await;
+pub(crate) async fn programs_have_no_privileges(test_backend: Arc<TestBackend>) {
+    let said = test_backend.succeeds(action(&["identity"])).await;
     for set in ["CapInh", "CapPrm", "CapEff", "CapBnd"] {
         assert!(
             said.contains(&format!("{set}:\t0000000000000000\n")),
@@ -171,10 +171,10 @@ pub(crate) async fn programs_have_no_privileges(proof: Arc<Proof>) {
 }
 
 /// Programs run as the user of their slot, without supplementary groups.
-pub(crate) async fn programs_run_as_the_slots_user(proof: Arc<Proof>) {
+pub(crate) async fn programs_run_as_the_slots_user(test_backend: Arc<TestBackend>) {
     for index in 0..2 {
-        let mut sandbox = proof.wall.prepare(crate::stand::slot(index)).await.unwrap();
-        let outcome = one(&mut *sandbox, deed(&["identity"])).await;
+        let mut sandbox = test_backend.wall.prepare(crate::fixture::slot(index)).await.unwrap();
+        let outcome = one(&mut *sandbox, action(&["identity"])).await;
         let id = first_uid() + index;
         let expected = format!("ids {id} {id} {id} {id} {id} {id} groups 0\n");
         assert!(

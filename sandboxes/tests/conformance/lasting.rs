@@ -2,9 +2,9 @@
 //! cgroup v2 and without root.
 
 use sandboxes::root::{Bind, RootPlan};
-use sandboxes::workspace::{Command, LastingSandbox, Site, SiteConfig};
+use sandboxes::workspace::{Command, WorkspaceSandbox, Site, SiteConfig};
 
-async fn exit_of(sandbox: &LastingSandbox, script: &str) -> i32 {
+async fn exit_of(sandbox: &WorkspaceSandbox, script: &str) -> i32 {
     let command = Command {
         args: ["/busybox", "sh", "-ec", script].map(str::to_owned).into(),
         env: Vec::new(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sandboxes::outcome::{Exit, Outcome, Stop};
 
-use crate::stand::{Proof, deed, one, small_memory, within_ms};
+use crate::fixture::{TestBackend, action, one, small_memory, within_ms};
 
 fn killed_by(outcome: &Outcome, stop: Stop) {
     assert_eq!(
@@ -17,17 +17,17 @@ fn killed_by(outcome: &Outcome, stop: Stop) {
 }
 
 /// The CPU limit is enforced within milliseconds, and the measured time matches it.
-pub(crate) async fn cpu_limit_is_enforced_promptly(proof: Arc<Proof>) {
+pub(crate) async fn cpu_limit_is_enforced_promptly(test_backend: Arc<TestBackend>) {
     // The trusted backend measures running processes in clock ticks.
-    let slack = within_ms(if proof.wall.name() == "trusted" {
+    let slack = within_ms(if test_backend.wall.name() == "trusted" {
         60
     } else {
         25
     });
     for limit in [50, 300, 1000] {
-        let mut run = deed(&["spin"]);
+        let mut run = action(&["spin"]);
         run.limits.cpu = Duration::from_millis(limit);
-        let outcome = proof.outcome(run).await;
+        let outcome = test_backend.outcome(run).await;
         killed_by(&outcome, Stop::CpuLimit);
         let limit = Duration::from_millis(limit);
         assert!(
@@ -38,11 +38,11 @@ pub(crate) async fn cpu_limit_is_enforced_promptly(proof: Arc<Proof>) {
 }
 
 /// A program that sleeps for longer than its CPU limit is stopped as idle.
-pub(crate) async fn sleepers_are_stopped_as_idle(proof: Arc<Proof>) {
-    for deed_name in ["sleep", "wait-for-input"] {
-        let mut run = deed(&[deed_name, "100"]);
+pub(crate) async fn sleepers_are_stopped_as_idle(test_backend: Arc<TestBackend>) {
+    for action_name in ["sleep", "wait-for-input"] {
+        let mut run = action(&[action_name, "100"]);
         run.limits.cpu = Duration::from_millis(300);
-        let outcome = proof.outcome(run).await;
+        let outcome = test_backend.outcome(run).await;
         killed_by(&outcome, Stop::Idle);
         assert!(
             outcome.wall < Duration::from_secs(2) + within_ms(500) && outcome.cpu < within_ms(50),
@@ -52,11 +52,11 @@ pub(crate) async fn sleepers_are_stopped_as_idle(proof: Arc<Proof>) {
 }
 
 /// The wall time limit applies to both sleeping and busy programs.
-pub(crate) async fn wall_limit_is_enforced(proof: Arc<Proof>) {
-    for deed_name in ["sleep", "spin"] {
-        let mut run = deed(&[deed_name, "100"]);
+pub(crate) async fn wall_limit_is_enforced(test_backend: Arc<TestBackend>) {
+    for action_name in ["sleep", "spin"] {
+        let mut run = action(&[action_name, "100"]);
         run.limits.wall = Duration::from_millis(400);
-        let outcome = proof.outcome(run).await;
+        let outcome = test_backend.outcome(run).await;
         killed_by(&outcome, Stop::WallLimit);
         assert!(
             outcome.wall < Duration::from_millis(400) + within_ms(500),
@@ -66,10 +66,10 @@ pub(crate) async fn wall_limit_is_enforced(proof: Arc<Proof>) {
 }
 
 /// A program that exceeds its memory limit is killed, and the OOM counter is reset for each run.
-pub(crate) async fn memory_bombs_are_killed(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn memory_bombs_are_killed(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..3 {
-        let mut bomb = deed(&["touch", "2000"]);
+        let mut bomb = action(&["touch", "2000"]);
         bomb.limits.memory_bytes = 64 << 20;
         let outcome = one(&mut *sandbox, bomb).await;
         assert_eq!(outcome.exit, Exit::Signal(9), "{outcome:?}");
@@ -77,10 +77,10 @@ pub(crate) async fn memory_bombs_are_killed(proof: Arc<Proof>) {
             outcome.oom_kills > 0 && outcome.memory_bytes >= 60 << 20,
             "{outcome:?}"
         );
-        let fine = one(&mut *sandbox, deed(&["touch", "10"])).await;
+        let fine = one(&mut *sandbox, action(&["touch", "10"])).await;
         assert_eq!((fine.exit, fine.oom_kills), (Exit::Code(0), 0));
         assert!(
-            (10 << 20..small_memory(&proof, 14 << 20)).contains(&fine.memory_bytes),
+            (10 << 20..small_memory(&test_backend, 14 << 20)).contains(&fine.memory_bytes),
             "{fine:?}"
         );
     }
@@ -88,40 +88,40 @@ pub(crate) async fn memory_bombs_are_killed(proof: Arc<Proof>) {
 }
 
 /// Only touched memory counts, not declared memory.
-pub(crate) async fn touched_bss_counts_and_untouched_does_not(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    let mut run = deed(&["bss"]);
+pub(crate) async fn touched_bss_counts_and_untouched_does_not(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    let mut run = action(&["bss"]);
     run.limits.memory_bytes = 16 << 20;
     let outcome = one(&mut *sandbox, run).await;
     assert_eq!((outcome.exit, outcome.oom_kills), (Exit::Code(0), 0));
-    let mut run = deed(&["touch-bss", "900"]);
+    let mut run = action(&["touch-bss", "900"]);
     run.limits.memory_bytes = 32 << 20;
     assert!(one(&mut *sandbox, run).await.oom_kills > 0);
     sandbox.destroy().await.unwrap();
 }
 
 /// Reserved address space does not count, because managed runtimes reserve a lot of it.
-pub(crate) async fn reserved_memory_is_free(proof: Arc<Proof>) {
-    let mut run = deed(&["reserve"]);
+pub(crate) async fn reserved_memory_is_free(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["reserve"]);
     run.limits.memory_bytes = 16 << 20;
-    proof.succeeds(run).await;
+    test_backend.succeeds(run).await;
 }
 
 /// The stack may use the whole memory limit.
-pub(crate) async fn the_stack_is_as_large_as_memory(proof: Arc<Proof>) {
+pub(crate) async fn the_stack_is_as_large_as_memory(test_backend: Arc<TestBackend>) {
     // 100 MB of frames.
-    proof.succeeds(deed(&["recurse", "24000"])).await;
+    test_backend.succeeds(action(&["recurse", "24000"])).await;
     // A request for an unlimited stack, which recursive programs often make, is not refused.
-    proof.succeeds(deed(&["lift-stack", "24000"])).await;
+    test_backend.succeeds(action(&["lift-stack", "24000"])).await;
 }
 
 /// An impossibly small limit ends the program and does not cause a sandbox error.
-pub(crate) async fn tiny_limits_are_no_wall_errors(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn tiny_limits_are_no_backend_errors(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for memory_bytes in [4096, 64 << 10, 256 << 10, 1 << 20] {
         // The long variable alone exceeds the smallest limit.
         for variable_bytes in [0, 16 << 10] {
-            let mut run = deed(&["touch", "4"]);
+            let mut run = action(&["touch", "4"]);
             run.env = vec![format!("WORD={}", "w".repeat(variable_bytes))];
             run.limits.memory_bytes = memory_bytes;
             let outcome = one(&mut *sandbox, run).await;
@@ -129,24 +129,24 @@ pub(crate) async fn tiny_limits_are_no_wall_errors(proof: Arc<Proof>) {
             assert!(at_limit, "{memory_bytes}, {variable_bytes}: {outcome:?}");
         }
     }
-    let mut run = deed(&["spin"]);
+    let mut run = action(&["spin"]);
     run.limits.cpu = Duration::ZERO;
     assert_eq!(one(&mut *sandbox, run).await.stop, Some(Stop::CpuLimit));
     assert_eq!(
-        one(&mut *sandbox, deed(&["exit", "0"])).await.exit,
+        one(&mut *sandbox, action(&["exit", "0"])).await.exit,
         Exit::Code(0)
     );
     sandbox.destroy().await.unwrap();
 }
 
 /// CPU time includes all processes of a run, whether the program reaped them or not.
-pub(crate) async fn cpu_of_orphans_is_counted(proof: Arc<Proof>) {
-    let outcome = proof.outcome(deed(&["orphans-burn", "200"])).await;
+pub(crate) async fn cpu_of_orphans_is_counted(test_backend: Arc<TestBackend>) {
+    let outcome = test_backend.outcome(action(&["orphans-burn", "200"])).await;
     assert_eq!(outcome.exit, Exit::Code(0));
     // The orphans use their own clock, and gVisor's keeps running while the host runs other
     // processes. On a busy machine, 200 ms there can be 112 ms by the host's counter. The parent
     // and the kernel use a tenth of that.
-    let at_least = if proof.wall.name() == "docker/runsc" {
+    let at_least = if test_backend.wall.name() == "docker/runsc" {
         50
     } else {
         190
@@ -158,10 +158,10 @@ pub(crate) async fn cpu_of_orphans_is_counted(proof: Arc<Proof>) {
 }
 
 /// Three concurrent children share one CPU limit.
-pub(crate) async fn cpu_of_spinning_children_is_counted(proof: Arc<Proof>) {
-    let mut run = deed(&["children-spin"]);
+pub(crate) async fn cpu_of_spinning_children_is_counted(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["children-spin"]);
     run.limits.cpu = Duration::from_millis(300);
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     killed_by(&outcome, Stop::CpuLimit);
     assert!(
         outcome.cpu < Duration::from_millis(300) + within_ms(40),
@@ -169,9 +169,9 @@ pub(crate) async fn cpu_of_spinning_children_is_counted(proof: Arc<Proof>) {
     );
 }
 
-async fn bounded(proof: &Proof, bomb: &str) {
-    let mut sandbox = proof.sandbox().await;
-    let mut run = deed(&[bomb]);
+async fn bounded(test_backend: &TestBackend, bomb: &str) {
+    let mut sandbox = test_backend.sandbox().await;
+    let mut run = action(&[bomb]);
     run.limits.cpu = Duration::from_millis(500);
     let outcome = one(&mut *sandbox, run).await;
     assert!(
@@ -184,33 +184,33 @@ async fn bounded(proof: &Proof, bomb: &str) {
         "{outcome:?}"
     );
     assert_eq!(
-        one(&mut *sandbox, deed(&["exit", "4"])).await.exit,
+        one(&mut *sandbox, action(&["exit", "4"])).await.exit,
         Exit::Code(4)
     );
     sandbox.destroy().await.unwrap();
 }
 
 /// The number of processes is limited, and a fork bomb is stopped at its time limit.
-pub(crate) async fn fork_bomb_is_bounded(proof: Arc<Proof>) {
-    bounded(&proof, "fork-bomb").await;
+pub(crate) async fn fork_bomb_is_bounded(test_backend: Arc<TestBackend>) {
+    bounded(&test_backend, "fork-bomb").await;
 }
 
 /// A fork bomb cannot escape by creating new sessions.
-pub(crate) async fn session_bomb_is_bounded(proof: Arc<Proof>) {
-    bounded(&proof, "session-bomb").await;
+pub(crate) async fn session_bomb_is_bounded(test_backend: Arc<TestBackend>) {
+    bounded(&test_backend, "session-bomb").await;
 }
 
 /// Measurements exclude the overhead of the sandbox backend.
-pub(crate) async fn small_programs_measure_small(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    let is_emulated = proof.wall.time_factor() > 1.0;
+pub(crate) async fn small_programs_measure_small(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    let is_emulated = test_backend.wall.time_factor() > 1.0;
     for run in 0..20 {
         // An emulator translates the guest kernel's code on first use, which is charged to the
         // first program.
         let most = within_ms(if is_emulated && run == 0 { 100 } else { 20 });
-        let outcome = one(&mut *sandbox, deed(&["nothing"])).await;
+        let outcome = one(&mut *sandbox, action(&["nothing"])).await;
         assert!(
-            outcome.memory_bytes < small_memory(&proof, 2 << 20),
+            outcome.memory_bytes < small_memory(&test_backend, 2 << 20),
             "{outcome:?}"
         );
         assert!(
@@ -222,23 +222,23 @@ pub(crate) async fn small_programs_measure_small(proof: Arc<Proof>) {
 }
 
 /// An earlier run's output does not count against a later run, even while the host still holds it.
-pub(crate) async fn big_output_is_not_charged_to_the_next_run(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
-    let mut run = deed(&["print", "20000000"]);
+pub(crate) async fn big_output_is_not_charged_to_the_next_run(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    let mut run = action(&["print", "20000000"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (32 << 20, 32 << 20);
     let held = one(&mut *sandbox, run).await;
-    let mut small = deed(&["nothing"]);
+    let mut small = action(&["nothing"]);
     small.limits.memory_bytes = 8 << 20;
     let outcome = one(&mut *sandbox, small).await;
     assert_eq!((outcome.exit, held.stdout.len), (Exit::Code(0), 20_000_000));
     assert!(
-        outcome.memory_bytes < small_memory(&proof, 2 << 20),
+        outcome.memory_bytes < small_memory(&test_backend, 2 << 20),
         "{outcome:?}"
     );
     sandbox.destroy().await.unwrap();
 }
 
 /// A program stays on its slot's CPU.
-pub(crate) async fn programs_cannot_change_processor(proof: Arc<Proof>) {
-    proof.succeeds(deed(&["affinity"])).await;
+pub(crate) async fn programs_cannot_change_processor(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(action(&["affinity"])).await;
 }

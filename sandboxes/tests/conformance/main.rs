@@ -21,11 +21,11 @@ mod hiding;
 mod lasting;
 mod limits;
 mod programs;
-mod stand;
+mod fixture;
 mod streams;
 mod workers;
 
-use stand::Stand;
+use fixture::Fixture;
 
 /// The cases that do not apply to the trusted backend, with reasons.
 const NOT_TRUSTED: &[(&str, &str)] = &[
@@ -134,12 +134,12 @@ macro_rules! conformance {
         const CASES: &[&str] = &[$($(stringify!($case),)+)+];
 
         mod native {
-            $($(#[test] fn $case() { super::Stand::native(stringify!($case)).prove(super::$module::$case); })+)+
+            $($(#[test] fn $case() { super::Fixture::native(stringify!($case)).run_case(super::$module::$case); })+)+
         }
 
         mod native_over_a_stream {
             $($(#[test] fn $case() {
-                super::Stand::native_over_a_stream(stringify!($case)).prove(super::$module::$case);
+                super::Fixture::native_over_a_stream(stringify!($case)).run_case(super::$module::$case);
             })+)+
         }
 
@@ -149,7 +149,7 @@ macro_rules! conformance {
                     println!("does not apply to the microVM backend: {reason}");
                     return;
                 }
-                super::Stand::microvm(stringify!($case)).prove(super::$module::$case);
+                super::Fixture::microvm(stringify!($case)).run_case(super::$module::$case);
             })+)+
         }
 
@@ -159,7 +159,7 @@ macro_rules! conformance {
                     println!("does not apply to runc containers: {reason}");
                     return;
                 }
-                super::Stand::docker(stringify!($case), "runc").prove(super::$module::$case);
+                super::Fixture::docker(stringify!($case), "runc").run_case(super::$module::$case);
             })+)+
         }
 
@@ -169,7 +169,7 @@ macro_rules! conformance {
                     println!("does not apply to runsc containers: {reason}");
                     return;
                 }
-                super::Stand::docker(stringify!($case), "runsc").prove(super::$module::$case);
+                super::Fixture::docker(stringify!($case), "runsc").run_case(super::$module::$case);
             })+)+
         }
 
@@ -179,7 +179,7 @@ macro_rules! conformance {
                     println!("does not apply to the trusted backend: {reason}");
                     return;
                 }
-                super::Stand::trusted(stringify!($case)).prove(super::$module::$case);
+                super::Fixture::trusted(stringify!($case)).run_case(super::$module::$case);
             })+)+
         }
     };
@@ -218,7 +218,7 @@ conformance! {
         touched_bss_counts_and_untouched_does_not
         reserved_memory_is_free
         the_stack_is_as_large_as_memory
-        tiny_limits_are_no_wall_errors
+        tiny_limits_are_no_backend_errors
         cpu_of_orphans_is_counted
         cpu_of_spinning_children_is_counted
         fork_bomb_is_bounded

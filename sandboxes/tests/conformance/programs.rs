@@ -14,7 +14,7 @@ const SOURCES: [(&str, &str); 3] = [
 
 /// The compiled programs.
 pub(crate) struct Programs {
-    pub(crate) deeds: Arc<File>,
+    pub(crate) actions: Arc<File>,
     pub(crate) escapes: Arc<File>,
     pub(crate) talks: Arc<File>,
 }
@@ -25,7 +25,7 @@ pub(crate) fn programs() -> &'static Programs {
     PROGRAMS.get_or_init(|| {
         let open = |name| Arc::new(File::open(compiled(name)).unwrap());
         Programs {
-            deeds: open("deeds"),
+            actions: open("deeds"),
             escapes: open("escapes"),
             talks: open("talks"),
         }

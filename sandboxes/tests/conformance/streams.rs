@@ -6,28 +6,28 @@ use std::time::{Duration, Instant};
 
 use sandboxes::outcome::{Exit, Stop};
 
-use crate::stand::{Proof, bytes, deed, file, one, text, within_ms};
+use crate::fixture::{TestBackend, bytes, action, file, one, text, within_ms};
 
 /// Large binary input and output pass through unchanged.
-pub(crate) async fn ten_megabytes_go_through(proof: Arc<Proof>) {
+pub(crate) async fn ten_megabytes_go_through(test_backend: Arc<TestBackend>) {
     let content: Vec<u8> = (0..10_u32 << 20)
         .map(|index| (index.wrapping_mul(2_654_435_761) >> 24) as u8)
         .collect();
-    let mut run = deed(&["echo"]);
+    let mut run = action(&["echo"]);
     run.stdin = Some(file(&content));
     run.limits.output_bytes = 16 << 20;
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     assert_eq!((outcome.exit, outcome.stop), (Exit::Code(0), None));
     assert!(bytes(&outcome.stdout) == content);
 }
 
 /// Each run reads its input from offset 0, and the host's file offset does not change.
-pub(crate) async fn input_has_a_private_offset(proof: Arc<Proof>) {
+pub(crate) async fn input_has_a_private_offset(test_backend: Arc<TestBackend>) {
     let input = file(b"twice the same");
     (&*input).seek(std::io::SeekFrom::Start(6)).unwrap();
-    let mut sandbox = proof.sandbox().await;
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
-        let mut run = deed(&["echo"]);
+        let mut run = action(&["echo"]);
         run.stdin = Some(Arc::clone(&input));
         sandbox.start(run).await.unwrap();
     }
@@ -38,15 +38,15 @@ pub(crate) async fn input_has_a_private_offset(proof: Arc<Proof>) {
         );
     }
     assert_eq!((&*input).stream_position().unwrap(), 6);
-    assert_eq!(one(&mut *sandbox, deed(&["echo"])).await.stdout.len, 0);
+    assert_eq!(one(&mut *sandbox, action(&["echo"])).await.stdout.len, 0);
     sandbox.destroy().await.unwrap();
 }
 
 /// An outcome that arrives while another run is being sent is complete.
-pub(crate) async fn outcomes_may_arrive_early(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn outcomes_may_arrive_early(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..3 {
-        sandbox.start(deed(&["print", "5000"])).await.unwrap();
+        sandbox.start(action(&["print", "5000"])).await.unwrap();
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
     for _ in 0..3 {
@@ -56,11 +56,11 @@ pub(crate) async fn outcomes_may_arrive_early(proof: Arc<Proof>) {
 }
 
 /// Output of exactly the limit is allowed.
-pub(crate) async fn output_at_the_cap_is_whole(proof: Arc<Proof>) {
+pub(crate) async fn output_at_the_cap_is_whole(test_backend: Arc<TestBackend>) {
     for file_bytes in [1000, 1 << 20] {
-        let mut run = deed(&["print", "100000"]);
+        let mut run = action(&["print", "100000"]);
         (run.limits.output_bytes, run.limits.file_bytes) = (100_000, file_bytes);
-        let outcome = proof.outcome(run).await;
+        let outcome = test_backend.outcome(run).await;
         assert_eq!(
             (outcome.exit, outcome.stop, outcome.stdout.len),
             (Exit::Code(0), None, 100_000)
@@ -69,18 +69,18 @@ pub(crate) async fn output_at_the_cap_is_whole(proof: Arc<Proof>) {
 }
 
 /// One byte more exceeds the output limit, and endless output is stopped promptly.
-pub(crate) async fn output_above_the_cap_stops_the_program(proof: Arc<Proof>) {
-    let mut run = deed(&["print", "100001"]);
+pub(crate) async fn output_above_the_cap_stops_the_program(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["print", "100001"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (100_000, 1000);
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.stop, outcome.stdout.len),
         (Some(Stop::OutputLimit), 100_000)
     );
     for file_bytes in [1000, 8 << 20] {
-        let mut run = deed(&["flood"]);
+        let mut run = action(&["flood"]);
         (run.limits.output_bytes, run.limits.file_bytes) = (1 << 20, file_bytes);
-        let outcome = proof.outcome(run).await;
+        let outcome = test_backend.outcome(run).await;
         assert_eq!(
             (outcome.stop, outcome.stdout.len),
             (Some(Stop::OutputLimit), 1 << 20)
@@ -90,10 +90,10 @@ pub(crate) async fn output_above_the_cap_stops_the_program(proof: Arc<Proof>) {
 }
 
 /// The output limit does not depend on a signal that can be ignored.
-pub(crate) async fn ignoring_the_file_limit_does_not_help(proof: Arc<Proof>) {
-    let mut run = deed(&["flood-ignoring"]);
+pub(crate) async fn ignoring_the_file_limit_does_not_help(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["flood-ignoring"]);
     run.limits.cpu = within_ms(500);
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.stop, outcome.stdout.len),
         (Some(Stop::OutputLimit), 1 << 20)
@@ -101,10 +101,10 @@ pub(crate) async fn ignoring_the_file_limit_does_not_help(proof: Arc<Proof>) {
 }
 
 /// Excess output is detected even if `RLIMIT_FSIZE` is higher and the program keeps running.
-pub(crate) async fn slow_output_above_the_cap_is_stopped(proof: Arc<Proof>) {
-    let mut run = deed(&["print-and-spin", "1001"]);
+pub(crate) async fn slow_output_above_the_cap_is_stopped(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["print-and-spin", "1001"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (1000, 1 << 20);
-    let outcome = proof.outcome(run).await;
+    let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.stop, outcome.stdout.len),
         (Some(Stop::OutputLimit), 1000)
@@ -113,8 +113,8 @@ pub(crate) async fn slow_output_above_the_cap_is_stopped(proof: Arc<Proof>) {
 }
 
 /// Standard error is captured up to its limit and then discarded, without affecting the program.
-pub(crate) async fn error_floods_neither_block_nor_kill(proof: Arc<Proof>) {
-    let outcome = proof.outcome(deed(&["flood-error", "5000000"])).await;
+pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBackend>) {
+    let outcome = test_backend.outcome(action(&["flood-error", "5000000"])).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
         (Exit::Code(0), None),
@@ -123,9 +123,9 @@ pub(crate) async fn error_floods_neither_block_nor_kill(proof: Arc<Proof>) {
     assert_eq!(text(&outcome.stdout), "done\n");
     assert_eq!(outcome.stderr, vec![b'x'; 1 << 10]);
     let began = Instant::now();
-    let mut sandbox = proof.sandbox().await;
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
-        let outcome = one(&mut *sandbox, deed(&["flood-error", "100"])).await;
+        let outcome = one(&mut *sandbox, action(&["flood-error", "100"])).await;
         assert_eq!(outcome.stderr, vec![b'x'; 100]);
     }
     sandbox.destroy().await.unwrap();
@@ -133,11 +133,11 @@ pub(crate) async fn error_floods_neither_block_nor_kill(proof: Arc<Proof>) {
 }
 
 /// A program gets exactly the given arguments and environment, and starts in the work directory.
-pub(crate) async fn arguments_and_variables_arrive(proof: Arc<Proof>) {
-    let mut run = deed(&["say", "a b\tc"]);
+pub(crate) async fn arguments_and_variables_arrive(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["say", "a b\tc"]);
     run.env = vec!["WORD=w".to_owned()];
-    let said = proof.succeeds(run).await;
-    let expected = if proof.wall.name() == "trusted" {
+    let said = test_backend.succeeds(run).await;
+    let expected = if test_backend.wall.name() == "trusted" {
         "/work"
     } else {
         "|/tmp"
@@ -147,10 +147,10 @@ pub(crate) async fn arguments_and_variables_arrive(proof: Arc<Proof>) {
 }
 
 /// A program inherits only its three standard streams.
-pub(crate) async fn no_descriptors_leak(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn no_descriptors_leak(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     for _ in 0..3 {
-        let mut run = deed(&["descriptors"]);
+        let mut run = action(&["descriptors"]);
         run.stdin = Some(file(b"x"));
         run.limits.open_files = 5000;
         let outcome = one(&mut *sandbox, run).await;
@@ -160,13 +160,13 @@ pub(crate) async fn no_descriptors_leak(proof: Arc<Proof>) {
 }
 
 /// A captured output does not change while it is held.
-pub(crate) async fn outputs_stay_while_held(proof: Arc<Proof>) {
-    let mut sandbox = proof.sandbox().await;
+pub(crate) async fn outputs_stay_while_held(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
     let mut held = Vec::new();
     // These lengths are around the limit for inline output.
     let lengths = [3, 8193, 1, 8192, 0, 8191, 100_000, 20_000, 2];
     for length in lengths {
-        let outcome = one(&mut *sandbox, deed(&["print", &length.to_string()])).await;
+        let outcome = one(&mut *sandbox, action(&["print", &length.to_string()])).await;
         held.push(outcome.stdout);
     }
     for (captured, length) in held.iter().zip(lengths) {

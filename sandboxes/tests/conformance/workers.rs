@@ -9,7 +9,7 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use sandboxes::outcome::Stop;
 
 use crate::faults::{children, kill};
-use crate::stand::{Proof, Stand, deed, one};
+use crate::fixture::{TestBackend, Fixture, action, one};
 
 /// Returns the idle worker, which is the shim's only child while there is no sandbox.
 fn idle_worker() -> u32 {
@@ -19,8 +19,8 @@ fn idle_worker() -> u32 {
 }
 
 /// Returns the pid of a sandbox's first program and the peak memory that it inherits, in KiB.
-async fn inherited(proof: &Proof) -> (u32, u64) {
-    let said = proof.succeeds(deed(&["inherited"])).await;
+async fn inherited(test_backend: &TestBackend) -> (u32, u64) {
+    let said = test_backend.succeeds(action(&["inherited"])).await;
     let (pid, peak) = said.split_once(' ').unwrap();
     (pid.parse().unwrap(), peak.parse().unwrap())
 }
@@ -33,10 +33,10 @@ fn groups_last() -> bool {
     std::path::Path::new("/sys/fs/cgroup/memory").is_dir() || version[..] >= [6, 12][..]
 }
 
-async fn a_worker_stays_and_holds_nothing(proof: Arc<Proof>) {
+async fn a_worker_stays_and_holds_nothing(test_backend: Arc<TestBackend>) {
     let mut workers = Vec::new();
     for _ in 0..20 {
-        assert_eq!(inherited(&proof).await.0, 2, "process ids restart");
+        assert_eq!(inherited(&test_backend).await.0, 2, "process ids restart");
         let worker = idle_worker();
         let mounts = std::fs::read_to_string(format!("/proc/{worker}/mountinfo")).unwrap();
         assert!(!mounts.contains("/box "), "{mounts}");
@@ -47,14 +47,14 @@ async fn a_worker_stays_and_holds_nothing(proof: Arc<Proof>) {
     assert_eq!(stayed, groups_last(), "{workers:?}");
 }
 
-async fn a_worker_that_grew_is_replaced(proof: Arc<Proof>) {
-    let (_, before) = inherited(&proof).await;
-    let mut run = deed(&["complain", "12000000"]);
+async fn a_worker_that_grew_is_replaced(test_backend: Arc<TestBackend>) {
+    let (_, before) = inherited(&test_backend).await;
+    let mut run = action(&["complain", "12000000"]);
     run.limits.stderr_bytes = 12_000_000;
-    let mut sandbox = proof.sandbox().await;
+    let mut sandbox = test_backend.sandbox().await;
     assert_eq!(one(&mut *sandbox, run).await.stderr.len(), 12_000_000);
     sandbox.destroy().await.unwrap();
-    let (_, after) = inherited(&proof).await;
+    let (_, after) = inherited(&test_backend).await;
     assert!(after < before + 4096, "{before} KiB, then {after} KiB");
 }
 
@@ -68,23 +68,23 @@ fn socket_beside(pid: u32) -> UnixDatagram {
     std::thread::spawn(make).join().unwrap()
 }
 
-async fn a_worker_with_a_left_socket_is_replaced(proof: Arc<Proof>) {
-    proof.succeeds(deed(&["nothing"])).await;
+async fn a_worker_with_a_left_socket_is_replaced(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(action(&["nothing"])).await;
     for _ in 0..5 {
         let worker = idle_worker();
-        let mut sandbox = proof.sandbox().await;
+        let mut sandbox = test_backend.sandbox().await;
         let _left = socket_beside(worker);
-        one(&mut *sandbox, deed(&["nothing"])).await;
+        one(&mut *sandbox, action(&["nothing"])).await;
         sandbox.destroy().await.unwrap();
         assert_ne!(idle_worker(), worker);
     }
 }
 
-async fn a_dead_idle_worker_is_replaced(proof: Arc<Proof>) {
-    proof.succeeds(deed(&["nothing"])).await;
+async fn a_dead_idle_worker_is_replaced(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(action(&["nothing"])).await;
     let dead = idle_worker();
     kill(dead);
-    proof.succeeds(deed(&["nothing"])).await;
+    test_backend.succeeds(action(&["nothing"])).await;
     assert_ne!(idle_worker(), dead);
 }
 
@@ -98,16 +98,16 @@ fn memory_of_the_shim() -> u64 {
 }
 
 /// Inits share their shim's memory. Each has its own stack, which a later init reuses.
-async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
+async fn inits_share_nothing_and_leave_nothing(test_backend: Arc<TestBackend>) {
     let mut sizes = Vec::new();
     for _ in 0..12 {
         let mut sandboxes = Vec::new();
         for _ in 0..4 {
-            sandboxes.push(proof.sandbox().await);
+            sandboxes.push(test_backend.sandbox().await);
         }
         for mut sandbox in sandboxes {
             // Stopping this run needs a request to the init and a reply.
-            let mut run = deed(&["spin"]);
+            let mut run = action(&["spin"]);
             run.limits.cpu = Duration::from_millis(2);
             assert_eq!(one(&mut *sandbox, run).await.stop, Some(Stop::CpuLimit));
             sandbox.destroy().await.unwrap();
@@ -120,27 +120,27 @@ async fn inits_share_nothing_and_leave_nothing(proof: Arc<Proof>) {
 
 #[test]
 fn inits_in_one_memory() {
-    Stand::native("inits_share_nothing_and_leave_nothing")
-        .prove(inits_share_nothing_and_leave_nothing);
+    Fixture::native("inits_share_nothing_and_leave_nothing")
+        .run_case(inits_share_nothing_and_leave_nothing);
 }
 
 #[test]
 fn workers_that_stay() {
-    Stand::native("a_worker_stays_and_holds_nothing").prove(a_worker_stays_and_holds_nothing);
+    Fixture::native("a_worker_stays_and_holds_nothing").run_case(a_worker_stays_and_holds_nothing);
 }
 
 #[test]
 fn workers_that_grow() {
-    Stand::native("a_worker_that_grew_is_replaced").prove(a_worker_that_grew_is_replaced);
+    Fixture::native("a_worker_that_grew_is_replaced").run_case(a_worker_that_grew_is_replaced);
 }
 
 #[test]
 fn left_sockets() {
-    Stand::native("a_worker_with_a_left_socket_is_replaced")
-        .prove(a_worker_with_a_left_socket_is_replaced);
+    Fixture::native("a_worker_with_a_left_socket_is_replaced")
+        .run_case(a_worker_with_a_left_socket_is_replaced);
 }
 
 #[test]
 fn dead_idle_workers() {
-    Stand::native("a_dead_idle_worker_is_replaced").prove(a_dead_idle_worker_is_replaced);
+    Fixture::native("a_dead_idle_worker_is_replaced").run_case(a_dead_idle_worker_is_replaced);
 }

@@ -10,10 +10,10 @@ use sandboxes::languages::{
     Artifact, Catalogue, CompileBounds, CompileReport, LanguageState, RunPlan, SourceFile, Sources,
     Toolchain, compile, self_test,
 };
-use sandboxes::native::{NativeConfig, NativeWall};
+use sandboxes::native::{NativeConfig, NativeBackend};
 use sandboxes::outcome::Outcome;
 use sandboxes::root::{Account, Bind, Host, RootPlan};
-use sandboxes::sandbox::{Limits, Run, Sandbox, Slot, Wall};
+use sandboxes::sandbox::{Limits, Run, Sandbox, Slot, Backend};
 
 pub(crate) const MIB: u64 = 1024 * 1024;
 /// The slot for all of these tests. The test runner may run two processes concurrently, each on its
@@ -37,14 +37,14 @@ pub(crate) static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
 /// Runs `test` with a new native backend. Tests in one binary run one at a time because they
 /// measure time.
-pub(crate) fn behind_native<F: Future<Output = ()>>(test: impl FnOnce(Arc<NativeWall>) -> F) {
-    behind_native_showing(Vec::new(), test);
+pub(crate) fn with_native_backend<F: Future<Output = ()>>(test: impl FnOnce(Arc<NativeBackend>) -> F) {
+    with_native_backend_and_binds(Vec::new(), test);
 }
 
-/// Like [`behind_native`], with additional bind mounts.
-pub(crate) fn behind_native_showing<F: Future<Output = ()>>(
+/// Like [`with_native_backend`], with additional bind mounts.
+pub(crate) fn with_native_backend_and_binds<F: Future<Output = ()>>(
     binds: Vec<Bind>,
-    test: impl FnOnce(Arc<NativeWall>) -> F,
+    test: impl FnOnce(Arc<NativeBackend>) -> F,
 ) {
     let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -58,8 +58,8 @@ pub(crate) fn behind_native_showing<F: Future<Output = ()>>(
             first_uid: uid(),
             ..NativeConfig::new(root)
         };
-        let wall = Arc::new(NativeWall::new(config).unwrap());
-        test(wall).await;
+        let backend = Arc::new(NativeBackend::new(config).unwrap());
+        test(backend).await;
     });
 }
 
@@ -73,9 +73,9 @@ fn root() -> RootPlan {
 
 /// Self-tests a language in the backend and returns its toolchain. A disabled language fails the
 /// test.
-pub(crate) async fn toolchain(wall: &dyn Wall, id: &str) -> Arc<Toolchain> {
+pub(crate) async fn toolchain(backend: &dyn Backend, id: &str) -> Arc<Toolchain> {
     let catalogue = Catalogue::load().unwrap();
-    match self_test(catalogue.get(id).unwrap(), &Host::this(), wall, *SLOT).await {
+    match self_test(catalogue.get(id).unwrap(), &Host::this(), backend, *SLOT).await {
         LanguageState::On {
             toolchain,
             version,
@@ -123,14 +123,14 @@ pub(crate) fn testdata(directory: &str) -> PathBuf {
 
 /// Compiles in a fresh sandbox.
 pub(crate) async fn compile_sources(
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     toolchain: &Toolchain,
     sources: &Sources,
 ) -> CompileReport {
     let plan = toolchain
         .compile_plan(sources, &CompileBounds::default())
         .unwrap();
-    let mut sandbox = wall.prepare(*SLOT).await.unwrap();
+    let mut sandbox = backend.prepare(*SLOT).await.unwrap();
     let report = compile(&mut *sandbox, &plan).await.unwrap();
     sandbox.destroy().await.unwrap();
     report
@@ -138,12 +138,12 @@ pub(crate) async fn compile_sources(
 
 /// Compiles sources that must compile, and stores the artifact in `home`.
 pub(crate) async fn artifact(
-    wall: &dyn Wall,
+    backend: &dyn Backend,
     toolchain: &Toolchain,
     sources: &Sources,
     home: &Path,
 ) -> Artifact {
-    let report = compile_sources(wall, toolchain, sources).await;
+    let report = compile_sources(backend, toolchain, sources).await;
     let compiled = report
         .result
         .unwrap_or_else(|failure| panic!("{failure}\n{}", report.message));

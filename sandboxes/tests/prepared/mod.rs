@@ -6,15 +6,15 @@ use std::process::Command;
 use std::sync::Arc;
 
 use sandboxes::languages::{
-    Catalogue, CompileBounds, LanguageState, NotPrepared, Prepared, Sources, Toolchain, self_test,
+    Catalogue, CompileBounds, LanguageState, PrecompileError, Prepared, Sources, Toolchain, self_test,
 };
 use sandboxes::root::Host;
-use sandboxes::sandbox::Wall;
+use sandboxes::sandbox::Backend;
 
 use crate::languages_support::*;
 
 /// A language whose programs get the path of a precompiled file as an argument.
-const TOLD: &str = r#"
+const DEFINITION: &str = r#"
 id = "told"
 name = "Told"
 extensions = ["told"]
@@ -34,22 +34,22 @@ files."word" = "from the definition"
 commands = [["{sh}", "-euc", 'cp "{box}/word" "{out}/word"']]
 "#;
 
-async fn told(wall: &dyn Wall, definition: &str) -> Arc<Toolchain> {
+async fn told(backend: &dyn Backend, definition: &str) -> Arc<Toolchain> {
     let texts = vec![("told.toml".to_owned(), definition.to_owned())];
     let catalogue = Catalogue::from_texts(texts).unwrap();
     let language = catalogue.get("told").unwrap();
-    match self_test(language, &Host::this(), wall, *SLOT).await {
+    match self_test(language, &Host::this(), backend, *SLOT).await {
         LanguageState::On { toolchain, .. } => toolchain,
         LanguageState::Off { reason } => panic!("{reason}"),
     }
 }
 
 /// Compiles and runs a program, and returns its output.
-async fn printed(wall: &dyn Wall, toolchain: &Toolchain, sources: &Sources) -> String {
+async fn printed(backend: &dyn Backend, toolchain: &Toolchain, sources: &Sources) -> String {
     let home = tempfile::tempdir().unwrap();
-    let artifact = artifact(wall, toolchain, sources, home.path()).await;
+    let artifact = artifact(backend, toolchain, sources, home.path()).await;
     let plan = toolchain.run_plan(&artifact, limits().memory_bytes);
-    let mut sandbox = wall.prepare(*SLOT).await.unwrap();
+    let mut sandbox = backend.prepare(*SLOT).await.unwrap();
     sandbox.place(plan.place.clone()).await.unwrap();
     // Time is not under test here, and Clojure alone takes a second to start.
     let mut roomy = limits();
@@ -69,9 +69,9 @@ fn names(directory: &Path) -> Vec<String> {
 fn programs_use_what_is_prepared_and_cannot_change_it() {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
-    behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let wall = &*wall;
-        let plain = told(wall, TOLD).await;
+    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+        let backend = &*backend;
+        let plain = told(backend, DEFINITION).await;
         let program = plain.single_source(
             r#"cat "$1"; echo; cd "$(dirname "$1")"
 for attempt in "echo spoilt >word" "rm word" "mv word other" "touch more" "ln word /tmp/link" "mkdir ../told.word.mine" "chmod 777 word"; do
@@ -80,13 +80,13 @@ done
 ls .. | wc -l; ls"#,
         );
         assert!(prepared.lacks(&plain));
-        let before = printed(wall, &prepared.equip(&plain), &program).await;
+        let before = printed(backend, &prepared.equip(&plain), &program).await;
         assert!(before.starts_with('\n'), "nothing is there yet: {before}");
-        prepared.make(&plain, wall, *SLOT).await.unwrap();
+        prepared.make(&plain, backend, *SLOT).await.unwrap();
         assert!(!prepared.lacks(&plain));
         let equipped = prepared.equip(&plain);
         for _ in 0..2 {
-            let said = printed(wall, &equipped, &program).await;
+            let said = printed(backend, &equipped, &program).await;
             assert_eq!(said, "from the definition\n1\nword\n");
         }
     });
@@ -97,19 +97,19 @@ fn a_changed_definition_has_everything_made_anew() {
     let home = tempfile::tempdir().unwrap();
     let directory = home.path().join("prepared");
     let prepared = Prepared::new(&directory).unwrap();
-    behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let wall = &*wall;
-        let first = told(wall, TOLD).await;
-        prepared.make(&first, wall, *SLOT).await.unwrap();
+    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+        let backend = &*backend;
+        let first = told(backend, DEFINITION).await;
+        prepared.make(&first, backend, *SLOT).await.unwrap();
         let before = names(&directory);
-        let second = told(wall, &TOLD.replace("from the definition", "anew")).await;
+        let second = told(backend, &DEFINITION.replace("from the definition", "anew")).await;
         assert!(prepared.lacks(&second));
-        prepared.make(&second, wall, *SLOT).await.unwrap();
+        prepared.make(&second, backend, *SLOT).await.unwrap();
         let after = names(&directory);
         assert_eq!((before.len(), after.len()), (1, 1), "{before:?} {after:?}");
         assert_ne!(before, after);
         let program = second.single_source("cat \"$1\"");
-        let said = printed(wall, &prepared.equip(&second), &program).await;
+        let said = printed(backend, &prepared.equip(&second), &program).await;
         assert_eq!(said, "anew");
     });
 }
@@ -119,20 +119,20 @@ fn a_changed_definition_has_everything_made_anew() {
 fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
-    let deadly = TOLD.replace(
+    let deadly = DEFINITION.replace(
         "lists.word",
         "lists.check = [\"kill -KILL $$\"]\notherwise.check = [\"true\"]\nlists.word",
     ) + "\n[[compile]]\nargs = [\"{sh}\", \"-c\", \"{check}\"]\n";
-    behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let wall = &*wall;
-        let toolchain = told(wall, &deadly).await;
-        prepared.make(&toolchain, wall, *SLOT).await.unwrap();
+    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+        let backend = &*backend;
+        let toolchain = told(backend, &deadly).await;
+        prepared.make(&toolchain, backend, *SLOT).await.unwrap();
         let equipped = prepared.equip(&toolchain);
         let program = toolchain.single_source("cat \"$1\"");
         let plan = equipped.compile_plan(&program, &CompileBounds::default());
         assert!(plan.unwrap().steps[0].args[2].starts_with("kill"));
         assert_eq!(
-            printed(wall, &equipped, &program).await,
+            printed(backend, &equipped, &program).await,
             "from the definition"
         );
     });
@@ -165,21 +165,21 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
     let disk = SmallDisk::new();
     let directory = disk.0.path().join("prepared");
     let prepared = Prepared::new(&directory).unwrap();
-    let large = TOLD.replace(
+    let large = DEFINITION.replace(
         r#"cp "{box}/word" "{out}/word""#,
         r#"head -c 1000000 /dev/zero >"{out}/word""#,
     );
-    behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let wall = &*wall;
-        let toolchain = told(wall, &large).await;
-        let failed = prepared.make(&toolchain, wall, *SLOT).await;
+    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+        let backend = &*backend;
+        let toolchain = told(backend, &large).await;
+        let failed = prepared.make(&toolchain, backend, *SLOT).await;
         assert!(
-            matches!(failed, Err(NotPrepared::Keep { .. })),
+            matches!(failed, Err(PrecompileError::Keep { .. })),
             "{failed:?}"
         );
         assert!(names(&directory).is_empty(), "its room is free again");
         let program = toolchain.single_source("echo works");
-        let said = printed(wall, &prepared.equip(&toolchain), &program).await;
+        let said = printed(backend, &prepared.equip(&toolchain), &program).await;
         assert_eq!(said, "works\n");
     });
 }
@@ -188,20 +188,20 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
 fn is_the_same_prepared(id: &str) {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
-    behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let wall = &*wall;
-        let plain = toolchain(wall, id).await;
-        prepared.make(&plain, wall, *SLOT).await.unwrap();
+    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+        let backend = &*backend;
+        let plain = toolchain(backend, id).await;
+        prepared.make(&plain, backend, *SLOT).await.unwrap();
         let equipped = prepared.equip(&plain);
         let good = plain.single_source(plain.language().self_test.source.as_str());
         assert_eq!(
-            printed(wall, &equipped, &good).await.trim_end(),
+            printed(backend, &equipped, &good).await.trim_end(),
             "42",
             "{id}"
         );
         let bad = plain.single_source("#include <iostream>\nint main() { int a = \"b\"; }");
-        let with = compile_sources(wall, &equipped, &bad).await;
-        let without = compile_sources(wall, &plain, &bad).await;
+        let with = compile_sources(backend, &equipped, &bad).await;
+        let without = compile_sources(backend, &plain, &bad).await;
         assert_eq!(
             with.result.unwrap_err(),
             without.result.unwrap_err(),
@@ -215,16 +215,16 @@ fn is_the_same_prepared(id: &str) {
 fn precompiled_headers_do_not_forbid_a_specialisation() {
     let home = tempfile::tempdir().unwrap();
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
-    behind_native_showing(vec![prepared.bind()], |wall| async move {
-        let plain = toolchain(&*wall, "cpp").await;
-        prepared.make(&plain, &*wall, *SLOT).await.unwrap();
+    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+        let plain = toolchain(&*backend, "cpp").await;
+        prepared.make(&plain, &*backend, *SLOT).await.unwrap();
         let source = plain.single_source(
             "#include <bits/stdc++.h>
 template <> constexpr const int &std::max<int>(const int &a, const int &) { return a; }
 int main() { std::cout << std::max(1, 2); }",
         );
         let equipped = prepared.equip(&plain);
-        assert_eq!(printed(&*wall, &equipped, &source).await, "1");
+        assert_eq!(printed(&*backend, &equipped, &source).await, "1");
     });
 }
 

@@ -68,7 +68,7 @@ fn only_in(year: u32, header: &str, code: &str) -> Sources {
 
 #[test]
 fn a_source_is_compiled_in_the_newest_standard_that_takes_it() {
-    behind_native(|wall| async move {
+    with_native_backend(|wall| async move {
         let cpp = toolchain(&*wall, "cpp").await;
         for (header, code, year) in OLDER {
             // Before C++20 the header is empty, and does not declare the namespace.
@@ -81,7 +81,7 @@ fn a_source_is_compiled_in_the_newest_standard_that_takes_it() {
 
 #[test]
 fn a_named_standard_is_used_and_never_replaced() {
-    behind_native(|wall| async move {
+    with_native_backend(|wall| async move {
         let cpp = toolchain(&*wall, "cpp").await;
         let named = |year: u32, sources| Sources {
             dialect: Some(format!("c++{year:02}")),
@@ -106,7 +106,7 @@ fn a_named_standard_is_used_and_never_replaced() {
 
 #[test]
 fn errors_name_the_file_as_its_author_did() {
-    behind_native(|wall| async move {
+    with_native_backend(|wall| async move {
         let cpp = toolchain(&*wall, "cpp").await;
         let sources = Sources::single("Lösung (1).cpp", "int main() { return 0 }");
         let message = compile_sources(&*wall, &cpp, &sources).await.message;

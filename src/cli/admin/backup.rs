@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::archive_file::{ArchiveFile, prune};
 use super::check::DAMAGE_FOUND;
-use super::desk::Place;
+use super::desk::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
 use crate::config::model::Paths;
@@ -29,7 +29,7 @@ pub(super) struct Backup {
     #[arg(long)]
     data_only: bool,
     #[command(flatten)]
-    place: Place,
+    place: ServerOptions,
 }
 
 #[derive(clap::Args)]
@@ -37,7 +37,7 @@ pub(super) struct Restore {
     /// An archive that `gavel admin backup` has written
     file: PathBuf,
     #[command(flatten)]
-    place: Place,
+    place: ServerOptions,
 }
 
 impl Backup {

@@ -7,7 +7,7 @@ use actors::store::{Losses, StoppedStore, StoreError};
 use anyhow::Context;
 use serde_json::json;
 
-use super::desk::Place;
+use super::desk::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
 use crate::http::admin_socket::streaming::{self, LongRequest};
@@ -24,7 +24,7 @@ pub(super) struct Check {
     #[arg(value_name = "BACKUP")]
     file: Option<PathBuf>,
     #[command(flatten)]
-    place: Place,
+    place: ServerOptions,
 }
 
 impl Check {
@@ -67,7 +67,7 @@ impl Check {
 }
 
 /// Salvages a damaged store.
-pub(super) fn recover(place: &Place) -> anyhow::Result<ExitCode> {
+pub(super) fn recover(place: &ServerOptions) -> anyhow::Result<ExitCode> {
     let data = place.config()?.paths.data;
     let store = match StoppedStore::lock(&data) {
         Err(error @ StoreError::InUse { .. }) => anyhow::bail!("{error}: stop the server first"),

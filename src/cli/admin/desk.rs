@@ -15,12 +15,12 @@ use crate::config::layers::{self, Sources};
 use crate::config::model::Config;
 use crate::http::admin_socket;
 use crate::service::access::admin_requests::AdminRequest;
-use crate::service::access::{Access, Informed, Issuers};
+use crate::service::access::{Access, SyncState, Issuers};
 use crate::system::supervision;
 
 /// Options that select the server.
 #[derive(clap::Args)]
-pub(super) struct Place {
+pub(super) struct ServerOptions {
     /// The server's configuration file [default: gavel.toml when it exists]
     #[arg(long, global = true, env = "GAVEL_CONFIG", value_name = "FILE")]
     pub(super) config: Option<PathBuf>,
@@ -32,7 +32,7 @@ pub(super) struct Place {
     pub(super) json: bool,
 }
 
-impl Place {
+impl ServerOptions {
     /// Loads the server's configuration.
     pub(super) fn config(&self) -> anyhow::Result<Config> {
         let mut config = layers::load(&Sources {
@@ -46,14 +46,14 @@ impl Place {
 }
 
 /// Executes admin requests through the admin socket or directly on the store.
-pub(super) struct Desk {
+pub(super) struct AdminClient {
     config: Config,
     runtime: actix::SystemRunner,
     opened: Option<(Store, Arc<Access>)>,
 }
 
-impl Desk {
-    pub(super) fn new(place: &Place) -> anyhow::Result<Self> {
+impl AdminClient {
+    pub(super) fn new(place: &ServerOptions) -> anyhow::Result<Self> {
         Ok(Self {
             config: place.config()?,
             runtime: actix::System::new(),
@@ -80,7 +80,7 @@ impl Desk {
     }
 }
 
-impl Drop for Desk {
+impl Drop for AdminClient {
     fn drop(&mut self) {
         if let Some((store, _)) = &self.opened {
             store.close();
@@ -125,6 +125,6 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     let records = Records::new(&store, store.clone());
     Ok((
         store,
-        Access::new(config, records, Issuers::default(), || Informed::Yes),
+        Access::new(config, records, Issuers::default(), || SyncState::Yes),
     ))
 }

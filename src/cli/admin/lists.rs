@@ -11,7 +11,7 @@ use anyhow::{Context, anyhow, ensure};
 use clap::ValueEnum;
 use serde_json::Value;
 
-use super::desk::{Desk, Place};
+use super::desk::{AdminClient, ServerOptions};
 use super::show::text;
 use crate::service::Role;
 use crate::service::access::Secret;
@@ -34,9 +34,9 @@ const ROLE: &[&str] = &["role", "type"];
 const TEAM: &[&str] = &["teamid", "team"];
 
 /// Creates the accounts listed in a file.
-pub(super) fn import(place: &Place, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
+pub(super) fn import(place: &ServerOptions, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
     let rows = read(file).with_context(|| format!("failed to read {}", file.display()))?;
-    let mut desk = Desk::new(place)?;
+    let mut desk = AdminClient::new(place)?;
     desk.ask(AdminRequest::Tenants)?;
     let users = checked(&mut desk, &rows, tenant)?;
     let mut out = csv::Writer::from_writer(std::io::stdout());
@@ -55,8 +55,8 @@ pub(super) fn import(place: &Place, file: &Path, tenant: Option<&str>) -> anyhow
     Ok(ExitCode::SUCCESS)
 }
 
-fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Result<Vec<NewUser>> {
-    let (mut users, mut keys, mut mistakes) = (Vec::new(), HashSet::new(), String::new());
+fn checked(desk: &mut AdminClient, rows: &[Row], tenant: Option<&str>) -> anyhow::Result<Vec<NewUser>> {
+    let (mut users, mut keys, mut errors) = (Vec::new(), HashSet::new(), String::new());
     for (number, row) in (1..).zip(rows) {
         let sound = user(row, tenant).and_then(|user| {
             let key = desk.ask(AdminRequest::CheckUser(user.clone()))?;
@@ -65,10 +65,10 @@ fn checked(desk: &mut Desk, rows: &[Row], tenant: Option<&str>) -> anyhow::Resul
         });
         match sound {
             Ok(user) => users.push(user),
-            Err(mistake) => mistakes += &format!("\n  account {number}: {mistake}"),
+            Err(error) => errors += &format!("\n  account {number}: {error}"),
         }
     }
-    ensure!(mistakes.is_empty(), "no account was created:{mistakes}");
+    ensure!(errors.is_empty(), "no account was created:{errors}");
     let headings: HashSet<_> = rows.iter().flat_map(Row::keys).collect();
     for other in headings.iter().filter(|it| !READ.contains(&it.as_str())) {
         anstream::eprintln!("warning: the column {other:?} is ignored");

@@ -5,12 +5,12 @@ use anstream::{eprintln, println};
 use comfy_table::Table;
 use serde_json::Value;
 
-use super::desk::Place;
+use super::desk::ServerOptions;
 use crate::cli::table::plain;
 use crate::service::access::admin_requests::AdminRequest;
 
 /// Prints the response to a request.
-pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &Place) {
+pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptions) {
     if place.json {
         return println!("{answer}");
     }
@@ -63,7 +63,7 @@ fn login(account: &Value) {
     }
 }
 
-fn next_steps(place: &Place) {
+fn next_steps(place: &ServerOptions) {
     let flags = [("config", &place.config), ("data", &place.data)].into_iter();
     let at: String = flags
         .filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display())))

@@ -18,9 +18,9 @@ pub(super) async fn examine(config: &Config) -> Finding {
     };
     let topology = Topology::new(config.amqp.prefix.clone());
     match topology.check(&broker).await {
-        Ok(facts) => {
-            let (version, node) = (facts.version, facts.node);
-            let queues = match (facts.queues, facts.missing) {
+        Ok(events) => {
+            let (version, node) = (events.version, events.node);
+            let queues = match (events.queues, events.missing) {
                 (known, 0) => format!("its {known} queues are configured correctly"),
                 (0, missing) => format!("the first start creates its {missing} queues"),
                 (known, missing) => format!("{known} queues exist, {missing} will be created"),
@@ -28,15 +28,15 @@ pub(super) async fn examine(config: &Config) -> Finding {
             let detail = format!("RabbitMQ {version} at {node}; {queues}");
             Finding::new("broker", Health::Ok, detail)
         }
-        Err(error) => missing(in_full(&error), mend(&error)),
+        Err(error) => missing(in_full(&error), fix(&error)),
     }
 }
 
-fn missing(detail: String, mend: &str) -> Finding {
-    Finding::new("broker", Health::Missing, detail).mended_by(mend)
+fn missing(detail: String, fix: &str) -> Finding {
+    Finding::new("broker", Health::Missing, detail).with_fix(fix)
 }
 
-fn mend(error: &BrokerError) -> &'static str {
+fn fix(error: &BrokerError) -> &'static str {
     match error {
         BrokerError::Refused { .. } | BrokerError::Timeout { .. } | BrokerError::Host { .. } => {
             "start it (deploy/rabbitmq start runs one for tests), or correct amqp.urls"

@@ -9,16 +9,16 @@ use actors::pool::PoolKind;
 use sandboxes::languages::{Catalogue, Language, LanguageState, Toolchain, self_test};
 use sandboxes::native;
 use sandboxes::root::Host;
-use sandboxes::sandbox::{Slot, Wall, in_full};
+use sandboxes::sandbox::{Slot, Backend, in_full};
 
 use super::report::{Finding, Health, Report};
 use super::{broker, docker, host, microvm};
 use crate::config::layers::{self, Sources};
 use crate::config::model::{Config, Log, LogFormat};
-use crate::config::pools::{Pool as Settings, WallKind};
+use crate::config::pools::{Pool as Settings, BackendKind};
 use crate::process::logging;
 use crate::system;
-use crate::system::pools::{self, Standing};
+use crate::system::pools::{self, StartedBackend};
 
 /// Arguments of `gavel doctor`.
 #[derive(clap::Args)]
@@ -66,24 +66,24 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let mut findings = vec![host::kernel(), host::cpus(), host::memory()];
     findings.extend(host::limits());
     findings.push(host::disk(&config.paths.data));
-    let native = |pool: &Settings| pool.wall == WallKind::Native;
+    let native = |pool: &Settings| pool.wall == BackendKind::Native;
     if config.pools.on().any(|(_, pool)| native(pool)) {
         findings.extend(mechanisms());
         findings.push(privileges());
         findings.push(host::core_dumps());
     }
-    let behind = |wall: WallKind| config.pools.on().find(move |(_, pool)| pool.wall == wall);
-    let containers = behind(WallKind::Docker);
+    let behind = |backend: BackendKind| config.pools.on().find(move |(_, pool)| pool.wall == backend);
+    let containers = behind(BackendKind::Docker);
     let containers = containers.map(|(kind, pool)| pools::containers(kind, pool));
     findings.extend(docker::findings(&containers.unwrap_or_default()));
-    let machines = behind(WallKind::Microvm);
+    let machines = behind(BackendKind::Microvm);
     let machines = machines.map(|(kind, pool)| pools::machines(kind, pool, &config.paths.data));
     findings.extend(microvm::examine(machines.as_ref()));
     let catalogue = system::catalogue(config)?;
     let several = config.pools.on().count() > 1;
     let mut working = 0;
     for (kind, settings) in config.pools.on() {
-        let (standing, mut finding) = wall(kind, settings, &catalogue, &config.paths.data).await;
+        let (standing, mut finding) = backend(kind, settings, &catalogue, &config.paths.data).await;
         if several {
             finding.name = format!("{}: {}", kind.name(), finding.name);
         }
@@ -92,9 +92,9 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
         let host = standing
             .as_ref()
             .map_or_else(Host::this, |standing| standing.host.clone());
-        let wall = standing.as_ref().map(|standing| standing.wall.as_ref());
+        let backend = standing.as_ref().map(|standing| standing.wall.as_ref());
         for language in catalogue.languages() {
-            let mut finding = examine_language(language, &host, wall.filter(|_| !quick)).await;
+            let mut finding = examine_language(language, &host, backend.filter(|_| !quick)).await;
             working += u32::from(finding.health == Health::Ok);
             if several {
                 finding.name = format!("{}: {}", kind.name(), finding.name);
@@ -109,7 +109,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     if working == 0 {
         findings.push(
             Finding::new("languages", Health::Missing, "no language works")
-                .mended_by("sudo apt-get install g++ python3"),
+                .with_fix("sudo apt-get install g++ python3"),
         );
     }
     Ok(Report::new(findings))
@@ -123,9 +123,9 @@ fn testlib(config: &Config) -> Finding {
     match actors::judge::testlib_here(configured) {
         Ok(path) => Finding::new("testlib", Health::Ok, path.display().to_string()),
         Err(why) if configured.is_some() => {
-            Finding::new("testlib", Health::Missing, why).mended_by(mend)
+            Finding::new("testlib", Health::Missing, why).with_fix(mend)
         }
-        Err(why) => Finding::new("testlib", Health::Off, why).mended_by(mend),
+        Err(why) => Finding::new("testlib", Health::Off, why).with_fix(mend),
     }
 }
 
@@ -140,7 +140,7 @@ fn mechanisms() -> Vec<Finding> {
             if part.ok || part.mend.is_empty() {
                 finding
             } else {
-                finding.mended_by(part.mend)
+                finding.with_fix(part.mend)
             }
         })
         .collect()
@@ -171,14 +171,14 @@ fn privileges() -> Finding {
 }
 
 /// Starts a pool's backend and creates one sandbox, because some faults only appear then.
-async fn wall(
+async fn backend(
     kind: PoolKind,
     settings: &Settings,
     catalogue: &Catalogue,
     cache: &Path,
-) -> (Option<Standing>, Finding) {
+) -> (Option<StartedBackend>, Finding) {
     let name = format!("wall {}", settings.wall.name());
-    let stands = match pools::wall(kind, settings, catalogue, cache, cache) {
+    let stands = match pools::backend(kind, settings, catalogue, cache, cache) {
         Ok(standing) => match standing.wall.prepare(Slot::in_turn(0)).await {
             Ok(sandbox) => sandbox
                 .destroy()
@@ -196,7 +196,7 @@ async fn wall(
         ),
         Err(reason) => (
             None,
-            Finding::new(name, Health::Missing, reason).mended_by("install or enable the items marked missing above"),
+            Finding::new(name, Health::Missing, reason).with_fix("install or enable the items marked missing above"),
         ),
     }
 }
@@ -205,24 +205,24 @@ async fn wall(
 async fn examine_language(
     language: &Arc<Language>,
     host: &Host,
-    wall: Option<&dyn Wall>,
+    backend: Option<&dyn Backend>,
 ) -> Finding {
     let name = format!("language {}", language.id);
     if let Err(absent) = Toolchain::locate(language, host) {
         let finding = Finding::new(name, Health::Off, absent.to_string());
         return match &language.packages.elsewhere {
-            Some(elsewhere) => finding.mended_by(elsewhere.clone()),
+            Some(elsewhere) => finding.with_fix(elsewhere.clone()),
             None if language.packages.debian.is_empty() => finding,
-            None => finding.mended_by(format!(
+            None => finding.with_fix(format!(
                 "sudo apt-get install {}",
                 language.packages.debian.join(" ")
             )),
         };
     }
-    let Some(wall) = wall else {
+    let Some(backend) = backend else {
         return Finding::new(name, Health::Ok, "installed; not tested");
     };
-    match self_test(language, host, wall, Slot::in_turn(0)).await {
+    match self_test(language, host, backend, Slot::in_turn(0)).await {
         LanguageState::On { version, .. } => Finding::new(name, Health::Ok, version),
         LanguageState::Off { reason } => Finding::new(name, Health::Off, reason),
     }

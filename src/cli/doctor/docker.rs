@@ -25,7 +25,7 @@ pub(super) fn findings(config: &DockerConfig) -> Vec<Finding> {
         Ok(found) => describe(&found),
         Err(error) => vec![
             Finding::new("docker", Health::Off, error.to_string())
-                .mended_by("export DOCKER_HOST=unix://$(deploy/docker start)"),
+                .with_fix("export DOCKER_HOST=unix://$(deploy/docker start)"),
         ],
     }
 }
@@ -47,13 +47,13 @@ fn describe(found: &Survey) -> Vec<Finding> {
         findings.push(if known {
             finding
         } else {
-            finding.mended_by(mend)
+            finding.with_fix(mend)
         });
     }
     findings.push(match &found.image {
         Ok(id) => Finding::new("docker image", Health::Ok, id.clone()),
         Err(reason) => Finding::new("docker image", Health::Off, reason.clone())
-            .mended_by("deploy/images/build"),
+            .with_fix("deploy/images/build"),
     });
     findings
 }

@@ -46,7 +46,7 @@ pub(super) fn limits() -> Vec<Finding> {
             Health::Warning,
             format!("up to {hard}; thousands of sessions need more"),
         )
-        .mended_by(format!("ulimit -Hn {OPEN_FILES}"))
+        .with_fix(format!("ulimit -Hn {OPEN_FILES}"))
     };
     let processes = Finding::new(
         "processes",
@@ -77,7 +77,7 @@ fn core_dumps_with(pattern: &str, has_one_byte: bool) -> Finding {
         Some(handler) if !has_one_byte => {
             let detail =
                 format!("the hard limit is 0, so each program that crashes starts {handler}");
-            Finding::new(name, Health::Warning, detail).mended_by(
+            Finding::new(name, Health::Warning, detail).with_fix(
                 "start Gavel where `ulimit -Hc` is not 0; in a systemd unit: LimitCORE=1",
             )
         }
@@ -108,7 +108,7 @@ pub(super) fn disk(data: &Path) -> Finding {
                 Finding::new("disk", Health::Ok, detail)
             } else {
                 Finding::new("disk", Health::Warning, detail)
-                    .mended_by("free some space, or move paths.data")
+                    .with_fix("free some space, or move paths.data")
             }
         }
         Err(error) => Finding::new(

@@ -29,7 +29,7 @@ pub(super) fn examine(config: Option<&MicroVmConfig>) -> Vec<Finding> {
             if part.ok {
                 Finding::new(name, Health::Ok, part.detail)
             } else {
-                Finding::new(name, lacking, part.detail).mended_by(part.mend)
+                Finding::new(name, lacking, part.detail).with_fix(part.mend)
             }
         })
         .collect()

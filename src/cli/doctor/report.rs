@@ -42,7 +42,7 @@ impl Finding {
     }
 
     /// Adds a suggested fix.
-    pub(super) fn mended_by(mut self, command: impl Into<String>) -> Self {
+    pub(super) fn with_fix(mut self, command: impl Into<String>) -> Self {
         self.mend = Some(command.into());
         self
     }

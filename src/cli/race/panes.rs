@@ -119,7 +119,7 @@ impl Pane {
 }
 
 impl Viewer for Panes<'_> {
-    fn hear(
+    fn handle_event(
         &mut self,
         FeedEvent {
             r#type, payload, ..

@@ -108,7 +108,7 @@ impl Show {
             }
         }
         self.print(&table(summary.margins).to_string());
-        self.print(&last_words(summary));
+        self.print(&summary_text(summary));
         for broken in summary.broken {
             self.print(&format!("broken: {}: {}", broken.problem, broken.message));
         }
@@ -208,7 +208,7 @@ fn margin(measured: Option<&Measured>) -> String {
     })
 }
 
-fn last_words(summary: &Summary<'_>) -> String {
+fn summary_text(summary: &Summary<'_>) -> String {
     let counts = &summary.counts;
     let mut text = format!(
         "{} submissions of {} problems: {} as expected, {} violated",

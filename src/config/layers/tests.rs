@@ -84,7 +84,7 @@ fn localhost_is_an_address_and_what_is_none_says_what_to_write() {
 }
 
 #[test]
-fn all_mistakes_are_reported_at_once_with_key_and_source() {
+fn all_errors_are_reported_at_once_with_key_and_source() {
     let file = "[http]\nworkers = 'many'\nlisen = 'x'\n[shutdown]\ndrain = '5 parsecs'\n";
     let environment = [
         ("GAVEL_HTTP_MAX_CONNECTIONS", "-3"),
@@ -96,13 +96,13 @@ fn all_mistakes_are_reported_at_once_with_key_and_source() {
         &environment,
         &[("--listen", "http.listen", "nowhere")],
     );
-    let Mistakes(mistakes) = load(&sources).unwrap_err();
-    let found: Vec<(&str, String)> = mistakes
+    let ConfigErrors(errors) = load(&sources).unwrap_err();
+    let found: Vec<(&str, String)> = errors
         .iter()
-        .map(|mistake| {
+        .map(|error| {
             (
-                mistake.key.as_str(),
-                mistake.source.rsplit('/').next().unwrap().to_owned(),
+                error.key.as_str(),
+                error.source.rsplit('/').next().unwrap().to_owned(),
             )
         })
         .collect();

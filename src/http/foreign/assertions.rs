@@ -48,7 +48,7 @@ fn mentions(source: Option<&[u8]>, word: &[u8]) -> bool {
 
 /// PHP prints code that has no opening tag, and succeeds.
 fn with_php_tag(source: Vec<u8>) -> Vec<u8> {
-    let code = judging::text::without_mark(&source).trim_ascii_start();
+    let code = judging::text::strip_bom(&source).trim_ascii_start();
     match code.starts_with(b"<?php") {
         true => code.to_vec(),
         false => [b"<?php\n", code].concat(),

@@ -10,11 +10,11 @@ use judging::snippets::{Input, Limits, Snippet};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
-use super::{Answer, Api, ApiError, Failure, Foreign, Routes, results};
+use super::{CompatResult, Api, ApiError, Failure, Foreign, Routes, results};
 use crate::service::SnippetDraft;
 
 /// Less than Dify's own timeout of one minute.
-const PATIENCE: Duration = Duration::from_secs(50);
+const RUN_TIMEOUT: Duration = Duration::from_secs(50);
 
 pub(super) fn routes(all: &mut Routes) {
     all.add("POST /v1/sandbox/run", run);
@@ -38,8 +38,8 @@ fn refused(code: u16, message: &str) -> Failure {
     )
 }
 
-async fn run(foreign: web::Data<Foreign>, request: HttpRequest, payload: web::Payload) -> Answer {
-    let (caller, json, reservation) = foreign.handed_in(Api::Dify, &request, payload).await?;
+async fn run(foreign: web::Data<Foreign>, request: HttpRequest, payload: web::Payload) -> CompatResult {
+    let (caller, json, reservation) = foreign.authenticate_and_read(Api::Dify, &request, payload).await?;
     let language = match json["language"].as_str() {
         Some("python3") => "python3",
         Some("nodejs") => "javascript",
@@ -72,7 +72,7 @@ async fn run(foreign: web::Data<Foreign>, request: HttpRequest, payload: web::Pa
     });
     let ran = foreign
         .service()
-        .run_held(&caller, draft, reservation, PATIENCE)
+        .run_held(&caller, draft, reservation, RUN_TIMEOUT)
         .await
         .map_err(|it| Api::Dify.failure(it))?;
     let ran = ran.ok_or_else(|| refused(503, "Too many requests"))?;

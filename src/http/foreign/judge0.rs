@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 pub(crate) use self::fields::callback;
 use self::params::Params;
 pub(super) use self::statistics::Statistics;
-use super::{Answer, Api, ApiError, Failure, Foreign, Routes, header};
+use super::{CompatResult, Api, ApiError, Failure, Foreign, Routes, header};
 use crate::http::bodies::Reservation;
 use crate::service::{Caller, Refusal, Scope};
 

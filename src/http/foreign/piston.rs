@@ -12,11 +12,11 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
 use self::runtimes::Runtime;
-use super::{Answer, Api, ApiError, Failure, Foreign, Routes, results};
+use super::{CompatResult, Api, ApiError, Failure, Foreign, Routes, results};
 use crate::service::SnippetDraft;
 
 /// Piston has no queue timeout, but no client waits longer than this.
-const PATIENCE: Duration = Duration::from_secs(600);
+const RUN_TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(super) fn routes(all: &mut Routes) {
     for line in [
@@ -54,7 +54,7 @@ fn invalid(message: impl Into<String>) -> Failure {
     Failure::new(400, json!({"message": message.into()}))
 }
 
-async fn list(foreign: web::Data<Foreign>, request: HttpRequest) -> Answer {
+async fn list(foreign: web::Data<Foreign>, request: HttpRequest) -> CompatResult {
     foreign.caller(Api::Piston, &request).await?;
     Ok(HttpResponse::Ok().json(Vec::from_iter(
         foreign.service().all_offered().map(Runtime::of),
@@ -65,8 +65,8 @@ async fn execute(
     foreign: web::Data<Foreign>,
     request: HttpRequest,
     payload: web::Payload,
-) -> Answer {
-    let (caller, json, reservation) = foreign.handed_in(Api::Piston, &request, payload).await?;
+) -> CompatResult {
+    let (caller, json, reservation) = foreign.authenticate_and_read(Api::Piston, &request, payload).await?;
     let (runtime, mut body) = request::read(&foreign, &json)?;
     drop(json);
     super::assertions::enable(Api::Piston, &mut body);
@@ -76,7 +76,7 @@ async fn execute(
     };
     let ran = foreign
         .service()
-        .run_held(&caller, draft, reservation, PATIENCE)
+        .run_held(&caller, draft, reservation, RUN_TIMEOUT)
         .await
         .map_err(|it| Api::Piston.failure(it))?;
     let ran =
@@ -86,11 +86,11 @@ async fn execute(
         .map(run_stage)
         .or_else(|| ran.compile().filter(|it| !it.success).map(compile_stage));
     let run = run.ok_or_else(|| Failure::new(500, Value::Null))?;
-    let mut answer = json!({"language": runtime.language, "version": runtime.version, "run": run});
+    let mut response = json!({"language": runtime.language, "version": runtime.version, "run": run});
     if let Some(compile) = ran.compile() {
-        answer["compile"] = compile_stage(compile);
+        response["compile"] = compile_stage(compile);
     }
-    Ok(HttpResponse::Ok().json(answer))
+    Ok(HttpResponse::Ok().json(response))
 }
 
 /// The exit code (`None` if the program was killed), and the status and message of a failure.

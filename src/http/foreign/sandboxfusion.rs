@@ -17,8 +17,8 @@ use judging::verdicts::Verdict;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::{Answer, Api, ApiError, Failure, Foreign, Routes, assertions, results};
-use crate::service::{Ran, SnippetDraft};
+use super::{CompatResult, Api, ApiError, Failure, Foreign, Routes, assertions, results};
+use crate::service::{RunState, SnippetDraft};
 
 const API: Api = Api::SandboxFusion;
 /// SandboxFusion's languages. Those that Gavel lacks, such as test frameworks, return
@@ -52,17 +52,17 @@ async fn run_code(
     foreign: web::Data<Foreign>,
     request: HttpRequest,
     payload: web::Payload,
-) -> Answer {
-    let (caller, mut json, reservation) = foreign.handed_in(API, &request, payload).await?;
+) -> CompatResult {
+    let (caller, mut json, reservation) = foreign.authenticate_and_read(API, &request, payload).await?;
     let fetch = fetch_files(&mut json)?;
     let mut body = body(json)?;
     assertions::enable(API, &mut body);
     body.snippet.fetch = fetch.iter().map(|it| plain_path(it)).collect();
     body.snippet.lower_to(foreign.service().ceilings());
-    let patience = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
+    let max_wait = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
     let ran = foreign
         .service()
-        .run_held(&caller, SnippetDraft::new(body), reservation, patience)
+        .run_held(&caller, SnippetDraft::new(body), reservation, max_wait)
         .await
         .map_err(|it| API.failure(it))?;
     let ran =
@@ -162,7 +162,7 @@ fn envelope(status: &str, message: &str) -> Value {
     json!({"status": status, "message": message, "compile_result": null, "run_result": null, "executor_pod_name": null, "files": {}})
 }
 
-fn answer(ran: &Ran, fetch: Vec<String>) -> Value {
+fn answer(ran: &RunState, fetch: Vec<String>) -> Value {
     let mut answer = match ran.report.as_ref().map(|it| it.verdict) {
         None | Some(Verdict::Je) => {
             return envelope(

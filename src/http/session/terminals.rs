@@ -11,7 +11,7 @@ use super::Session;
 use crate::http::error::{ApiError, Code};
 use crate::http::requests::Typed;
 use crate::service::Refusal;
-use crate::service::workspaces::following::{Form, Source, Told};
+use crate::service::workspaces::following::{Form, Source, WsMessage};
 
 pub(super) struct Followed {
     stream: SpawnHandle,
@@ -19,7 +19,7 @@ pub(super) struct Followed {
 }
 
 enum Next {
-    Message(Told),
+    Message(WsMessage),
     End(Uuid),
 }
 
@@ -75,7 +75,7 @@ impl Session {
         let (_, keyboard) = found.ok_or_else(|| ApiError::new(Code::NotFound, "no such writable terminal: subscribe first, and specify a workspaceId, or a jobId and a tool"))?;
         // Key repeat is faster than the rate limit for other messages.
         self.allowance
-            .give_back(if matches!(input, Input::Text(_)) {
+            .refund(if matches!(input, Input::Text(_)) {
                 0.99
             } else {
                 0.0
@@ -88,8 +88,8 @@ impl Session {
 impl StreamHandler<Next> for Session {
     fn handle(&mut self, next: Next, ctx: &mut Self::Context) {
         match next {
-            Next::Message(Told::Text(text)) => ctx.text(text),
-            Next::Message(Told::Binary(bytes)) => ctx.binary(bytes),
+            Next::Message(WsMessage::Text(text)) => ctx.text(text),
+            Next::Message(WsMessage::Binary(bytes)) => ctx.binary(bytes),
             Next::End(id) => drop(self.followed.remove(&id)),
         }
     }

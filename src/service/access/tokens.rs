@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use self::key_sets::Key;
 use crate::config::access;
-use crate::process::renewed::{Renewed, Unusable};
+use crate::process::renewed::{Reloadable, ReloadError};
 use crate::service::{Rights, Role};
 
 /// The number of seconds by which an issuer's clock may be ahead.
@@ -33,7 +33,7 @@ pub(crate) struct Bearer {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum IssuerError {
     #[error(transparent)]
-    File(#[from] Unusable),
+    File(#[from] ReloadError),
     #[error("the keys of {0} cannot be used: {1}")]
     Keys(String, String),
 }
@@ -45,7 +45,7 @@ pub(crate) struct Issuers(Vec<Issuer>);
 struct Issuer {
     said: access::Issuer,
     keys: Vec<Key>,
-    files: Vec<Renewed<Vec<Key>>>,
+    files: Vec<Reloadable<Vec<Key>>>,
 }
 
 impl Issuers {
@@ -90,12 +90,12 @@ impl Issuer {
     fn open(said: access::Issuer) -> Result<Self, IssuerError> {
         let mut files = Vec::new();
         if let Some(path) = &said.jwks_file {
-            files.push(Renewed::open(vec![path.clone()], |it| {
+            files.push(Reloadable::open(vec![path.clone()], |it| {
                 key_sets::of_file(&it[0])
             })?);
         }
         if let Some(path) = &said.secret_file {
-            files.push(Renewed::open(vec![path.clone()], |it| {
+            files.push(Reloadable::open(vec![path.clone()], |it| {
                 key_sets::of_secret(&it[0])
             })?);
         }

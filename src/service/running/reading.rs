@@ -21,7 +21,7 @@ const NO_RUN: Refusal = Refusal::NoSuch("run");
 const PAGE: usize = 500;
 
 /// The state of a run, without the details that the caller may not see.
-pub(crate) struct Ran {
+pub(crate) struct RunState {
     pub(crate) id: SubmissionId,
     pub(crate) language: LanguageId,
     pub(crate) received_at: Timestamp,
@@ -30,7 +30,7 @@ pub(crate) struct Ran {
     pub(crate) report: Option<VerdictReport>,
 }
 
-impl Ran {
+impl RunState {
     /// Returns the first failed run, or the first run if none failed.
     pub(crate) fn deciding(&self) -> Option<&RunReport> {
         let runs = &self.report.as_ref()?.runs;
@@ -72,7 +72,7 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
         wait: Duration,
-    ) -> Result<Ran, Refusal> {
+    ) -> Result<RunState, Refusal> {
         if !wait.is_zero()
             && let Ok(ended) = tokio::time::timeout(wait, self.ended(caller, id)).await
         {
@@ -166,18 +166,18 @@ impl Service {
         &self,
         found: Stored,
         audience: Audience,
-    ) -> Result<Ran, Refusal> {
+    ) -> Result<RunState, Refusal> {
         let State::Judged(summary) = &found.state else {
-            return Ok(Ran::of(found, None, audience));
+            return Ok(RunState::of(found, None, audience));
         };
         let judgement = summary.judgement;
         let report = self
             .blocking(move |store| store.judgement(judgement))
             .await?;
-        Ok(Ran::of(found, report, audience))
+        Ok(RunState::of(found, report, audience))
     }
 
-    async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<Ran, Refusal> {
+    async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<RunState, Refusal> {
         let (mut session, mut inbox) = self.parts.hub.open();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
@@ -190,7 +190,7 @@ impl Service {
                 if let Content::Event(one) = &frame.content
                     && let Event::Judged(report) = &one.event
                 {
-                    return Ok(Ran::of(found, Some(report.as_ref().clone()), audience));
+                    return Ok(RunState::of(found, Some(report.as_ref().clone()), audience));
                 }
             }
         }
@@ -203,7 +203,7 @@ impl Service {
             .store
             .view(id)?
             .filter(|it| it.submission.is_snippet());
-        let (found, sight) = found.and_then(|it| self.seen(caller, it)).ok_or(NO_RUN)?;
-        Ok((found, sight.audience))
+        let (found, visibility) = found.and_then(|it| self.seen(caller, it)).ok_or(NO_RUN)?;
+        Ok((found, visibility.audience))
     }
 }

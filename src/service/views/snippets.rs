@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use super::shapes::{CompileView, EvidenceView, Status};
 use super::times;
-use crate::service::Ran;
+use crate::service::RunState;
 
 /// A run without a problem.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -98,8 +98,8 @@ impl From<&RunReport> for Outputs {
     }
 }
 
-impl From<&Ran> for SnippetView {
-    fn from(ran: &Ran) -> Self {
+impl From<&RunState> for SnippetView {
+    fn from(ran: &RunState) -> Self {
         let (report, run) = (ran.report.as_ref(), ran.deciding());
         let ended = run.map(|run| EvidenceView::from(&run.evidence));
         Self {

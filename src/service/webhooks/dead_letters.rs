@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::sending::Letter;
-use super::tended;
+use super::managed_tenant;
 use crate::service::views::times;
 use crate::service::{Caller, Refusal, Scope, Service};
 
@@ -45,12 +45,12 @@ fn key(tenant: &str, id: u64) -> String {
 impl Service {
     /// Lists the dead letters of the caller's tenant, oldest first.
     pub(crate) fn dead_letters(&self, caller: &Caller) -> Result<Vec<DeadLetter>, Refusal> {
-        self.dead_of(tended(caller, Scope::Read)?)
+        self.dead_of(managed_tenant(caller, Scope::Read)?)
     }
 
     /// Makes one more attempt to deliver a dead letter.
     pub(crate) async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
-        let key = key(tended(caller, Scope::Submit)?, id);
+        let key = key(managed_tenant(caller, Scope::Submit)?, id);
         let find = || {
             Ok::<_, Refusal>(
                 self.parts

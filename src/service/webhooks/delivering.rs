@@ -18,7 +18,7 @@ const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_sec
 const WAITING: usize = 200_000;
 /// The maximum number of concurrent attempts for one tenant's per-request webhooks. Each uses a
 /// thread.
-const AT_ONCE: usize = 32;
+const MAX_CONCURRENT_REQUESTS: usize = 32;
 
 /// State shared by one tenant's deliveries.
 pub(super) struct Sender {
@@ -33,7 +33,7 @@ impl Sender {
         Self {
             tenant: tenant.to_owned(),
             waiting: Semaphore::new(WAITING),
-            under_way: Semaphore::new(AT_ONCE),
+            under_way: Semaphore::new(MAX_CONCURRENT_REQUESTS),
             numbers: Numbers::default(),
         }
     }

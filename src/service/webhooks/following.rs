@@ -33,7 +33,7 @@ const NAMED: usize = 1000;
 /// The number of events read per batch. Each can be several megabytes.
 const PIECE: usize = 32;
 /// The maximum number of concurrent requests to one receiver.
-const AT_ONCE: usize = 8;
+const MAX_CONCURRENT_REQUESTS: usize = 8;
 
 /// The log position up to which all events are delivered or dead letters.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -156,9 +156,9 @@ impl Following {
 
     fn heard(&mut self, one: &Sequenced) -> Result<(), Refusal> {
         match &one.event {
-            Event::SubmissionAccepted(head) => self.tell_all(one, head, Stage::Accepted)?,
+            Event::SubmissionAccepted(head) => self.start_deliveries(one, head, Stage::Accepted)?,
             Event::Judged(_) => match self.service.parts.store.view(one.event.submission()) {
-                Ok(Some(found)) => self.tell_all(one, &found.submission, Stage::Finished)?,
+                Ok(Some(found)) => self.start_deliveries(one, &found.submission, Stage::Finished)?,
                 Err(error) if !error.is_of_a_record() => return Err(error.into()),
                 _ => {}
             },
@@ -169,7 +169,7 @@ impl Following {
         Ok(())
     }
 
-    fn tell_all(
+    fn start_deliveries(
         &mut self,
         one: &Sequenced,
         head: &Submission,
@@ -191,7 +191,7 @@ impl Following {
                     .to_string();
             receiver.truncate(24);
             if webhook.events.contains(&event) && one.seq > self.resumed.of(&receiver) {
-                self.tell(
+                self.start_delivery(
                     tenant,
                     receiver,
                     one.seq,
@@ -206,10 +206,10 @@ impl Following {
         Ok(())
     }
 
-    fn tell(&mut self, tenant: &str, name: String, seq: u64, letter: Letter) {
+    fn start_delivery(&mut self, tenant: &str, name: String, seq: u64, letter: Letter) {
         let new = || Receiver {
             unsettled: BTreeSet::new(),
-            under_way: Arc::new(Semaphore::new(AT_ONCE)),
+            under_way: Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS)),
             firsts: HashMap::new(),
         };
         let (receiver, id) = (

@@ -21,7 +21,7 @@ use crate::service::{Refusal, Service};
 
 /// The maximum number of response bytes read. A connection can be reused only after its response
 /// has been read.
-const ANSWER_BYTES: u64 = 16 << 10;
+const MAX_RESPONSE_BYTES: u64 = 16 << 10;
 
 /// One event for one receiver.
 #[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
@@ -88,7 +88,7 @@ impl Service {
             match answer
                 .body_mut()
                 .with_config()
-                .limit(ANSWER_BYTES)
+                .limit(MAX_RESPONSE_BYTES)
                 .read_to_vec()
             {
                 Ok(_) | Err(ureq::Error::BodyExceedsLimit(_)) => Ok(()),

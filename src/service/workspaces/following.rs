@@ -23,14 +23,14 @@ pub(crate) enum Form {
     Binary,
 }
 
-pub(crate) enum Told {
+pub(crate) enum WsMessage {
     Text(String),
     Binary(Vec<u8>),
 }
 
 pub(crate) struct Following {
     /// The messages. The stream ends after the last workspace has ended.
-    pub(crate) messages: BoxStream<'static, Told>,
+    pub(crate) messages: BoxStream<'static, WsMessage>,
     /// The terminal inputs. Empty for read-only callers.
     pub(crate) keyboards: Vec<(Source, Keyboard)>,
 }
@@ -66,7 +66,7 @@ pub(crate) struct Build<'a> {
     result: &'a WorkspaceView,
 }
 
-struct Teller {
+struct MessageEncoder {
     service: Arc<Service>,
     id: Uuid,
     source: Source,
@@ -106,7 +106,7 @@ impl Service {
             if form != Form::None && caller.needs(Scope::Submit).is_ok() {
                 keyboards.push((source.clone(), keyboard));
             }
-            let mut teller = Teller {
+            let mut encoder = MessageEncoder {
                 service: Arc::clone(self),
                 id,
                 source,
@@ -115,8 +115,8 @@ impl Service {
             };
             streams.push(news.flat_map(move |news| {
                 stream::iter(match news {
-                    News::State(it) => teller.state(*it),
-                    News::Frame(it) => vec![teller.frame(it)],
+                    News::State(it) => encoder.state(*it),
+                    News::Frame(it) => vec![encoder.frame(it)],
                 })
             }));
         }
@@ -124,7 +124,7 @@ impl Service {
         let last = stream::once(async move {
             service
                 .job(&caller, id)
-                .map(|it| told("job_completed", 0, it))
+                .map(|it| text_message("job_completed", 0, it))
         });
         Ok(Following {
             messages: stream::select_all(streams)
@@ -135,17 +135,17 @@ impl Service {
     }
 }
 
-impl Teller {
-    fn state(&mut self, workspace: Workspace) -> Vec<Told> {
+impl MessageEncoder {
+    fn state(&mut self, workspace: Workspace) -> Vec<WsMessage> {
         let view = self.service.workspace_view(workspace);
         let build = |seconds| Build {
             source: &self.source,
             seconds,
             result: &view,
         };
-        let mut all = vec![told("workspace", 0, &view)];
+        let mut all = vec![text_message("workspace", 0, &view)];
         if view.bell_seconds.is_some() && !std::mem::replace(&mut self.has_rung, true) {
-            all.push(told("build_bell", 0, build(view.bell_seconds)));
+            all.push(text_message("build_bell", 0, build(view.bell_seconds)));
         }
         if view.reason == Some(Reason::Failed) && view.exit_code.is_none() {
             all.push(self.error(
@@ -155,17 +155,17 @@ impl Teller {
         }
         all.extend(
             view.reason
-                .map(|_| told("build_completed", 0, build(view.seconds))),
+                .map(|_| text_message("build_completed", 0, build(view.seconds))),
         );
         all
     }
 
-    fn frame(&self, frame: Frame) -> Told {
+    fn frame(&self, frame: Frame) -> WsMessage {
         match frame {
             Frame::Refused(why) => self.error("terminal_busy", &why),
             Frame::Output { seq, text, screen } if self.form == Form::Binary => {
                 let (cols, rows) = screen.unwrap_or_default();
-                Told::Binary(
+                WsMessage::Binary(
                     [
                         &self.id.as_bytes()[..],
                         &seq.to_be_bytes(),
@@ -178,7 +178,7 @@ impl Teller {
             }
             Frame::Output { seq, text, screen } => {
                 let (cols, rows) = screen.unzip();
-                told(
+                text_message(
                     "terminal_output",
                     seq,
                     TerminalOutput {
@@ -193,8 +193,8 @@ impl Teller {
         }
     }
 
-    fn error(&self, code: &str, message: &str) -> Told {
-        told(
+    fn error(&self, code: &str, message: &str) -> WsMessage {
+        text_message(
             "error",
             0,
             json!({"code": code, "message": message, "workspaceId": self.id, "jobId": self.source.job_id}),
@@ -202,6 +202,6 @@ impl Teller {
     }
 }
 
-fn told(kind: &'static str, seq: u64, payload: impl Serialize) -> Told {
-    Told::Text(feed::envelope(kind, seq, times::now(), payload))
+fn text_message(kind: &'static str, seq: u64, payload: impl Serialize) -> WsMessage {
+    WsMessage::Text(feed::envelope(kind, seq, times::now(), payload))
 }

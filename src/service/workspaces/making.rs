@@ -8,7 +8,7 @@ use actors::admission::{self, RefusalKind};
 use judging::ids::ContentHash;
 use judging::snippets::{MOST_FILE_BYTES, check_path};
 use uuid::Uuid;
-use workspaces::link::Wish;
+use workspaces::link::StartOptions;
 use workspaces::state::{Head, contender, printable};
 
 use super::MOST_CONTENDERS;
@@ -20,12 +20,12 @@ const MOST_FILES: usize = 1000;
 const LONGEST_PROMPT: usize = 32 << 10;
 
 /// A request for a workspace or a race.
-pub(crate) struct Asked {
+pub(crate) struct WorkspaceRequest {
     /// Defaults to the configured contenders for a race, `static-site` for a prompt or files, and
     /// otherwise `shell`.
     pub(crate) profiles: Option<Vec<String>>,
     pub(crate) is_race: bool,
-    pub(crate) wish: Wish,
+    pub(crate) wish: StartOptions,
     pub(crate) idempotency_key: Option<String>,
 }
 
@@ -35,7 +35,7 @@ impl Service {
     pub(crate) async fn make_workspaces(
         &self,
         caller: &Caller,
-        mut asked: Asked,
+        mut asked: WorkspaceRequest,
     ) -> Result<WorkspaceView, Refusal> {
         self.may_make_workspaces(caller)?;
         let profiles = asked.profiles.take().unwrap_or_else(|| match &asked.wish {
@@ -70,7 +70,7 @@ impl Service {
         &self,
         caller: &Caller,
         profiles: &[String],
-        asked: &Asked,
+        asked: &WorkspaceRequest,
     ) -> Result<Vec<Head>, Refusal> {
         let (wish, job, now) = (&asked.wish, asked.is_race.then(Uuid::new_v4), times::now());
         let title = wish
@@ -191,7 +191,7 @@ impl Service {
     }
 }
 
-fn check(profiles: &[String], wish: &Wish) -> Result<(), Refusal> {
+fn check(profiles: &[String], wish: &StartOptions) -> Result<(), Refusal> {
     let bytes: usize = wish.files.iter().map(|it| it.1.len() / 4 * 3).sum();
     let rules = [
         (

@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use crate::stand::client::{self, Program};
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::{self, Program};
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 /// Clears the alarm even if the test fails, because other tests share the broker.
-struct Alarm<'a>(&'a Stand, [&'static str; 2]);
+struct Alarm<'a>(&'a Fixture, [&'static str; 2]);
 
 impl Drop for Alarm<'_> {
     fn drop(&mut self) {
@@ -18,19 +18,19 @@ impl Drop for Alarm<'_> {
 }
 
 fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2]) {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let host = stand.judgehost("j1");
-    let wire = stand.wire();
-    let early = stand.submit(&Program::right("early"));
-    stand.all_agree(&[&gateway], std::slice::from_ref(&early));
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let host = fixture.judgehost("j1");
+    let wire = fixture.wire();
+    let early = fixture.submit(&Program::right("early"));
+    fixture.all_agree(&[&gateway], std::slice::from_ref(&early));
     let mut taken: Vec<_> = (0..12)
-        .map(|number| stand.submit(&Program::asleep(&format!("number {number}"), 1.5)))
+        .map(|number| fixture.submit(&Program::asleep(&format!("number {number}"), 1.5)))
         .collect();
     // Freeze the host, so that it cannot finish all jobs while the broker's tool starts.
     host.signal(Signal::STOP);
-    stand.broker.ctl(1, &raise);
-    let alarm = Alarm(&stand, end);
+    fixture.broker.ctl(1, &raise);
+    let alarm = Alarm(&fixture, end);
     host.signal(Signal::CONT);
     // Admission refuses immediately and says when to retry.
     let mark = client::random();
@@ -61,9 +61,9 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
     assert_eq!(known.json()["verdict"], "AC");
     // The host finishes its running jobs and starts only as many as its outbox can hold, so some
     // jobs stay in the queue.
-    let queue = stand.topology.job_queue("container", "normal");
+    let queue = fixture.topology.job_queue("container", "normal");
     let mut quiet = (wire.ready(&queue), Instant::now());
-    until("nothing is pulled any more", PATIENCE, || {
+    until("nothing is pulled any more", WAIT_TIMEOUT, || {
         let now = wire.ready(&queue);
         if now != quiet.0 {
             quiet = (now, Instant::now());
@@ -77,9 +77,9 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
     );
     assert!(host.metric("gavel_panics_total") == 0.0);
     drop(alarm);
-    taken.push(stand.submit(&Program::right("after")));
+    taken.push(fixture.submit(&Program::right("after")));
     taken.push(early);
-    stand.all_agree(&[&gateway], &taken);
+    fixture.all_agree(&[&gateway], &taken);
 }
 
 #[test]

@@ -3,10 +3,10 @@
 use lapin::BasicProperties;
 use serde_json::json;
 
-use crate::stand::client::{self, Acknowledged, Program};
-use crate::stand::rows::row;
-use crate::stand::wire::Answer;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::{self, Acknowledged, Program};
+use crate::fixture::rows::row;
+use crate::fixture::wire::PublishResult;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 /// The capacity of the intake queue in messages.
 const FULL: usize = 5000;
@@ -17,14 +17,14 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
         13,
         "a full intake: the producer sees a nack, what was acknowledged is judged",
     );
-    let stand = Stand::new();
+    let fixture = Fixture::new();
     // Start a gateway to declare the queue, then kill it so that the queue has no consumer.
-    let mut gateway = stand.gateway("g1");
+    let mut gateway = fixture.gateway("g1");
     gateway.kill();
-    let wire = stand.wire();
+    let wire = fixture.wire();
     let (exchange, user) = (
-        stand.topology.intake_exchange(),
-        user(&stand.broker.urls()[0]),
+        fixture.topology.intake_exchange(),
+        user(&fixture.broker.urls()[0]),
     );
     let mut judged = Vec::new();
     let (mut wrong, mut refused) = (0, 0);
@@ -43,21 +43,21 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
             .with_type("submission.create.v1".into())
             .with_user_id(user.as_str().into())
             .with_message_id(client::random().into());
-        let answer = wire.publish(
+        let response = wire.publish(
             &exchange,
             "submit.test",
             properties,
             order.to_string().as_bytes(),
         );
-        match answer {
-            Answer::Stored if problem == "sum" => judged.push(Acknowledged {
+        match response {
+            PublishResult::Stored if problem == "sum" => judged.push(Acknowledged {
                 id,
                 verdict: "AC",
                 refused: 0,
             }),
-            Answer::Stored => wrong += 1,
-            Answer::Refused => refused += 1,
-            Answer::Returned => panic!("the intake is bound"),
+            PublishResult::Stored => wrong += 1,
+            PublishResult::Refused => refused += 1,
+            PublishResult::Returned => panic!("the intake is bound"),
         }
     }
     // Queue length limits are approximate, but close.
@@ -66,13 +66,13 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
     assert_eq!(refused, FULL + 200 - stored);
     gateway.start_again();
     gateway.ready();
-    let _host = stand.judgehost("j1");
-    let invalid = stand.topology.invalid();
-    until("every wrong order is kept", PATIENCE * 3, || {
+    let _host = fixture.judgehost("j1");
+    let invalid = fixture.topology.invalid();
+    until("every wrong order is kept", WAIT_TIMEOUT * 3, || {
         wire.ready(&invalid) == Some(u32::try_from(wrong).unwrap())
     });
-    stand.all_agree(&[&gateway], &judged);
-    assert_eq!(wire.ready(&stand.topology.intake()), Some(0));
+    fixture.all_agree(&[&gateway], &judged);
+    assert_eq!(wire.ready(&fixture.topology.intake()), Some(0));
 }
 
 /// Returns the user name in a URL.

@@ -9,24 +9,24 @@ use serde_json::{Value, json};
 
 use super::proxy::Proxy;
 use crate::common::feed::Feed;
-use crate::stand::client::{self, Program};
-use crate::stand::wire::{Answer, Wire};
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::{self, Program};
+use crate::fixture::wire::{PublishResult, AmqpClient};
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 /// A client that submits through the broker.
 struct Producer<'a> {
-    stand: &'a Stand,
-    wire: Wire,
+    fixture: &'a Fixture,
+    wire: AmqpClient,
     user: String,
 }
 
 impl<'a> Producer<'a> {
-    fn new(stand: &'a Stand) -> Self {
-        let url = &stand.broker.urls()[0];
+    fn new(fixture: &'a Fixture) -> Self {
+        let url = &fixture.broker.urls()[0];
         let rest = url.split("//").nth(1).unwrap();
         Self {
-            stand,
-            wire: stand.wire(),
+            fixture,
+            wire: fixture.wire(),
             user: rest.split(':').next().unwrap().to_owned(),
         }
     }
@@ -52,17 +52,17 @@ impl<'a> Producer<'a> {
             .with_message_id(message_id.into())
             .with_reply_to(replies.into());
         let body = order.to_string();
-        let exchange = self.stand.topology.intake_exchange();
-        let answer = self
+        let exchange = self.fixture.topology.intake_exchange();
+        let response = self
             .wire
             .publish(&exchange, "submit.test", properties, body.as_bytes());
-        assert_eq!(answer, Answer::Stored);
+        assert_eq!(response, PublishResult::Stored);
     }
 
     /// Waits for a reply of this type.
     fn told(&self, replies: &str, kind: &str) -> Value {
         let mut told = Value::Null;
-        until(kind, PATIENCE, || {
+        until(kind, WAIT_TIMEOUT, || {
             let Some((properties, body)) = self.wire.take(replies) else {
                 return false;
             };
@@ -77,10 +77,10 @@ impl<'a> Producer<'a> {
 /// before the submission does.
 #[test]
 fn who_follows_a_submission_that_is_still_on_its_way_hears_of_it() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let _host = stand.judgehost("j1");
-    let producer = Producer::new(&stand);
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
+    let producer = Producer::new(&fixture);
     let [id, nobody] = [(); 2].map(|()| uuid::Uuid::now_v7().to_string());
     let mut feed = Feed::connect(gateway.url());
     feed.follow_submission(&nobody, 0);
@@ -105,33 +105,33 @@ const JUDGED: &str = "submission.judged.v1";
 
 #[test]
 fn a_producer_hears_its_verdict_although_the_gateway_that_took_the_order_is_gone() {
-    let stand = Stand::new();
-    let mut first = stand.gateway("g1");
-    let producer = Producer::new(&stand);
+    let fixture = Fixture::new();
+    let mut first = fixture.gateway("g1");
+    let producer = Producer::new(&fixture);
     let replies = producer.queue();
     producer.submit("one", &replies);
     producer.told(&replies, ACCEPTED);
-    let _second = stand.gateway("g2");
+    let _second = fixture.gateway("g2");
     // The killed gateway still counts as alive for a while, including when the verdict arrives.
     first.kill();
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     assert_eq!(producer.told(&replies, JUDGED)["verdict"], "AC");
     producer.wire.delete_queue(&replies);
 }
 
 #[test]
 fn a_producer_hears_its_verdict_although_its_job_was_lost() {
-    let stand = Stand::new();
-    let start = stand.member("gateway", "g1");
-    let gateway = stand.start(start.set("debug.sweep_after=2s"));
+    let fixture = Fixture::new();
+    let start = fixture.member("gateway", "g1");
+    let gateway = fixture.start(start.set("debug.sweep_after=2s"));
     gateway.ready();
-    let producer = Producer::new(&stand);
+    let producer = Producer::new(&fixture);
     let replies = producer.queue();
     producer.submit("lost", &replies);
     producer.told(&replies, ACCEPTED);
-    let queue = stand.topology.job_queue("container", "normal");
+    let queue = fixture.topology.job_queue("container", "normal");
     assert!(producer.wire.take(&queue).is_some(), "its job waits");
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     assert_eq!(producer.told(&replies, JUDGED)["verdict"], "AC");
     assert!(gateway.metric("gavel_jobs_resent_total") >= 1.0);
     producer.wire.delete_queue(&replies);
@@ -139,16 +139,16 @@ fn a_producer_hears_its_verdict_although_its_job_was_lost() {
 
 #[test]
 fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
-    let stand = Stand::new();
-    let _gateway = stand.gateway("g1");
-    let producer = Producer::new(&stand);
+    let fixture = Fixture::new();
+    let _gateway = fixture.gateway("g1");
+    let producer = Producer::new(&fixture);
     let (before, now) = (producer.queue(), producer.queue());
     producer.submit("same", &before);
     producer.told(&before, ACCEPTED);
     producer.wire.delete_queue(&before);
     producer.submit("same", &now);
     assert_eq!(producer.told(&now, ACCEPTED)["repeated"], true);
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     assert_eq!(producer.told(&now, JUDGED)["verdict"], "AC");
     // A repeated request gets the reply again.
     producer.submit("same", &now);
@@ -158,9 +158,9 @@ fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
 
 #[test]
 fn orders_are_listed_as_they_came_and_not_by_their_ids() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let producer = Producer::new(&stand);
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let producer = Producer::new(&fixture);
     let replies = producer.queue();
     let mut ids: Vec<Value> = (0..12)
         .map(|number| {
@@ -188,23 +188,23 @@ fn orders_are_listed_as_they_came_and_not_by_their_ids() {
 /// the connection.
 #[test]
 fn a_message_that_cannot_be_decoded_closes_no_gateway() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let url = stand.broker.urls()[0].clone();
+    let url = fixture.broker.urls()[0].clone();
     let proxy = runtime.block_on(Proxy::new(&url, b"POISON", b"\xff\xfe\xfd\xff\xfe\xfd"));
     let poisoner = Producer {
-        wire: Wire::connect(&proxy.url, None),
-        ..Producer::new(&stand)
+        wire: AmqpClient::connect(&proxy.url, None),
+        ..Producer::new(&fixture)
     };
     poisoner.submit("POISON", "");
-    let invalid = stand.topology.invalid();
+    let invalid = fixture.topology.invalid();
     let began = Instant::now();
-    while stand.wire().ready(&invalid) != Some(1) {
+    while fixture.wire().ready(&invalid) != Some(1) {
         let mark = client::random();
         let reply = client::submit(gateway.url(), &Program::right(&mark), None).unwrap();
         assert_eq!(reply.status, 202, "{reply:?}");
-        assert!(began.elapsed() < PATIENCE, "it is never set aside");
+        assert!(began.elapsed() < WAIT_TIMEOUT, "it is never set aside");
         std::thread::sleep(Duration::from_millis(500));
     }
     assert!(gateway.log().contains("lost the intake"), "it was read");

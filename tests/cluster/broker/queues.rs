@@ -2,10 +2,10 @@
 
 use lapin::types::{AMQPValue, FieldTable};
 
-use crate::stand::client::{self, Program};
-use crate::stand::rows::row;
-use crate::stand::wire::{Answer, Wire};
-use crate::stand::{PATIENCE, Stand, until, verdict};
+use crate::fixture::client::{self, Program};
+use crate::fixture::rows::row;
+use crate::fixture::wire::{PublishResult, AmqpClient};
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
 
 /// The `rabbitmqctl` arguments that list each queue's name, type and arguments.
 const LISTED: [&str; 5] = ["--quiet", "list_queues", "name", "type", "arguments"];
@@ -13,10 +13,10 @@ const LISTED: [&str; 5] = ["--quiet", "list_queues", "name", "type", "arguments"
 #[test]
 fn row_02_no_lasting_queue_is_classic() {
     let _row = row(2, "no queue that must not lose anything is classic");
-    let stand = Stand::new();
-    let _gateway = stand.gateway("g1");
-    let listed = stand.broker.ctl(1, &LISTED);
-    let names = stand.topology.queue_names();
+    let fixture = Fixture::new();
+    let _gateway = fixture.gateway("g1");
+    let listed = fixture.broker.ctl(1, &LISTED);
+    let names = fixture.topology.queue_names();
     assert_eq!(names.len(), 27);
     for name in names {
         let line = listed
@@ -24,7 +24,7 @@ fn row_02_no_lasting_queue_is_classic() {
             .find_map(|line| line.strip_prefix(&format!("{name}\t")));
         let line = line.unwrap_or_else(|| panic!("{name} is not there: {listed}"));
         let (kind, arguments) = line.split_once('\t').unwrap();
-        if name == stand.topology.events() {
+        if name == fixture.topology.events() {
             assert_eq!(kind, "stream", "{name}");
             continue;
         }
@@ -50,10 +50,10 @@ fn row_02_no_lasting_queue_is_classic() {
 }
 
 /// Requeues every delivery of a queue until the queue is empty.
-fn reject_until_gone(wire: &Wire, queue: &str) {
-    until("the delivery limit is reached", PATIENCE, || {
+fn reject_until_gone(wire: &AmqpClient, queue: &str) {
+    until("the delivery limit is reached", WAIT_TIMEOUT, || {
         // Check on the same channel, because a requeued message is briefly missing from the counts.
-        !wire.give_back(queue)
+        !wire.fetch_and_requeue(queue)
     });
 }
 
@@ -63,39 +63,39 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
         12,
         "the queue of dead letters is gone: they wait where they were, and arrive",
     );
-    let stand = Stand::new();
+    let fixture = Fixture::new();
     // The broker retries a dead letter after three minutes, unless this is set before the queue is
     // created.
     let told = "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 3000).";
-    stand.broker.ctl(1, &["eval", told]);
-    let mut gateway = stand.gateway("g1");
-    let lost = stand.submit(&Program::right("nobody can judge this"));
+    fixture.broker.ctl(1, &["eval", told]);
+    let mut gateway = fixture.gateway("g1");
+    let lost = fixture.submit(&Program::right("nobody can judge this"));
     gateway.kill();
-    let wire = stand.wire();
+    let wire = fixture.wire();
     let (dead, quarantine) = (
-        stand.topology.dead(),
-        stand.topology.quarantine("container"),
+        fixture.topology.dead(),
+        fixture.topology.quarantine("container"),
     );
     wire.delete_queue(&dead);
-    reject_until_gone(&wire, &stand.topology.job_queue("container", "normal"));
-    until("it is in quarantine", PATIENCE, || {
+    reject_until_gone(&wire, &fixture.topology.job_queue("container", "normal"));
+    until("it is in quarantine", WAIT_TIMEOUT, || {
         wire.ready(&quarantine) == Some(1)
     });
     reject_until_gone(&wire, &quarantine);
     // The dead letter cannot be delivered, and only the broker knows about it.
     let held = format!("{quarantine}\t1");
-    until("the broker counts it", PATIENCE, || {
+    until("the broker counts it", WAIT_TIMEOUT, || {
         let what = ["--quiet", "list_queues", "name", "messages"];
-        let listed = stand.broker.ctl(1, &what);
+        let listed = fixture.broker.ctl(1, &what);
         listed.lines().any(|line| line == held)
     });
     gateway.start_again();
     gateway.ready();
     // The gateway declares the queue and fails the dead-lettered job.
-    assert_eq!(verdict(&gateway, &lost.id, PATIENCE * 4), "JE");
+    assert_eq!(verdict(&gateway, &lost.id, WAIT_TIMEOUT * 4), "JE");
     // The queue is also declared again if it is deleted while the gateway runs.
     wire.delete_queue(&dead);
-    until("the queue is declared again", PATIENCE, || {
+    until("the queue is declared again", WAIT_TIMEOUT, || {
         wire.ready(&dead).is_some()
     });
 }
@@ -106,32 +106,32 @@ fn row_14_what_no_queue_takes_is_not_accepted() {
         14,
         "a job that no queue takes: not 202, and it is taken once there is a queue",
     );
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let wire = stand.wire();
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let wire = fixture.wire();
     let (queue, stream) = (
-        stand.topology.job_queue("container", "normal"),
-        stand.topology.events(),
+        fixture.topology.job_queue("container", "normal"),
+        fixture.topology.events(),
     );
-    let (exchange, key) = (stand.topology.exchange(), "job.container.normal");
+    let (exchange, key) = (fixture.topology.exchange(), "job.container.normal");
     for bound in [&queue, &stream] {
         wire.unbind(bound, &exchange, key);
     }
     let nowhere = wire.publish(&exchange, "job.moon.normal", Default::default(), b"{}");
     assert_eq!(
         nowhere,
-        Answer::Returned,
+        PublishResult::Returned,
         "the stream is bound to exact keys only"
     );
     let (mark, program) = (client::random(), Program::right("unroutable"));
     let reply = client::submit(gateway.url(), &program, Some(&mark)).unwrap();
     assert!(matches!(reply.status, 500 | 503), "{reply:?}");
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     for bound in [&queue, &stream] {
         wire.bind(bound, &exchange, key);
     }
-    let taken = stand.submit(&program);
-    stand.all_agree(&[&gateway], &[taken]);
+    let taken = fixture.submit(&program);
+    fixture.all_agree(&[&gateway], &[taken]);
 }
 
 #[test]
@@ -140,14 +140,14 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
         15,
         "one of the queues of a job refuses it: stored in the others, one verdict",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
-    let wire = stand.wire();
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    let wire = fixture.wire();
     // Bind an extra queue that is full and rejects publishes.
     let (full, exchange) = (
-        format!("{}.full", stand.topology.prefix()),
-        stand.topology.exchange(),
+        format!("{}.full", fixture.topology.prefix()),
+        fixture.topology.exchange(),
     );
     let mut arguments = FieldTable::default();
     for (name, value) in [
@@ -158,8 +158,8 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
         arguments.insert(name.into(), value);
     }
     wire.declare(&full, arguments);
-    until("it is full", PATIENCE, || {
-        wire.publish("", &full, Default::default(), b"{}") == Answer::Refused
+    until("it is full", WAIT_TIMEOUT, || {
+        wire.publish("", &full, Default::default(), b"{}") == PublishResult::Refused
     });
     wire.bind(&full, &exchange, "job.container.normal");
     let mark = client::random();
@@ -168,7 +168,7 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
     assert_ne!(reply.status, 202, "a nack is no confirm: {reply:?}");
     // A retry with the same key at another gateway finds the existing submission.
     let mut taken = None;
-    until("it is taken", PATIENCE, || {
+    until("it is taken", WAIT_TIMEOUT, || {
         let reply = client::submit(second.url(), &program, Some(&mark)).unwrap();
         taken = (reply.status == 202).then(|| reply.id());
         taken.is_some()
@@ -178,7 +178,7 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
         verdict: "AC",
         refused: 1,
     };
-    let replica = stand.all_agree(&[&first, &second], &[taken]);
+    let replica = fixture.all_agree(&[&first, &second], &[taken]);
     assert_eq!(replica.submissions.len(), 1, "{replica:#?}");
     wire.delete_queue(&full);
 }

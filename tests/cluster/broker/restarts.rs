@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use crate::stand::client::{self, Program};
-use crate::stand::load::Load;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand};
+use crate::fixture::client::{self, Program};
+use crate::fixture::load::Load;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture};
 
 #[test]
 fn row_06_a_broker_that_restarts_loses_nothing() {
@@ -13,28 +13,28 @@ fn row_06_a_broker_that_restarts_loses_nothing() {
         6,
         "a single broker stopped, then killed, and started again: all come back",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
-    stand.broker.run("settle", &[]);
-    let load = Load::start(&stand.directory, Duration::from_millis(100));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    fixture.broker.run("settle", &[]);
+    let load = Load::start(&fixture.directory, Duration::from_millis(100));
     for end in ["halt", "kill"] {
         load.take(10);
-        stand.broker.run(end, &["1"]);
-        stand.broker.run("resume", &["1"]);
+        fixture.broker.run(end, &["1"]);
+        fixture.broker.run("resume", &["1"]);
     }
     load.take(10);
-    stand.nothing_lost(&[&first, &second], &load.stop());
+    fixture.nothing_lost(&[&first, &second], &load.stop());
 }
 
 /// A load balancer only sends requests to gateways that are ready.
 #[test]
 fn gateways_are_ready_to_be_read_while_the_broker_is_away() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let taken = stand.submit(&Program::right("before"));
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let taken = fixture.submit(&Program::right("before"));
     let path = format!("/api/v1/submissions/{}", taken.id);
-    stand.broker.run("halt", &["1"]);
+    fixture.broker.run("halt", &["1"]);
     let (away, mut refused) = (Instant::now(), false);
     while away.elapsed() < Duration::from_secs(10) {
         assert!(gateway.is_ready(), "after {:?}", away.elapsed());
@@ -44,9 +44,9 @@ fn gateways_are_ready_to_be_read_while_the_broker_is_away() {
         std::thread::sleep(Duration::from_millis(200));
     }
     assert!(refused, "nobody takes submissions without a broker");
-    stand.broker.run("resume", &["1"]);
-    let _host = stand.judgehost("j1");
-    let after = stand.submit(&Program::right("after"));
-    stand.all_agree(&[&gateway], &[taken, after]);
-    gateway.becomes_ready(PATIENCE);
+    fixture.broker.run("resume", &["1"]);
+    let _host = fixture.judgehost("j1");
+    let after = fixture.submit(&Program::right("after"));
+    fixture.all_agree(&[&gateway], &[taken, after]);
+    gateway.becomes_ready(WAIT_TIMEOUT);
 }

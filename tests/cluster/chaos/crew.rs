@@ -10,8 +10,8 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::{POISON, pending_at};
-use crate::stand::Stand;
-use crate::stand::member::Member;
+use crate::fixture::Fixture;
+use crate::fixture::member::Member;
 
 /// The delay before a restart.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -70,7 +70,7 @@ impl Post {
 
 impl Crew {
     /// Starts all members and waits until they are ready.
-    pub(super) fn start(stand: &Stand) -> Self {
+    pub(super) fn start(fixture: &Fixture) -> Self {
         let post = |member: Member| {
             member.ready();
             Arc::new(Post {
@@ -79,14 +79,14 @@ impl Crew {
             })
         };
         let gateways =
-            ["g1", "g2", "g3"].map(|name| post(stand.start(stand.member("gateway", name))));
+            ["g1", "g2", "g3"].map(|name| post(fixture.start(fixture.member("gateway", name))));
         let judgehosts = ["j1", "j2", "j3"].map(|name| {
-            let mut start = stand.member("judgehost", name);
+            let mut start = fixture.member("judgehost", name);
             let poison = format!("debug.poison={POISON}");
             for key in ["debug.faults=true", &poison] {
                 start.arguments.extend(["--set".to_owned(), key.to_owned()]);
             }
-            post(stand.start(start))
+            post(fixture.start(start))
         });
         let starting = Arc::<Starting>::default();
         let all = gateways.iter().chain(&judgehosts);
@@ -112,8 +112,8 @@ impl Crew {
 
     /// Returns the highest number of pending submissions at any gateway, or `None` if one does not
     /// respond.
-    pub(super) fn pending(&self, stand: &Stand) -> Option<usize> {
-        let urls: Vec<String> = stand.directory.lock().values().cloned().collect();
+    pub(super) fn pending(&self, fixture: &Fixture) -> Option<usize> {
+        let urls: Vec<String> = fixture.directory.lock().values().cloned().collect();
         if urls.len() < self.gateways.len() {
             return None;
         }

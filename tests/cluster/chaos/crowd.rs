@@ -10,19 +10,19 @@ use parking_lot::Mutex;
 
 use super::POISON;
 use super::random::Random;
-use crate::stand::client::{Acknowledged, Program, Reply, impatient, random, submit_by};
-use crate::stand::load::Submitted;
-use crate::stand::member::Directory;
+use crate::fixture::client::{Acknowledged, Program, Reply, agent_with_timeout, random, submit_by};
+use crate::fixture::load::Submitted;
+use crate::fixture::member::Directory;
 
 /// Enough clients that the load continues while some wait for a frozen gateway.
 const CLIENTS: usize = 24;
 /// The timeout of one request, after which a client tries another gateway. The first gateway may
 /// still have accepted the submission.
-const IMPATIENCE: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The total time for which a client retries. It must never run out.
-const PATIENCE: Duration = Duration::from_secs(120);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 /// The fraction of submissions that kill their judgehost.
 const POISONOUS: f64 = 0.01;
 
@@ -55,7 +55,7 @@ impl Crowd {
                 end: Arc::clone(&end),
                 seen: Arc::clone(&seen),
                 pause: CLIENTS as f64 / rate,
-                agent: impatient(IMPATIENCE),
+                agent: agent_with_timeout(REQUEST_TIMEOUT),
             };
             std::thread::spawn(move || client.run())
         });
@@ -146,7 +146,7 @@ impl Client {
     fn until_taken(&self, first: usize, program: &Program) -> Option<Acknowledged> {
         let (began, key) = (Instant::now(), random());
         let mut refused = 0;
-        while began.elapsed() < PATIENCE {
+        while began.elapsed() < RETRY_TIMEOUT {
             let gateways: Vec<String> = self.directory.lock().values().cloned().collect();
             let at = (first + refused as usize) % gateways.len().max(1);
             let gateway = gateways.get(at);

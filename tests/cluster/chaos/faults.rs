@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::crew::Crew;
 use super::random::Random;
-use crate::stand::broker::Broker;
+use crate::fixture::broker::Broker;
 
 /// How long a node stays down or isolated. It is longer than a connection takes to notice.
 const DOWN: Duration = Duration::from_secs(4);

@@ -10,8 +10,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::crowd::Seen;
-use crate::stand::client;
-use crate::stand::member::Directory;
+use crate::fixture::client;
+use crate::fixture::member::Directory;
 
 /// The first verdicts that were seen, by id.
 pub(super) type Verdicts = BTreeMap<String, String>;

@@ -6,20 +6,20 @@ use lapin::BasicProperties;
 use serde_json::{Value, json};
 
 use super::looks::system;
-use super::replies::{order, producer, told_of};
-use crate::common::people::{Who, admin, is_thrown_out, try_admin};
-use crate::stand::member::Member;
-use crate::stand::{PATIENCE, Stand, until};
+use super::replies::{order, producer, wait_for_reply};
+use crate::common::people::{Caller, admin, assert_disconnected, try_admin};
+use crate::fixture::member::Member;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 #[test]
 fn keys_and_sessions_hold_at_every_gateway() {
-    let stand = Stand::new();
-    let first = stand.gateway("g1");
+    let fixture = Fixture::new();
+    let first = fixture.gateway("g1");
     let data = &first.start.data;
-    let facing = stand.member("gateway", "g2").set("http.listen=0.0.0.0:0");
+    let facing = fixture.member("gateway", "g2").set("http.listen=0.0.0.0:0");
     let (log, its_data) = (facing.log.clone(), facing.data.clone());
     let starting = std::thread::spawn(move || Member::start(facing, Default::default()));
-    until("it names the command", PATIENCE, || {
+    until("it names the command", WAIT_TIMEOUT, || {
         std::fs::read_to_string(&log)
             .is_ok_and(|log| log.contains("gavel admin init") && log.contains("attached"))
     });
@@ -27,28 +27,28 @@ fn keys_and_sessions_hold_at_every_gateway() {
     let operator = admin(&its_data, "init");
     let second = starting.join().unwrap();
     let url = &second.url().replace("0.0.0.0", "127.0.0.1");
-    let becomes = |who: &Who, url: &str, role: &str| {
+    let becomes = |who: &Caller, url: &str, role: &str| {
         until(role, Duration::from_secs(5), || who.role(url) == role)
     };
-    becomes(&Who::default(), first.url(), "public");
+    becomes(&Caller::default(), first.url(), "public");
 
-    let (session, _) = Who::signed_in(first.url(), &operator);
+    let (session, _) = Caller::signed_in(first.url(), &operator);
     becomes(&session, url, "operator");
     session.send(url, "DELETE /api/v1/session", &Value::Null);
     becomes(&session, first.url(), "public");
 
     let (wire, body) = (
-        stand.wire(),
+        fixture.wire(),
         json!({"problem": "sum", "language": "bash", "source": ""}),
     );
-    let produce = || told_of(&wire, &order(&wire, &stand, &body), "queued")["id"].take();
+    let produce = || wait_for_reply(&wire, &order(&wire, &fixture, &body), "queued")["id"].take();
     let stray = produce();
     admin(
         data,
-        &format!("tenant add a --broker-user {}", producer(&stand)),
+        &format!("tenant add a --broker-user {}", producer(&fixture)),
     );
     let made = admin(data, "key add --tenant a");
-    let key = Who::of(&made);
+    let key = Caller::of(&made);
     becomes(&key, url, "service");
     let [stray, own] = [stray, produce()].map(|id| id.as_str().unwrap().to_owned());
     let status = |id| {
@@ -68,28 +68,28 @@ fn keys_and_sessions_hold_at_every_gateway() {
         &format!("key revoke {}", made["id"].as_str().unwrap()),
     );
     becomes(&key, url, "unauthorized");
-    is_thrown_out(feed);
+    assert_disconnected(feed);
 
     // A gateway with an empty disk must not be in open mode while it reads the stream.
-    let fresh = stand.start(stand.member("gateway", "g3"));
-    until("it knows of accounts", PATIENCE, || {
-        let answer = Who::default().offer(fresh.url(), &json!({}));
-        assert!([401, 503].contains(&answer.status), "{answer:?}");
-        answer.status == 401
+    let fresh = fixture.start(fixture.member("gateway", "g3"));
+    until("it knows of accounts", WAIT_TIMEOUT, || {
+        let response = Caller::default().offer(fresh.url(), &json!({}));
+        assert!([401, 503].contains(&response.status), "{response:?}");
+        response.status == 401
     });
 }
 
 #[test]
 fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
     let said = json!({"role": "gateway", "name": "elder", "version": "0"}).to_string();
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
-    let exchange = stand.topology.live_exchange();
-    stand
+    let exchange = fixture.topology.live_exchange();
+    fixture
         .wire()
         .publish(&exchange, "host.gateway.elder", kind, said.as_bytes());
-    until("it is heard", PATIENCE, || {
+    until("it is heard", WAIT_TIMEOUT, || {
         system(&gateway).to_string().contains("elder")
     });
     waits_for_the_upgrade_of(&gateway, "elder");

@@ -5,9 +5,9 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::common::server::GAVEL;
-use crate::stand::Stand;
+use crate::fixture::Fixture;
 
-fn examine(stand: &Stand, url: &str) -> (Option<i32>, Value) {
+fn examine(fixture: &Fixture, url: &str) -> (Option<i32>, Value) {
     let mut doctor = Command::new(GAVEL);
     // The tests' `GAVEL_` variables are not settings of the program.
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("GAVEL_")) {
@@ -15,9 +15,9 @@ fn examine(stand: &Stand, url: &str) -> (Option<i32>, Value) {
     }
     let output = doctor
         .args(["doctor", "--quick", "--json"])
-        .current_dir(&stand.dir)
+        .current_dir(&fixture.dir)
         .env("GAVEL_AMQP_URLS", url)
-        .env("GAVEL_AMQP_PREFIX", stand.topology.prefix())
+        .env("GAVEL_AMQP_PREFIX", fixture.topology.prefix())
         .output()
         .unwrap();
     let report: Value = serde_json::from_slice(&output.stdout)
@@ -32,21 +32,21 @@ fn examine(stand: &Stand, url: &str) -> (Option<i32>, Value) {
 
 #[test]
 fn the_doctor_says_how_the_broker_is() {
-    let stand = Stand::new();
-    let url = &stand.broker.urls()[0];
-    let (_, broker) = examine(&stand, url);
+    let fixture = Fixture::new();
+    let url = &fixture.broker.urls()[0];
+    let (_, broker) = examine(&fixture, url);
     assert_eq!(broker["health"], "ok", "{broker}");
     let detail = broker["detail"].as_str().unwrap();
     assert!(
         detail.starts_with("RabbitMQ ") && detail.contains("first start"),
         "{detail}"
     );
-    drop(stand.gateway("g1"));
-    let (_, broker) = examine(&stand, url);
+    drop(fixture.gateway("g1"));
+    let (_, broker) = examine(&fixture, url);
     let detail = broker["detail"].as_str().unwrap();
     assert!(detail.contains("as they should be"), "{detail}");
 
-    let (code, broker) = examine(&stand, "amqp://gavel:no@127.0.0.1:1");
+    let (code, broker) = examine(&fixture, "amqp://gavel:no@127.0.0.1:1");
     assert_eq!(
         (code, broker["health"].as_str()),
         (Some(1), Some("missing"))
@@ -56,17 +56,17 @@ fn the_doctor_says_how_the_broker_is() {
         "{broker}"
     );
     let wrong = url.replacen("amqp://gavel:", "amqp://gavel:x", 1);
-    let (code, broker) = examine(&stand, &wrong);
+    let (code, broker) = examine(&fixture, &wrong);
     assert_eq!(
         (code, broker["health"].as_str()),
         (Some(1), Some("missing"))
     );
     assert!(!broker.to_string().contains(&wrong), "no secrets: {broker}");
-    let queue = stand.topology.job_queue("container", "high");
-    let wire = stand.wire();
+    let queue = fixture.topology.job_queue("container", "high");
+    let wire = fixture.wire();
     wire.delete_queue(&queue);
     wire.declare(&queue, lapin::types::FieldTable::default());
-    let (code, broker) = examine(&stand, url);
+    let (code, broker) = examine(&fixture, url);
     assert_eq!(
         (code, broker["health"].as_str()),
         (Some(1), Some("missing"))

@@ -7,13 +7,13 @@ use rustix::process::Signal;
 
 use super::looks::{duplicates, judged_by, running, view};
 use super::socket::Socket;
-use crate::stand::client::{self, Acknowledged, Program};
-use crate::stand::load::Load;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until, verdict};
+use crate::fixture::client::{self, Acknowledged, Program};
+use crate::fixture::load::Load;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
 
-fn asleep(stand: &Stand, many: u32, seconds: f64) -> Vec<Acknowledged> {
-    let one = |at| stand.submit(&Program::asleep(&format!("sleeper {at}"), seconds));
+fn asleep(fixture: &Fixture, many: u32, seconds: f64) -> Vec<Acknowledged> {
+    let one = |at| fixture.submit(&Program::asleep(&format!("sleeper {at}"), seconds));
     (0..many).map(one).collect()
 }
 
@@ -23,12 +23,12 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
         28,
         "SIGTERM of a judgehost: stops pulling, finishes, exits 0; no submission judged twice",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let mut old = stand.judgehost("j1");
-    let new = stand.judgehost("j2");
-    let taken = asleep(&stand, 12, 3.0);
-    until("both work", PATIENCE, || {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut old = fixture.judgehost("j1");
+    let new = fixture.judgehost("j2");
+    let taken = asleep(&fixture, 12, 3.0);
+    until("both work", WAIT_TIMEOUT, || {
         running(&first, "j1") == 2 && running(&first, "j2") == 2
     });
     let by = |host: &str| {
@@ -48,7 +48,7 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
     let took = began.elapsed();
     assert!(status.success(), "{status}");
     eprintln!("it ended {took:?} after it was asked, with jobs of 3 s");
-    stand.all_agree(&[&first, &second], &taken);
+    fixture.all_agree(&[&first, &second], &taken);
     // No job was started twice.
     assert_eq!(duplicates(&first) + duplicates(&second), 0.0);
     assert_eq!(by("j1") + by("j2"), taken.len());
@@ -65,20 +65,20 @@ fn row_28_what_does_not_end_in_time_is_given_back() {
         28,
         "SIGTERM of a judgehost whose jobs take too long: given back, judged elsewhere, exit 0",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let start = stand.member("judgehost", "j1").set("shutdown.drain=1s");
-    let mut old = stand.start(start);
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let start = fixture.member("judgehost", "j1").set("shutdown.drain=1s");
+    let mut old = fixture.start(start);
     old.ready();
-    let taken = asleep(&stand, 2, 12.0);
-    until("it works", PATIENCE, || running(&first, "j1") == 2);
-    let _new = stand.judgehost("j2");
+    let taken = asleep(&fixture, 2, 12.0);
+    until("it works", WAIT_TIMEOUT, || running(&first, "j1") == 2);
+    let _new = fixture.judgehost("j2");
     let began = Instant::now();
     let status = old.terminate(Duration::from_secs(30));
     assert!(status.success(), "{status}");
     let took = began.elapsed();
     assert!(took < Duration::from_secs(10), "{took:?}");
-    stand.all_agree(&[&first, &second], &taken);
+    fixture.all_agree(&[&first, &second], &taken);
     for one in &taken {
         assert_eq!(judged_by(&first, &one.id), "j2");
     }
@@ -91,11 +91,11 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
         30,
         "SIGTERM of a gateway: /readyz flips, 1012 with a number, watchers resume elsewhere, nothing missed",
     );
-    let stand = Stand::new();
-    let (mut first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
+    let fixture = Fixture::new();
+    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
     let taken: Vec<Acknowledged> = (0..24)
-        .map(|at| stand.submit(&Program::right(&format!("watched {at}"))))
+        .map(|at| fixture.submit(&Program::right(&format!("watched {at}"))))
         .collect();
     let ids: Vec<&str> = taken.iter().map(|one| one.id.as_str()).collect();
     let mut watchers: Vec<Socket> = (0..3).map(|_| Socket::connect(first.url())).collect();
@@ -104,7 +104,7 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
         // Wait for half of the verdicts.
         watcher.until_verdicts(8);
     }
-    let load = Load::start(&stand.directory, Duration::from_millis(100));
+    let load = Load::start(&fixture.directory, Duration::from_millis(100));
     load.take(2);
     let began = Instant::now();
     first.signal(Signal::TERM);
@@ -117,7 +117,7 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
         },
     );
     // The load balancer stops using this gateway.
-    stand.directory.lock().remove("g1");
+    fixture.directory.lock().remove("g1");
     let ended: Vec<_> = watchers.into_iter().map(Socket::end).collect();
     let closed = began.elapsed();
     assert!(closed < Duration::from_secs(5), "closed after {closed:?}");
@@ -132,11 +132,11 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
             .iter()
             .flat_map(|id| ["submission_queued", "verdict"].map(|kind| ((*id).to_owned(), kind)))
             .collect();
-        let facts = seen
+        let events = seen
             .iter()
             .filter_map(|(id, kind, _)| Some((id.clone(), expected_kind(kind)?)));
-        let facts: BTreeSet<(String, &str)> = facts.collect();
-        assert_eq!(facts, expected, "resumed from {since}");
+        let events: BTreeSet<(String, &str)> = events.collect();
+        assert_eq!(events, expected, "resumed from {since}");
     }
     let status = first.wait(Duration::from_secs(20));
     assert!(status.success(), "{status}");
@@ -145,9 +145,9 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
     let submitted = load.stop();
     first.start_again();
     first.ready();
-    stand.nothing_lost(&[&first, &second], &submitted);
+    fixture.nothing_lost(&[&first, &second], &submitted);
     for one in &taken {
-        assert_eq!(verdict(&first, &one.id, PATIENCE), "AC");
+        assert_eq!(verdict(&first, &one.id, WAIT_TIMEOUT), "AC");
     }
 }
 

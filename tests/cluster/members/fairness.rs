@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::looks::submit_as;
-use crate::stand::client::{Acknowledged, Program, Reply};
-use crate::stand::member::Member;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until, verdict};
+use crate::fixture::client::{Acknowledged, Program, Reply};
+use crate::fixture::member::Member;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
 
 /// How long the flood lasts.
 const FLOOD: Duration = Duration::from_secs(20);
@@ -52,10 +52,10 @@ fn row_29_a_tenant_that_floods_does_not_drown_the_others() {
         29,
         "one tenant floods: no victim is refused, and the p95 of their verdicts is bounded",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let gateways = [&first, &second];
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     let end = AtomicBool::new(false);
     let (flooded, victims) = std::thread::scope(|scope| {
         let flooders = [0, 1].map(|_| scope.spawn(|| flood(&gateways, &end)));
@@ -99,12 +99,12 @@ fn row_29_a_tenant_that_floods_does_not_drown_the_others() {
         verdict: "AC",
         refused: 0,
     }));
-    stand.all_agree(&gateways, &taken);
+    fixture.all_agree(&gateways, &taken);
 }
 
 /// Starts a gateway with practically unlimited token buckets and small fair shares.
-fn generous(stand: &Stand, name: &str) -> Member {
-    let mut start = stand.member("gateway", name);
+fn generous(fixture: &Fixture, name: &str) -> Member {
+    let mut start = fixture.member("gateway", name);
     for key in [
         BUFFER,
         "admission.user_bucket.burst=1000000",
@@ -112,7 +112,7 @@ fn generous(stand: &Stand, name: &str) -> Member {
     ] {
         start.arguments.extend(["--set".to_owned(), key.to_owned()]);
     }
-    let member = stand.start(start);
+    let member = fixture.start(start);
     member.ready();
     member
 }
@@ -125,7 +125,7 @@ fn timely(gateway: &Member, user: &str, mark: &str) -> (Acknowledged, Duration) 
     let reply = submit_as(gateway, user, &program);
     assert_eq!(reply.status, 202, "a victim was refused: {reply:?}");
     let id = reply.id();
-    assert_eq!(verdict(gateway, &id, PATIENCE), program.verdict);
+    assert_eq!(verdict(gateway, &id, WAIT_TIMEOUT), program.verdict);
     let one = Acknowledged {
         id,
         verdict: program.verdict,
@@ -142,8 +142,8 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
         29,
         "one tenant has more than its share accepted: its surplus waits, the others do not, and all is judged",
     );
-    let stand = Stand::new();
-    let (mut first, second) = (generous(&stand, "g1"), generous(&stand, "g2"));
+    let fixture = Fixture::new();
+    let (mut first, second) = (generous(&fixture, "g1"), generous(&fixture, "g2"));
     let took = |gateway: &Member, at: usize| {
         let reply = submit_as(gateway, "flooder", &Program::right(&format!("flood {at}")));
         assert_eq!(reply.status, 202, "{reply:?}");
@@ -157,16 +157,16 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
         .map(|at| took(if at % 2 == 0 { &first } else { &second }, at))
         .collect();
     let ready = || {
-        let queue = stand.topology.job_queue("container", "normal");
-        stand.wire().ready(&queue).unwrap()
+        let queue = fixture.topology.job_queue("container", "normal");
+        fixture.wire().ready(&queue).unwrap()
     };
     assert!(ready() <= 12, "{} jobs of a share of 6", ready());
     // Deferred submissions survive a crash, and the other gateway knows them too.
     first.kill();
-    let host = stand.judgehost("j1");
+    let host = fixture.judgehost("j1");
     until(
         "the leader hands out what the dead gateway took",
-        PATIENCE,
+        WAIT_TIMEOUT,
         || second.metric("gavel_released_total") > 10.0,
     );
     // Freeze the host, so that the flood is still queued however long the gateway takes to start.
@@ -192,6 +192,6 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
         "the flood was over before anybody could be disturbed"
     );
     assert!(times[11] < P95, "{times:?}");
-    stand.all_agree(&[&first, &second], &taken);
+    fixture.all_agree(&[&first, &second], &taken);
     assert_eq!(second.metric("gavel_jobs_resent_total"), 0.0);
 }

@@ -7,18 +7,18 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use super::looks::{get, system};
-use crate::stand::client::{self, Program, random};
-use crate::stand::load::Load;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::{self, Program, random};
+use crate::fixture::load::Load;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 #[test]
 fn row_18_a_killed_gateway_resumes_where_it_was() {
     let _row = row(18, "kill -9 of a gateway: resumes at its anchor, identical");
-    let stand = Stand::new();
-    let (mut first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
-    let load = Load::start(&stand.directory, Duration::from_millis(50));
+    let fixture = Fixture::new();
+    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    let load = Load::start(&fixture.directory, Duration::from_millis(50));
     for _ in 0..3 {
         load.take(8);
         first.kill();
@@ -26,7 +26,7 @@ fn row_18_a_killed_gateway_resumes_where_it_was() {
         first.start_again();
         first.ready();
     }
-    stand.nothing_lost(&[&first, &second], &load.stop());
+    fixture.nothing_lost(&[&first, &second], &load.stop());
     assert_eq!(first.metric("gavel_stream_repaired_total"), 0.0);
     assert!(!first.log().contains("repairing it"));
 }
@@ -37,10 +37,10 @@ fn row_19_a_gateway_without_its_replica_builds_it_from_the_stream() {
         19,
         "the replica of a gateway is deleted: rebuilt, identical",
     );
-    let stand = Stand::new();
-    let (mut first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
-    let load = Load::start(&stand.directory, Duration::from_millis(50));
+    let fixture = Fixture::new();
+    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    let load = Load::start(&fixture.directory, Duration::from_millis(50));
     for _ in 0..2 {
         load.take(10);
         first.kill();
@@ -49,16 +49,16 @@ fn row_19_a_gateway_without_its_replica_builds_it_from_the_stream() {
         first.start_again();
         first.ready();
     }
-    stand.nothing_lost(&[&first, &second], &load.stop());
+    fixture.nothing_lost(&[&first, &second], &load.stop());
 }
 
 #[test]
 fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
     let _row = row(23, "a corrupt replica: moved aside, rebuilt, identical");
-    let stand = Stand::new();
-    let (mut first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
-    let load = Load::start(&stand.directory, Duration::from_millis(50));
+    let fixture = Fixture::new();
+    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    let load = Load::start(&fixture.directory, Duration::from_millis(50));
     let store = first.start.data.join("store");
     for broken in ["conf", "db"] {
         load.take(10);
@@ -70,7 +70,7 @@ fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
         assert_eq!(found, 1.0, "{broken}");
     }
     load.take(5);
-    stand.nothing_lost(&[&first, &second], &load.stop());
+    fixture.nothing_lost(&[&first, &second], &load.stop());
     let aside = std::fs::read_dir(&first.start.data).unwrap();
     let names = aside.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert_eq!(
@@ -94,9 +94,9 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
         24,
         "one key at two gateways: one submission; other content is refused everywhere",
     );
-    let stand = Stand::new();
-    let gateways = [stand.gateway("g1"), stand.gateway("g2")];
-    let _host = stand.judgehost("j1");
+    let fixture = Fixture::new();
+    let gateways = [fixture.gateway("g1"), fixture.gateway("g2")];
+    let _host = fixture.judgehost("j1");
     let mut taken = Vec::new();
     for round in 0..12 {
         let key = random();
@@ -139,13 +139,13 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
             refused: 0,
         });
     }
-    let all = stand.all_agree(&gateways.each_ref(), &taken);
+    let all = fixture.all_agree(&gateways.each_ref(), &taken);
     assert_eq!(all.submissions.len(), taken.len());
     // The jobs of the losing submissions were judged too. Their verdicts are not needed and must
     // not circulate forever.
-    let wire = stand.wire();
-    until("the journal is empty", PATIENCE, || {
-        wire.ready(&stand.topology.journal()) == Some(0)
+    let wire = fixture.wire();
+    until("the journal is empty", WAIT_TIMEOUT, || {
+        wire.ready(&fixture.topology.journal()) == Some(0)
     });
     std::thread::sleep(Duration::from_secs(7));
     for gateway in &gateways {
@@ -159,18 +159,18 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
         26,
         "a slow gateway lags alone: nothing grows in the broker, /readyz says it, then it catches up",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    let _host = stand.judgehost("j1");
-    stand.directory.lock().remove("g2");
-    let load = Load::start(&stand.directory, Duration::from_millis(20));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    fixture.directory.lock().remove("g2");
+    let load = Load::start(&fixture.directory, Duration::from_millis(20));
     load.take(5);
     second.signal(Signal::STOP);
     let frozen = std::time::Instant::now();
     let mut most = 0;
     while frozen.elapsed() < Duration::from_secs(12) {
         load.take(20);
-        most = most.max(waiting_in_the_broker(&stand));
+        most = most.max(waiting_in_the_broker(&fixture));
     }
     assert!(first.is_ready(), "the other one does not wait for it");
     let behind = system(&first)["store"]["lastSeq"].as_u64().unwrap();
@@ -181,11 +181,11 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
     };
     std::thread::sleep(Duration::from_millis(300));
     second.signal(Signal::CONT);
-    let answer = asked.join().unwrap();
-    assert_eq!(answer.status, 503, "{answer:?}");
-    second.becomes_ready(PATIENCE);
+    let response = asked.join().unwrap();
+    assert_eq!(response.status, 503, "{response:?}");
+    second.becomes_ready(WAIT_TIMEOUT);
     let submitted = load.stop();
-    stand.nothing_lost(&[&first, &second], &submitted);
+    fixture.nothing_lost(&[&first, &second], &submitted);
     assert!(system(&second)["store"]["lastSeq"].as_u64().unwrap() >= behind);
     eprintln!("at most {most} messages waited in the broker meanwhile");
     // One member may hold 256 unacknowledged messages of the journal and 1000 of the live exchange.
@@ -198,8 +198,8 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
 }
 
 /// Counts the ready and unacknowledged messages in all of this fixture's queues except the stream.
-fn waiting_in_the_broker(stand: &Stand) -> u64 {
-    let listed = stand.broker.ctl(
+fn waiting_in_the_broker(fixture: &Fixture) -> u64 {
+    let listed = fixture.broker.ctl(
         1,
         &[
             "list_queues",
@@ -211,10 +211,10 @@ fn waiting_in_the_broker(stand: &Stand) -> u64 {
     );
     let own = listed
         .lines()
-        .filter(|line| line.starts_with(stand.topology.prefix()));
+        .filter(|line| line.starts_with(fixture.topology.prefix()));
     let of = |line: &str| {
         let (name, messages) = line.split_once('\t').unwrap();
-        (name != stand.topology.events()).then(|| messages.trim().parse::<u64>().unwrap())
+        (name != fixture.topology.events()).then(|| messages.trim().parse::<u64>().unwrap())
     };
     own.filter_map(of).sum()
 }

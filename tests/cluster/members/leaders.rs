@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::looks::system;
-use crate::stand::client::{Acknowledged, Program};
-use crate::stand::member::Member;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::{Acknowledged, Program};
+use crate::fixture::member::Member;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 fn leads(gateway: &Member) -> bool {
     system(gateway)["cluster"]["leads"] == true
@@ -17,7 +17,7 @@ fn leads(gateway: &Member) -> bool {
 /// Waits until one of the given gateways is the leader, and returns its index.
 fn leader(gateways: &[Member], of: &[usize]) -> usize {
     let mut found = None;
-    until("somebody leads", PATIENCE, || {
+    until("somebody leads", WAIT_TIMEOUT, || {
         found = of.iter().copied().find(|at| leads(&gateways[*at]));
         found.is_some()
     });
@@ -25,11 +25,11 @@ fn leader(gateways: &[Member], of: &[usize]) -> usize {
 }
 
 /// Submits a program and removes its job from the queue. Only the leader republishes such a job.
-fn lost_job(stand: &Stand, at: &Member, mark: &str) -> Acknowledged {
+fn lost_job(fixture: &Fixture, at: &Member, mark: &str) -> Acknowledged {
     let program = Program::right(mark);
-    let reply = crate::stand::client::submit(at.url(), &program, None).unwrap();
-    let queue = stand.topology.job_queue("container", "normal");
-    let wire = stand.wire();
+    let reply = crate::fixture::client::submit(at.url(), &program, None).unwrap();
+    let queue = fixture.topology.job_queue("container", "normal");
+    let wire = fixture.wire();
     assert!(wire.take(&queue).is_some(), "its job waits");
     Acknowledged {
         id: reply.id(),
@@ -44,11 +44,11 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
         27,
         "the leader dies, then one freezes: another leads, lost jobs are still handed out again",
     );
-    let stand = Stand::new();
+    let fixture = Fixture::new();
     let mut gateways: Vec<Member> = ["g1", "g2", "g3"]
         .map(|name| {
-            let start = stand.member("gateway", name);
-            let gateway = stand.start(start.set("debug.sweep_after=2s"));
+            let start = fixture.member("gateway", name);
+            let gateway = fixture.start(start.set("debug.sweep_after=2s"));
             gateway.ready();
             gateway
         })
@@ -57,7 +57,7 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
 
     let dead = leader(&gateways, &[0, 1, 2]);
     let mut left: Vec<usize> = (0..3).filter(|at| *at != dead).collect();
-    taken.push(lost_job(&stand, &gateways[left[0]], "lost under the first"));
+    taken.push(lost_job(&fixture, &gateways[left[0]], "lost under the first"));
     gateways[dead].kill();
     let began = Instant::now();
     let frozen = leader(&gateways, &left);
@@ -68,27 +68,27 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
 
     left.retain(|at| *at != frozen);
     let last = left[0];
-    taken.push(lost_job(&stand, &gateways[last], "lost under the second"));
+    taken.push(lost_job(&fixture, &gateways[last], "lost under the second"));
     gateways[frozen].signal(Signal::STOP);
     let began = Instant::now();
-    until("the last one leads", PATIENCE, || leads(&gateways[last]));
+    until("the last one leads", WAIT_TIMEOUT, || leads(&gateways[last]));
     let after = began.elapsed();
     eprintln!("the next one leads {after:?} after the freeze of the second");
     assert!(after < Duration::from_secs(20), "{after:?}");
 
     // A judgehost starts only now and gets the jobs from the current leader.
-    let _host = stand.judgehost("j1");
-    stand.all_agree(&[&gateways[last]], &taken);
+    let _host = fixture.judgehost("j1");
+    fixture.all_agree(&[&gateways[last]], &taken);
     assert!(gateways[last].metric("gavel_jobs_resent_total") >= 2.0);
     gateways[frozen].signal(Signal::CONT);
     until("the zombie does not lead", Duration::from_secs(5), || {
         !leads(&gateways[frozen])
     });
     assert!(leads(&gateways[last]));
-    gateways[frozen].becomes_ready(PATIENCE);
+    gateways[frozen].becomes_ready(WAIT_TIMEOUT);
     gateways[dead].start_again();
     gateways[dead].ready();
-    taken.push(stand.submit(&Program::right("after all")));
+    taken.push(fixture.submit(&Program::right("after all")));
     let all: Vec<&Member> = gateways.iter().collect();
-    stand.all_agree(&all, &taken);
+    fixture.all_agree(&all, &taken);
 }

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::stand::client::{self, Program, Reply, random};
-use crate::stand::member::{Member, Start};
+use crate::fixture::client::{self, Program, Reply, random};
+use crate::fixture::member::{Member, Start};
 
 impl Start {
     /// Sets a configuration key.

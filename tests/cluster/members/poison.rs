@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::looks::view;
-use crate::stand::client::Program;
-use crate::stand::load::Load;
-use crate::stand::member::Member;
-use crate::stand::rows::row;
-use crate::stand::{Stand, until, verdict};
+use crate::fixture::client::Program;
+use crate::fixture::load::Load;
+use crate::fixture::member::Member;
+use crate::fixture::rows::row;
+use crate::fixture::{Fixture, until, verdict};
 
 /// The timeout for seven judgehost crashes and restarts.
 const SEVEN_DEATHS: Duration = Duration::from_secs(240);
@@ -18,24 +18,24 @@ fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
         11,
         "poison that kills judgehosts: judge error, 0 innocents among the dead",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let mut hosts: Vec<Member> = ["j1", "j2"]
         .map(|name| {
-            let start = stand.member("judgehost", name);
+            let start = fixture.member("judgehost", name);
             let start = start.set("debug.faults=true");
-            let host = stand.start(start.set("debug.poison=aqua tofana"));
+            let host = fixture.start(start.set("debug.poison=aqua tofana"));
             host.ready();
             host
         })
         .into();
-    let load = Load::start(&stand.directory, Duration::from_millis(250));
+    let load = Load::start(&fixture.directory, Duration::from_millis(250));
     load.take(4);
     let poison = Program {
         verdict: "JE",
         ..Program::right("aqua tofana")
     };
-    let poison = stand.submit(&poison);
+    let poison = fixture.submit(&poison);
     let mut deaths = 0;
     until("the poison has its verdict", SEVEN_DEATHS, || {
         // Check this first, because the last crash may happen while another host is starting.
@@ -53,7 +53,7 @@ fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
     // Four deliveries from its queue, three in quarantine.
     assert_eq!(deaths, 7);
     load.take(4);
-    stand.nothing_lost(&[&first, &second], &load.stop());
+    fixture.nothing_lost(&[&first, &second], &load.stop());
     assert_eq!(verdict(&second, &poison.id, Duration::from_secs(10)), "JE");
     let dead = [&first, &second].map(|gateway| gateway.metric("gavel_jobs_dead_total"));
     assert_eq!(dead.iter().sum::<f64>(), 1.0, "only the poison is dead");

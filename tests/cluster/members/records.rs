@@ -7,9 +7,9 @@ use super::looks::system;
 use super::streams::{keep_little, submit_long};
 use super::uploads::{upload, versions};
 use crate::common::http::delete;
-use crate::stand::member::Member;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::member::Member;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 /// The digest of no records.
 pub(super) const NONE: &str = "0000000000000000";
@@ -20,14 +20,14 @@ pub(super) fn digest(gateway: &Member) -> Value {
 
 /// Makes all gateways upload and delete versions of one problem concurrently. Each leaves three
 /// versions of its own, and they share one more.
-pub(super) fn write_at_once(stand: &Stand, gateways: &[&Member], problem: &str) {
+pub(super) fn write_concurrently(fixture: &Fixture, gateways: &[&Member], problem: &str) {
     std::thread::scope(|scope| {
         for gateway in gateways {
             scope.spawn(move || {
                 for round in 0..4 {
                     let own = format!("{}-{round}", gateway.start.name);
-                    let hash = upload(stand, gateway, problem, &own);
-                    upload(stand, gateway, problem, "shared");
+                    let hash = upload(fixture, gateway, problem, &own);
+                    upload(fixture, gateway, problem, "shared");
                     if round == 1 {
                         let path = format!("/api/v1/problems/{problem}/versions/{hash}");
                         assert_eq!(delete(gateway.url(), &path).status, 204);
@@ -41,7 +41,7 @@ pub(super) fn write_at_once(stand: &Stand, gateways: &[&Member], problem: &str) 
 /// Waits until all gateways have the same records and `many` versions of the problem, in the same
 /// order.
 pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
-    until("all have the same records", PATIENCE, || {
+    until("all have the same records", WAIT_TIMEOUT, || {
         let state = |one: &Member| (digest(one), versions(one, problem));
         let first = state(gateways[0]);
         let listed = system(gateways[0]);
@@ -60,11 +60,11 @@ pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
 
 /// Publishes a record of a kind that only a later version knows. No gateway could recreate it from
 /// its packages.
-pub(super) fn of_the_future(stand: &Stand, routing_key: &str) {
+pub(super) fn of_the_future(fixture: &Fixture, routing_key: &str) {
     let set = json!({"kind": "future", "key": routing_key, "value": "1", "revision": 1});
     let kind = BasicProperties::default().with_type("record.set.v1".into());
-    let (exchange, body) = (stand.topology.exchange(), set.to_string());
-    stand
+    let (exchange, body) = (fixture.topology.exchange(), set.to_string());
+    fixture
         .wire()
         .publish(&exchange, routing_key, kind, body.as_bytes());
 }
@@ -75,25 +75,25 @@ fn row_30_records_survive_a_lost_stream() {
         30,
         "gateways write records at once and the stream is deleted: all end with the same",
     );
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     // Judgehosts may publish under the first key.
-    of_the_future(&stand, "ev.judged");
-    of_the_future(&stand, "ev.record");
-    first.logs("a record of an unknown kind is kept", PATIENCE);
-    write_at_once(&stand, &[&first, &second], "before");
+    of_the_future(&fixture, "ev.judged");
+    of_the_future(&fixture, "ev.record");
+    first.logs("a record of an unknown kind is kept", WAIT_TIMEOUT);
+    write_concurrently(&fixture, &[&first, &second], "before");
     agree(&[&first, &second], "before", 7);
     assert_eq!(first.metric("gavel_records_unknown_total"), 1.0);
 
-    stand.wire().delete_queue(&stand.topology.events());
-    write_at_once(&stand, &[&first, &second], "meanwhile");
+    fixture.wire().delete_queue(&fixture.topology.events());
+    write_concurrently(&fixture, &[&first, &second], "meanwhile");
     for gateway in [&first, &second] {
-        gateway.logs("the stream has everything again", PATIENCE);
+        gateway.logs("the stream has everything again", WAIT_TIMEOUT);
     }
     let all = agree(&[&first, &second], "meanwhile", 7);
     drop((first, second));
-    let alone = stand.gateway("g3");
-    until("the stream alone has them", PATIENCE, || {
+    let alone = fixture.gateway("g3");
+    until("the stream alone has them", WAIT_TIMEOUT, || {
         digest(&alone) == all
     });
 }
@@ -104,22 +104,22 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
         30,
         "retention took records: they come by a snapshot, or from a peer that is back",
     );
-    let stand = Stand::new();
-    let policy = keep_little(&stand);
-    let (mut first, second) = (stand.gateway("g1"), stand.gateway("g2"));
-    of_the_future(&stand, "ev.record");
-    write_at_once(&stand, &[&first, &second], "early");
+    let fixture = Fixture::new();
+    let policy = keep_little(&fixture);
+    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    of_the_future(&fixture, "ev.record");
+    write_concurrently(&fixture, &[&first, &second], "early");
     let all = agree(&[&first, &second], "early", 7);
-    submit_long(&stand, "filling", 60);
-    let third = stand.gateway("g3");
+    submit_long(&fixture, "filling", 60);
+    let third = fixture.gateway("g3");
     assert!(third.log().contains("a peer's snapshot was taken over"));
     assert_eq!(agree(&[&third, &first], "early", 7), all);
 
     first.kill();
     drop((second, third));
-    let lonely = stand.gateway("g4");
+    let lonely = fixture.gateway("g4");
     assert_eq!(digest(&lonely), NONE);
     first.start_again();
     assert_eq!(agree(&[&lonely, &first], "early", 7), all);
-    stand.broker.ctl(1, &["clear_policy", &policy]);
+    fixture.broker.ctl(1, &["clear_policy", &policy]);
 }

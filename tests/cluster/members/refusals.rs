@@ -4,14 +4,14 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::replies::{order, told_of};
+use super::replies::{order, wait_for_reply};
 use crate::common::feed::Feed;
 use crate::common::http::{get, post};
 use crate::common::packages::Package;
 use crate::common::server::GAVEL;
-use crate::stand::member::Member;
-use crate::stand::wire::Wire;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::member::Member;
+use crate::fixture::wire::AmqpClient;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 const CONTEST: &str = "
 name: Refusals
@@ -82,8 +82,8 @@ fn whole(mut body: Value) -> Value {
 }
 
 /// Returns the error code and message that a producer receives.
-fn told(wire: &Wire, stand: &Stand, body: &Value) -> (String, String) {
-    let reply = told_of(wire, &order(wire, stand, body), "rejected");
+fn told(wire: &AmqpClient, fixture: &Fixture, body: &Value) -> (String, String) {
+    let reply = wait_for_reply(wire, &order(wire, fixture, body), "rejected");
     let text = |field: &str| reply["error"][field].as_str().unwrap().to_owned();
     (text("code"), text("detail"))
 }
@@ -104,18 +104,18 @@ self_test.source = "nothing"
 
 /// Returns the settings for all interfaces. An oversized source must still fit in a broker message,
 /// which is limited to 256 KiB.
-fn settings(stand: &Stand) -> Vec<(String, String)> {
-    let languages = stand.dir.join("languages").display().to_string();
+fn settings(fixture: &Fixture) -> Vec<(String, String)> {
+    let languages = fixture.dir.join("languages").display().to_string();
     vec![
         ("GAVEL_HTTP_MAX_SOURCE".into(), "64KiB".into()),
         ("GAVEL_LANGUAGES_DIR".into(), languages),
     ]
 }
 
-fn server(stand: &Stand) -> Member {
-    std::fs::create_dir(stand.dir.join("languages")).unwrap();
-    std::fs::write(stand.dir.join("languages/absent.toml"), ABSENT).unwrap();
-    let contests = stand.dir.join("contests");
+fn server(fixture: &Fixture) -> Member {
+    std::fs::create_dir(fixture.dir.join("languages")).unwrap();
+    std::fs::write(fixture.dir.join("languages/absent.toml"), ABSENT).unwrap();
+    let contests = fixture.dir.join("contests");
     std::fs::create_dir(&contests).unwrap();
     for (id, start) in [
         ("earlier", "now-5:00:00"),
@@ -125,29 +125,29 @@ fn server(stand: &Stand) -> Member {
         let text = format!("id: {id}\nstart_time: {start}{CONTEST}");
         std::fs::write(contests.join(format!("{id}.yaml")), text).unwrap();
     }
-    let mut start = stand.member("serve", "s1");
+    let mut start = fixture.member("serve", "s1");
     start
         .arguments
         .extend(["--contests".to_owned(), contests.display().to_string()]);
-    start.env = settings(stand);
-    let server = stand.start(start);
+    start.env = settings(fixture);
+    let server = fixture.start(start);
     server.ready();
-    until("all languages are tried out", PATIENCE * 5, || {
+    until("all languages are tried out", WAIT_TIMEOUT * 5, || {
         super::looks::system(&server)["cluster"]["members"][1]["testing"] == false
     });
     server
 }
 
-fn command(stand: &Stand, arguments: &[&str]) -> String {
+fn command(fixture: &Fixture, arguments: &[&str]) -> String {
     let mut command = Command::new(GAVEL);
     command
         .env_clear()
         .envs(std::env::vars().filter(|(name, _)| !name.starts_with("GAVEL_")));
     let output = command
         .args(arguments)
-        .current_dir(&stand.dir)
-        .envs(settings(stand))
-        .env("XDG_CACHE_HOME", &stand.dir)
+        .current_dir(&fixture.dir)
+        .envs(settings(fixture))
+        .env("XDG_CACHE_HOME", &fixture.dir)
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(2), "{output:?}");
@@ -155,7 +155,7 @@ fn command(stand: &Stand, arguments: &[&str]) -> String {
 }
 
 /// Returns the error from `gavel judge`, if files and flags can express the submission.
-fn judge(stand: &Stand, body: &Value) -> Option<String> {
+fn judge(fixture: &Fixture, body: &Value) -> Option<String> {
     let is_plain = body["problem"] == "sum" && body.as_object()?.len() == 3;
     let language = body["language"].as_str().filter(|_| is_plain)?;
     let lone = body["source"].as_str().filter(|text| !text.contains('\0'));
@@ -163,44 +163,44 @@ fn judge(stand: &Stand, body: &Value) -> Option<String> {
     let mut arguments = vec!["judge", "--language", language, "problems/sum"];
     for file in lone.as_ref().unwrap_or(&body["files"]).as_array()? {
         let name = file["name"].as_str().filter(|name| !name.contains('/'))?;
-        std::fs::write(stand.dir.join(name), file["content"].as_str()?).unwrap();
+        std::fs::write(fixture.dir.join(name), file["content"].as_str()?).unwrap();
         arguments.push(name);
     }
-    (arguments.len() > 4).then(|| command(stand, &arguments))
+    (arguments.len() > 4).then(|| command(fixture, &arguments))
 }
 
 /// Returns the error from `gavel verify`. Jury submissions follow the package rules instead, so
 /// only the language error applies.
-fn verify(stand: &Stand, body: &Value) -> Option<String> {
+fn verify(fixture: &Fixture, body: &Value) -> Option<String> {
     (body["language"] == "absent").then(|| {
-        Package::new(&stand.dir, "jury", 64).testcase("secret/1", "1", "1");
-        let accepted = stand.dir.join("jury/submissions/accepted");
+        Package::new(&fixture.dir, "jury", 64).testcase("secret/1", "1", "1");
+        let accepted = fixture.dir.join("jury/submissions/accepted");
         std::fs::rename(accepted.join("sum.py"), accepted.join("sum.absent")).unwrap();
-        command(stand, &["verify", "--json", "jury"])
+        command(fixture, &["verify", "--json", "jury"])
     })
 }
 
 #[test]
 fn every_way_in_refuses_with_one_code_and_one_sentence() {
-    let stand = Stand::new();
-    let (server, wire) = (server(&stand), stand.wire());
+    let fixture = Fixture::new();
+    let (server, wire) = (server(&fixture), fixture.wire());
     let mut by_commands = 0;
     for (body, code) in table() {
         let body = whole(body);
         let shown: String = body.to_string().chars().take(200).collect();
-        let answer = post(server.url(), "/api/v1/submissions", &body, &[]).json();
-        assert_eq!(answer["code"], code, "{shown}: {answer}");
-        let sentence = answer["message"].as_str().unwrap().to_owned();
-        for said in judge(&stand, &body)
+        let response = post(server.url(), "/api/v1/submissions", &body, &[]).json();
+        assert_eq!(response["code"], code, "{shown}: {response}");
+        let sentence = response["message"].as_str().unwrap().to_owned();
+        for said in judge(&fixture, &body)
             .into_iter()
-            .chain(verify(&stand, &body))
+            .chain(verify(&fixture, &body))
         {
             let line = format!("{sentence} ({code})");
             assert!(said.contains(&line), "{line:?} is not in {said}");
             by_commands += 1;
         }
         assert_eq!(
-            told(&wire, &stand, &body),
+            told(&wire, &fixture, &body),
             (code.to_owned(), sentence),
             "{shown}"
         );
@@ -219,10 +219,10 @@ fn every_way_in_refuses_with_one_code_and_one_sentence() {
         ),
         ("contests", "contestId", "nowhere", "contest_not_found"),
     ] {
-        let answer = get(server.url(), &format!("/api/v1/{route}/{id}")).json();
-        assert_eq!(answer["code"], code);
+        let response = get(server.url(), &format!("/api/v1/{route}/{id}")).json();
+        assert_eq!(response["code"], code);
         feed.send(&json!({"type": "subscribe", "payload": {field: id}}));
-        let expected = json!({"code": code, "message": answer["message"]});
+        let expected = json!({"code": code, "message": response["message"]});
         assert_eq!(feed.next().unwrap()["payload"], expected);
     }
 }

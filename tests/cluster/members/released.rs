@@ -3,28 +3,28 @@
 use serde_json::json;
 
 use super::looks::view;
-use super::records::{NONE, agree, digest, of_the_future, write_at_once};
+use super::records::{NONE, agree, digest, of_the_future, write_concurrently};
 use super::uploads::{all_have, upload, versions};
 use crate::common::http::post;
 use crate::common::server::GAVEL;
-use crate::stand::client::Program;
-use crate::stand::load::Load;
-use crate::stand::member::Member;
-use crate::stand::{PATIENCE, Stand, until, verdict};
+use crate::fixture::client::Program;
+use crate::fixture::load::Load;
+use crate::fixture::member::Member;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
 
-fn released(stand: &Stand, role: &'static str, name: &str) -> Member {
-    let mut start = stand.member(role, name);
+fn released(fixture: &Fixture, role: &'static str, name: &str) -> Member {
+    let mut start = fixture.member(role, name);
     let program = std::env::var_os("GAVEL_TEST_RELEASED");
     start.program = program
         .expect("GAVEL_TEST_RELEASED is what deploy/released prints")
         .into();
-    let member = stand.start(start);
+    let member = fixture.start(start);
     member.ready();
     member
 }
 
 fn upgrade(member: &mut Member) {
-    assert!(member.terminate(PATIENCE).success());
+    assert!(member.terminate(WAIT_TIMEOUT).success());
     member.start.program = GAVEL.into();
     member.start_again();
     member.ready();
@@ -32,32 +32,32 @@ fn upgrade(member: &mut Member) {
 
 #[test]
 fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
-    let stand = Stand::new();
-    let [mut first, mut last] = ["g1", "g2"].map(|name| released(&stand, "gateway", name));
-    let mut host = released(&stand, "judgehost", "j1");
-    let early = upload(&stand, &first, "early", "42");
-    let taken = [Program::right("old"), Program::wrong("old")].map(|one| stand.submit(&one));
-    let before = stand.all_agree(&[&first, &last], &taken);
+    let fixture = Fixture::new();
+    let [mut first, mut last] = ["g1", "g2"].map(|name| released(&fixture, "gateway", name));
+    let mut host = released(&fixture, "judgehost", "j1");
+    let early = upload(&fixture, &first, "early", "42");
+    let taken = [Program::right("old"), Program::wrong("old")].map(|one| fixture.submit(&one));
+    let before = fixture.all_agree(&[&first, &last], &taken);
 
     // One opens the old store, one reads the old stream.
     upgrade(&mut first);
-    let fresh = stand.gateway("g3");
-    let after = stand.all_agree(&[&first, &fresh, &last], &taken);
+    let fresh = fixture.gateway("g3");
+    let after = fixture.all_agree(&[&first, &fresh, &last], &taken);
     assert_eq!(
         (after.submissions, after.events),
         (before.submissions, before.events)
     );
 
-    let load = Load::start(&stand.directory, std::time::Duration::from_millis(300));
-    write_at_once(&stand, &[&first, &fresh, &last], "mixed");
-    until("uploads travel the old way", PATIENCE, || {
+    let load = Load::start(&fixture.directory, std::time::Duration::from_millis(300));
+    write_concurrently(&fixture, &[&first, &fresh, &last], "mixed");
+    until("uploads travel the old way", WAIT_TIMEOUT, || {
         [&first, &fresh, &last]
             .iter()
             .all(|one| versions(one, "mixed").len() == 10)
     });
     assert_eq!([digest(&first), digest(&fresh)], [NONE, NONE]);
     super::access::waits_for_the_upgrade_of(&first, "g2");
-    let id = stand.submit(&Program::asleep("cancelled", 5.0)).id;
+    let id = fixture.submit(&Program::asleep("cancelled", 5.0)).id;
     let cancelled = post(
         first.url(),
         &format!("/api/v1/submissions/{id}/cancel"),
@@ -65,7 +65,7 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
         &[],
     );
     assert_eq!(cancelled.status, 200, "{cancelled:?}");
-    assert_eq!(verdict(&last, &id, PATIENCE), "JE");
+    assert_eq!(verdict(&last, &id, WAIT_TIMEOUT), "JE");
 
     post(
         first.url(),
@@ -76,24 +76,24 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
     .refused(503, "upgrade_unfinished");
     upgrade(&mut last);
     // The run waits for a judgehost that supports runs.
-    let run = super::runs::hand_in(&last, "kept");
+    let run = super::runs::submit_run(&last, "kept");
     upgrade(&mut host);
     assert_eq!(super::runs::stdout(&last, &run), "kept");
     let all = [&first, &fresh, &last];
-    write_at_once(&stand, &all, "late");
+    write_concurrently(&fixture, &all, "late");
     agree(&all, "late", 10);
     agree(&all, "mixed", 10);
     all_have(&all, "early", &[&early]);
     assert_eq!(view(&last, &id), cancelled.json());
-    stand.nothing_lost(&all, &load.stop());
+    fixture.nothing_lost(&all, &load.stop());
 }
 
 #[test]
 fn what_a_gateway_passed_over_is_read_before_it_is_ready() {
-    let stand = Stand::new();
-    let (first, mut late) = (stand.gateway("g1"), released(&stand, "gateway", "g2"));
-    of_the_future(&stand, "ev.record");
-    let id = stand.submit(&Program::right("behind the record")).id;
+    let fixture = Fixture::new();
+    let (first, mut late) = (fixture.gateway("g1"), released(&fixture, "gateway", "g2"));
+    of_the_future(&fixture, "ev.record");
+    let id = fixture.submit(&Program::right("behind the record")).id;
     for gateway in [&first, &late] {
         view(gateway, &format!("{id}?min_offset=1"));
     }

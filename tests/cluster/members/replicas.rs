@@ -6,13 +6,13 @@ use rustix::process::Signal;
 
 use super::looks::get;
 use super::socket::Socket;
-use crate::stand::client::{self, Program};
-use crate::stand::{PATIENCE, Stand};
+use crate::fixture::client::{self, Program};
+use crate::fixture::{WAIT_TIMEOUT, Fixture};
 
 #[test]
 fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_wait() {
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     for round in 0..20 {
         let program = Program::right(&format!("round {round}"));
         let reply = client::submit(first.url(), &program, None).unwrap();
@@ -49,19 +49,19 @@ fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_w
     let path = format!("/api/v1/submissions/{}?min_offset={seq}", reply.id());
     second.signal(Signal::CONT);
     assert_eq!(get(&second, &path).status, 200);
-    second.becomes_ready(PATIENCE);
+    second.becomes_ready(WAIT_TIMEOUT);
 }
 
 /// After a repair, gateways may number events differently. The last sequence number at one may not
 /// exist at another.
 #[test]
 fn a_watcher_that_comes_with_a_number_from_elsewhere_gets_its_verdict() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let taken = stand.submit(&Program::right("watched"));
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let taken = fixture.submit(&Program::right("watched"));
     let mut early = Socket::connect(gateway.url());
     early.follow(&[&taken.id], 1_000_000);
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     early.until_verdicts(1);
     let mut late = Socket::connect(gateway.url());
     late.follow(&[&taken.id], 1_000_000);

@@ -4,19 +4,19 @@ use serde_json::{Value, json};
 
 use crate::common::http::{get, post};
 use crate::common::receiver::{FAILS, OK, Receiver};
-use crate::stand::Stand;
-use crate::stand::member::Member;
+use crate::fixture::Fixture;
+use crate::fixture::member::Member;
 
 /// Submits a run that echoes its input, and returns its id.
-pub(super) fn hand_in(gateway: &Member, stdin: &str) -> String {
-    let answer = post(
+pub(super) fn submit_run(gateway: &Member, stdin: &str) -> String {
+    let response = post(
         gateway.url(),
         "/api/v1/runs",
         &json!({"language": "bash", "source": "cat", "stdin": stdin}),
         &[],
     );
-    assert_eq!(answer.status, 202, "{answer:?}");
-    answer.json()["id"].as_str().unwrap().to_owned()
+    assert_eq!(response.status, 202, "{response:?}");
+    response.json()["id"].as_str().unwrap().to_owned()
 }
 
 pub(super) fn stdout(gateway: &Member, id: &str) -> Value {
@@ -30,18 +30,18 @@ pub(super) fn stdout(gateway: &Member, id: &str) -> Value {
 
 #[test]
 fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
-    let (stand, receiver) = (Stand::new(), Receiver::with(FAILS));
+    let (fixture, receiver) = (Fixture::new(), Receiver::with(FAILS));
     let gateway = |name| {
-        let mut start = stand.member("gateway", name);
+        let mut start = fixture.member("gateway", name);
         start
             .arguments
             .extend(["--set", "webhooks.allow=127.0.0.1"].map(str::to_owned));
-        let member = stand.start(start);
+        let member = fixture.start(start);
         member.ready();
         member
     };
     let mut first = gateway("g1");
-    first.logs("leads", crate::stand::PATIENCE);
+    first.logs("leads", crate::fixture::WAIT_TIMEOUT);
     let second = gateway("g2");
     assert_eq!(
         post(
@@ -54,14 +54,14 @@ fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
         201
     );
     let large = "\0".repeat(1 << 20);
-    let id = hand_in(&first, &large);
+    let id = submit_run(&first, &large);
     assert_eq!(
-        stand
+        fixture
             .wire()
-            .ready(&stand.topology.job_queue("container", "run.normal")),
+            .ready(&fixture.topology.job_queue("container", "run.normal")),
         Some(1)
     );
-    let _host = stand.judgehost("j1");
+    let _host = fixture.judgehost("j1");
     assert!(stdout(&second, &id) == large);
     let text = post(
         second.url(),

@@ -6,9 +6,9 @@ use std::process::{Command, Stdio};
 use lapin::types::FieldTable;
 use serde_json::{Value, json};
 
-use crate::common::people::{Who, admin, gavel};
-use crate::stand::member::Member;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::common::people::{Caller, admin, gavel};
+use crate::fixture::member::Member;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 const MARK: &str = "MARKED-secret";
 const SECRET: &str = "MARKED-secret-0123456789-0123456789";
@@ -22,14 +22,14 @@ fn output(line: &str) -> String {
 }
 
 /// Returns the responses to requests that have a wrong or misplaced secret.
-fn mistakes(url: &str, operator: &Who) -> String {
+fn errors(url: &str, operator: &Caller) -> String {
     let wrong = format!("{MARK}-that-is-a-wrong-one");
-    let nobody = Who::default();
+    let nobody = Caller::default();
     let callers = [
-        Who::bearer(&wrong),
-        Who::bearer(&format!("a.b.{wrong}")),
-        Who::basic("admin", &wrong),
-        Who::basic(&wrong, "admin"),
+        Caller::bearer(&wrong),
+        Caller::bearer(&format!("a.b.{wrong}")),
+        Caller::basic("admin", &wrong),
+        Caller::basic(&wrong, "admin"),
         nobody.with("authorization", &wrong),
         nobody.with("cookie", &format!("gavel_session={wrong}")),
     ];
@@ -46,11 +46,11 @@ fn mistakes(url: &str, operator: &Who) -> String {
     format!("{answers:?}{more:?}")
 }
 
-fn snapshot(stand: &Stand, server: &Member, operator: &Who) -> String {
+fn snapshot(fixture: &Fixture, server: &Member, operator: &Caller) -> String {
     let system = operator.get(server.url(), "system").json();
     let url = system["cluster"]["members"][0]["url"].as_str().unwrap();
-    let secret = std::fs::read_to_string(stand.dir.join("secret")).unwrap();
-    let agent = crate::stand::client::impatient(PATIENCE);
+    let secret = std::fs::read_to_string(fixture.dir.join("secret")).unwrap();
+    let agent = crate::fixture::client::agent_with_timeout(WAIT_TIMEOUT);
     let asked = agent
         .get(format!("{url}/cluster/v1/snapshot"))
         .header("authorization", format!("Bearer {secret}"));
@@ -58,7 +58,7 @@ fn snapshot(stand: &Stand, server: &Member, operator: &Who) -> String {
 }
 
 /// Returns the process list while a client command uses the API key.
-fn processes(url: &str, operator: &Who) -> String {
+fn processes(url: &str, operator: &Caller) -> String {
     let id = operator.submit(url, &json!({"problem": "patience", "source": "sleep 17"}));
     let mut watching = gavel(&format!("watch {id} --url {url}"));
     let mut watching = watching
@@ -66,7 +66,7 @@ fn processes(url: &str, operator: &Who) -> String {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    until("it watches", PATIENCE, || {
+    until("it watches", WAIT_TIMEOUT, || {
         operator.get(url, "system").json()["sessions"] == 1
     });
     let processes = output("cat /proc/[0-9]*/cmdline");
@@ -76,24 +76,24 @@ fn processes(url: &str, operator: &Who) -> String {
 }
 
 /// Starts a server with the most verbose logging and the key in its environment.
-fn server(stand: &Stand) -> Member {
-    let mut start = stand.member("serve", "s1").set("log.filter=debug");
+fn server(fixture: &Fixture) -> Member {
+    let mut start = fixture.member("serve", "s1").set("log.filter=debug");
     start.env.push(("GAVEL_KEY".to_owned(), SECRET.to_owned()));
-    let server = stand.start(start);
+    let server = fixture.start(start);
     server.ready();
     server
 }
 
 #[test]
 fn secrets_are_nowhere() {
-    let stand = Stand::new();
+    let fixture = Fixture::new();
 
-    let (server, file) = (server(&stand), stand.dir.join("marked"));
+    let (server, file) = (server(&fixture), fixture.dir.join("marked"));
     std::fs::write(&file, SECRET).unwrap();
     let (url, data, file) = (server.url(), &server.start.data, file.display());
-    let (wire, copies) = (stand.wire(), format!("{}.copies", stand.topology.prefix()));
+    let (wire, copies) = (fixture.wire(), format!("{}.copies", fixture.topology.prefix()));
     wire.declare(&copies, FieldTable::default());
-    wire.bind(&copies, &stand.topology.exchange(), "#");
+    wire.bind(&copies, &fixture.topology.exchange(), "#");
 
     let given = [
         format!("init --password-file {file}"),
@@ -101,9 +101,9 @@ fn secrets_are_nowhere() {
     ];
     let printed = json!(given.map(|line| admin(data, &line))).to_string();
     let (user, key) = (admin(data, "user add ada"), admin(data, "key add"));
-    let (session, cookie) = Who::signed_in(url, &user);
-    let (operator, basic) = (Who::bearer(SECRET), Who::basic("admin", SECRET));
-    for who in [&session, &Who::of(&key), &basic, &operator] {
+    let (session, cookie) = Caller::signed_in(url, &user);
+    let (operator, basic) = (Caller::bearer(SECRET), Caller::basic("admin", SECRET));
+    for who in [&session, &Caller::of(&key), &basic, &operator] {
         let id = who.submit(url, &json!({"source": SNOOPS}));
         let events = json!(operator.follow(url, &id)).to_string();
         assert!(events.contains("found0"), "{events}");
@@ -120,10 +120,10 @@ fn secrets_are_nowhere() {
     ));
     // Each place comes with a text that must occur in it, which shows that it was really read.
     let places = [
-        ("errors", "unauthorized", mistakes(url, &operator)),
+        ("errors", "unauthorized", errors(url, &operator)),
         ("answers", "ada", lists.concat() + &printed),
         ("metrics", "gavel_logins", metrics()),
-        ("a snapshot", "argon2", snapshot(&stand, &server, &operator)),
+        ("a snapshot", "argon2", snapshot(&fixture, &server, &operator)),
         ("messages", "argon2", String::from_utf8(messages).unwrap()),
         ("the store", "argon2", store),
         ("processes", "watch", processes(url, &operator)),

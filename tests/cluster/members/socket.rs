@@ -10,7 +10,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
 /// The timeout for one message.
-const PATIENCE: Duration = Duration::from_secs(60);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An event's submission id, type and sequence number.
 pub(super) type Seen = (String, String, u64);
@@ -49,7 +49,7 @@ impl Socket {
     }
 
     fn next(&mut self) -> Message {
-        let next = async { tokio::time::timeout(PATIENCE, self.socket.next()).await };
+        let next = async { tokio::time::timeout(MESSAGE_TIMEOUT, self.socket.next()).await };
         let next = self.runtime.block_on(next).expect("a message in time");
         next.expect("a close frame before the end").unwrap()
     }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use super::looks::{get, judged_by, running, view};
 use crate::common::http::post_bytes;
 use crate::common::packages::{Package, zipped};
-use crate::stand::client::{Acknowledged, Program};
-use crate::stand::member::Member;
-use crate::stand::{PATIENCE, Stand, until, verdict};
+use crate::fixture::client::{Acknowledged, Program};
+use crate::fixture::member::Member;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
 
 /// A program for a problem with one testcase, `20 22`.
 fn sum(problem: &'static str, mark: &str) -> Program {
@@ -19,8 +19,8 @@ fn sum(problem: &'static str, mark: &str) -> Program {
 }
 
 /// Writes a problem that expects `answer` for the input `20 22`.
-fn package(stand: &Stand, below: &str, id: &str, memory_mib: u32, answer: &str) {
-    let package = Package::new(&stand.dir.join(below), id, memory_mib);
+fn package(fixture: &Fixture, below: &str, id: &str, memory_mib: u32, answer: &str) {
+    let package = Package::new(&fixture.dir.join(below), id, memory_mib);
     package.testcase("secret/01", "20 22\n", answer);
 }
 
@@ -31,23 +31,23 @@ fn passed_on(host: &Member) -> f64 {
 /// The first host to pull such a submission must not fail it with a judge error.
 #[test]
 fn what_one_judgehost_cannot_judge_another_one_does() {
-    let stand = Stand::new();
-    package(&stand, "problems", "roomy", 600, "42\n");
-    let gateway = stand.gateway("g1");
-    let small = stand.member("judgehost", "small");
+    let fixture = Fixture::new();
+    package(&fixture, "problems", "roomy", 600, "42\n");
+    let gateway = fixture.gateway("g1");
+    let small = fixture.member("judgehost", "small");
     let small = small.set("pools.container.run_memory=256MiB");
-    let small = stand.start(small.set("pools.container.max_run_memory=512MiB"));
+    let small = fixture.start(small.set("pools.container.max_run_memory=512MiB"));
     small.ready();
-    let early = stand.submit(&sum("roomy", "nobody can yet"));
-    until("it is passed on", PATIENCE, || passed_on(&small) >= 1.0);
+    let early = fixture.submit(&sum("roomy", "nobody can yet"));
+    until("it is passed on", WAIT_TIMEOUT, || passed_on(&small) >= 1.0);
     assert!(view(&gateway, &early.id)["verdict"].is_null());
-    let _large = stand.judgehost("large");
+    let _large = fixture.judgehost("large");
     let mut taken = vec![early];
     for round in 0..12 {
-        taken.push(stand.submit(&sum("roomy", &format!("roomy {round}"))));
-        taken.push(stand.submit(&Program::right(&format!("small {round}"))));
+        taken.push(fixture.submit(&sum("roomy", &format!("roomy {round}"))));
+        taken.push(fixture.submit(&Program::right(&format!("small {round}"))));
     }
-    let all = stand.all_agree(&[&gateway], &taken);
+    let all = fixture.all_agree(&[&gateway], &taken);
     for one in &taken {
         if all.submissions[&one.id]["problem"] == "roomy" {
             assert_eq!(judged_by(&gateway, &one.id), "large");
@@ -59,15 +59,15 @@ fn what_one_judgehost_cannot_judge_another_one_does() {
 /// A host that lacks the checker's language must not fail the submission with a judge error.
 #[test]
 fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
-    let stand = Stand::new();
-    package(&stand, "problems", "checked", 64, "42\n");
-    let root = stand.dir.join("problems/checked");
+    let fixture = Fixture::new();
+    package(&fixture, "problems", "checked", 64, "42\n");
+    let root = fixture.dir.join("problems/checked");
     let yaml = std::fs::read_to_string(root.join("problem.yaml")).unwrap();
     std::fs::write(root.join("problem.yaml"), yaml + "validation: custom\n").unwrap();
     std::fs::create_dir(root.join("output_validators")).unwrap();
     let checker = "os.exit(io.read('n') == 42 and 42 or 43)\n";
     std::fs::write(root.join("output_validators/check.lua"), checker).unwrap();
-    let languages = stand.dir.join("languages");
+    let languages = fixture.dir.join("languages");
     std::fs::create_dir(&languages).unwrap();
     let lua = concat!(env!("CARGO_MANIFEST_DIR"), "/sandboxes/languages/lua.toml");
     let lua = std::fs::read_to_string(lua).unwrap();
@@ -76,21 +76,21 @@ fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
         lua.replace("/usr/bin/", "/nowhere/"),
     )
     .unwrap();
-    let gateway = stand.gateway("g1");
-    let without = stand.member("judgehost", "without");
-    let without = stand.start(without.set(&format!("languages.dir={}", languages.display())));
+    let gateway = fixture.gateway("g1");
+    let without = fixture.member("judgehost", "without");
+    let without = fixture.start(without.set(&format!("languages.dir={}", languages.display())));
     without.ready();
-    let early = stand.submit(&sum("checked", "nobody can yet"));
-    until("it is passed on", PATIENCE, || passed_on(&without) >= 1.0);
-    let _with = stand.judgehost("with");
-    stand.all_agree(&[&gateway], std::slice::from_ref(&early));
+    let early = fixture.submit(&sum("checked", "nobody can yet"));
+    until("it is passed on", WAIT_TIMEOUT, || passed_on(&without) >= 1.0);
+    let _with = fixture.judgehost("with");
+    fixture.all_agree(&[&gateway], std::slice::from_ref(&early));
     assert_eq!(judged_by(&gateway, &early.id), "with");
 }
 
 #[test]
 fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
-    let stand = Stand::new();
-    let languages = stand.dir.join("languages");
+    let fixture = Fixture::new();
+    let languages = fixture.dir.join("languages");
     std::fs::create_dir(&languages).unwrap();
     let bash = concat!(env!("CARGO_MANIFEST_DIR"), "/sandboxes/languages/bash.toml");
     let klingon = std::fs::read_to_string(bash).unwrap();
@@ -99,18 +99,18 @@ fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
         .replace("aliases = [\"sh\", \"shell\"]", "aliases = []")
         .replace("extensions = [\"sh\", \"bash\"]", "extensions = [\"tlh\"]");
     std::fs::write(languages.join("klingon.toml"), klingon).unwrap();
-    let start = stand.member("gateway", "g1");
-    let gateway = stand.start(start.set(&format!("languages.dir={}", languages.display())));
+    let start = fixture.member("gateway", "g1");
+    let gateway = fixture.start(start.set(&format!("languages.dir={}", languages.display())));
     gateway.ready();
-    let _host = stand.judgehost("j1");
-    let unspoken = stand.submit(&Program {
+    let _host = fixture.judgehost("j1");
+    let unspoken = fixture.submit(&Program {
         language: "klingon",
         verdict: "JE",
         ..Program::right("nuqneH")
     });
-    let beside = stand.submit(&Program::right("beside"));
-    assert_eq!(verdict(&gateway, &beside.id, PATIENCE), "AC");
-    assert_eq!(verdict(&gateway, &unspoken.id, PATIENCE * 2), "JE");
+    let beside = fixture.submit(&Program::right("beside"));
+    assert_eq!(verdict(&gateway, &beside.id, WAIT_TIMEOUT), "AC");
+    assert_eq!(verdict(&gateway, &unspoken.id, WAIT_TIMEOUT * 2), "JE");
     let view = view(&gateway, &unspoken.id);
     let reason = view["staffMessage"].as_str().unwrap();
     assert_eq!(reason, "no judgehost has the language klingon");
@@ -119,27 +119,27 @@ fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
 /// A submission must survive more than 20 s in which its package is unavailable.
 #[test]
 fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
-    let stand = Stand::new();
-    let mut first = stand.gateway("g1");
-    let host = stand.judgehost("j1");
-    let known = stand.submit(&Program::right("its package is fetched now"));
-    assert_eq!(verdict(&first, &known.id, PATIENCE), "AC");
+    let fixture = Fixture::new();
+    let mut first = fixture.gateway("g1");
+    let host = fixture.judgehost("j1");
+    let known = fixture.submit(&Program::right("its package is fetched now"));
+    assert_eq!(verdict(&first, &known.id, WAIT_TIMEOUT), "AC");
     first.kill();
     // Nothing listens at this address.
-    let start = stand.member("gateway", "g2");
-    let second = stand.start(start.set("cluster.advertise=http://127.0.0.1:1"));
+    let start = fixture.member("gateway", "g2");
+    let second = fixture.start(start.set("cluster.advertise=http://127.0.0.1:1"));
     second.ready();
-    let waits = stand.submit(&Program::asleep("its package is nowhere", 0.0));
-    until("it is passed on again and again", PATIENCE, || {
+    let waits = fixture.submit(&Program::asleep("its package is nowhere", 0.0));
+    until("it is passed on again and again", WAIT_TIMEOUT, || {
         passed_on(&host) >= 4.0
     });
-    let beside = stand.submit(&Program::right("its package is here"));
-    assert_eq!(verdict(&second, &beside.id, PATIENCE), "AC");
+    let beside = fixture.submit(&Program::right("its package is here"));
+    assert_eq!(verdict(&second, &beside.id, WAIT_TIMEOUT), "AC");
     std::thread::sleep(Duration::from_secs(10));
     assert!(view(&second, &waits.id)["verdict"].is_null());
     first.start_again();
     first.ready();
-    stand.all_agree(&[&first, &second], &[known, waits, beside]);
+    fixture.all_agree(&[&first, &second], &[known, waits, beside]);
     for gateway in [&first, &second] {
         assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
         assert_eq!(gateway.metric("gavel_jobs_resent_total"), 0.0);
@@ -149,47 +149,47 @@ fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
 /// A job that was accepted before an upload must not make its older version the active one again.
 #[test]
 fn a_job_is_judged_with_the_version_that_it_names_and_undoes_no_upload() {
-    let stand = Stand::new();
-    package(&stand, "problems", "answer", 64, "42\n");
-    let both = stand.start(stand.member("serve", "s1"));
+    let fixture = Fixture::new();
+    package(&fixture, "problems", "answer", 64, "42\n");
+    let both = fixture.start(fixture.member("serve", "s1"));
     both.ready();
     let busy: Vec<Acknowledged> = (0..2)
-        .map(|at| stand.submit(&Program::asleep(&format!("busy {at}"), 3.0)))
+        .map(|at| fixture.submit(&Program::asleep(&format!("busy {at}"), 3.0)))
         .collect();
-    let old = stand.submit(&sum("answer", "before the upload"));
-    package(&stand, "uploads", "answer", 64, "43\n");
-    let archive = zipped(&stand.dir.join("uploads/answer"), "");
+    let old = fixture.submit(&sum("answer", "before the upload"));
+    package(&fixture, "uploads", "answer", 64, "43\n");
+    let archive = zipped(&fixture.dir.join("uploads/answer"), "");
     let path = "/api/v1/problems?id=answer";
     let made = post_bytes(both.url(), path, &archive, "application/zip", &[]);
     assert_eq!(made.status, 201, "{made:?}");
     let wrong = |mark| {
-        stand.submit(&Program {
+        fixture.submit(&Program {
             verdict: "WA",
             ..sum("answer", mark)
         })
     };
     let new = wrong("after the upload");
-    assert_eq!(verdict(&both, &old.id, PATIENCE), "AC");
+    assert_eq!(verdict(&both, &old.id, WAIT_TIMEOUT), "AC");
     let last = wrong("after the old one");
     let taken: Vec<_> = busy.into_iter().chain([old, new, last]).collect();
-    stand.all_agree(&[&both], &taken);
+    fixture.all_agree(&[&both], &taken);
 }
 
 /// A long job must not be failed while it is running, even if its judgehost loses the connection
 /// seven times.
 #[test]
 fn what_somebody_is_still_at_is_not_dead() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let long = stand.submit(&Program::asleep("long", 18.0));
-    let wire = stand.wire();
-    let queue = stand.topology.job_queue("container", "normal");
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let long = fixture.submit(&Program::asleep("long", 18.0));
+    let wire = fixture.wire();
+    let queue = fixture.topology.job_queue("container", "normal");
     let (properties, job) = wire.take(&queue).unwrap();
     wire.publish("", &queue, properties.clone(), &job);
-    let _host = stand.judgehost("j1");
-    until("it works", PATIENCE, || running(&gateway, "j1") == 1);
-    wire.publish("", &stand.topology.dead(), properties, &job);
-    stand.all_agree(&[&gateway], &[long]);
+    let _host = fixture.judgehost("j1");
+    until("it works", WAIT_TIMEOUT, || running(&gateway, "j1") == 1);
+    wire.publish("", &fixture.topology.dead(), properties, &job);
+    fixture.all_agree(&[&gateway], &[long]);
     assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
 }
 
@@ -197,18 +197,18 @@ fn what_somebody_is_still_at_is_not_dead() {
 /// that way, or through the journal without their key.
 #[test]
 fn what_a_judgehost_may_not_say_is_passed_over() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
-    let honest = stand.submit(&Program::right("honest"));
-    let wire = stand.wire();
-    let queue = stand.topology.job_queue("container", "normal");
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let honest = fixture.submit(&Program::right("honest"));
+    let wire = fixture.wire();
+    let queue = fixture.topology.job_queue("container", "normal");
     let (properties, job) = wire.take(&queue).unwrap();
     wire.publish("", &queue, properties.clone(), &job);
     let mut forged: serde_json::Value = serde_json::from_slice(&job).unwrap();
     let id = uuid::Uuid::now_v7().to_string();
     forged["submission"]["id"] = id.clone().into();
     let forged = forged.to_string();
-    let exchange = stand.topology.exchange();
+    let exchange = fixture.topology.exchange();
     wire.publish(
         &exchange,
         "ev.judged",
@@ -217,13 +217,13 @@ fn what_a_judgehost_may_not_say_is_passed_over() {
     );
     // Nor does it become a job when a judgehost reports that it could not start it.
     wire.publish(&exchange, "passed", properties, forged.as_bytes());
-    until("it was read", PATIENCE, || {
+    until("it was read", WAIT_TIMEOUT, || {
         gateway.metric("gavel_stream_forged_total") >= 1.0
     });
-    let _host = stand.judgehost("j1");
-    stand.all_agree(&[&gateway], &[honest]);
-    until("the journal is empty", PATIENCE, || {
-        wire.ready(&stand.topology.journal()) == Some(0)
+    let _host = fixture.judgehost("j1");
+    fixture.all_agree(&[&gateway], &[honest]);
+    until("the journal is empty", WAIT_TIMEOUT, || {
+        wire.ready(&fixture.topology.journal()) == Some(0)
     });
     std::thread::sleep(Duration::from_secs(7));
     assert_eq!(gateway.metric("gavel_journal_repaired_total"), 0.0);

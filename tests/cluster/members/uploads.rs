@@ -11,15 +11,15 @@ use serde_json::json;
 use super::looks::get;
 use crate::common::http::{delete, post_bytes};
 use crate::common::packages::{Package, zipped};
-use crate::stand::client::{self, Program};
-use crate::stand::member::Member;
-use crate::stand::{PATIENCE, Stand, until, verdict};
+use crate::fixture::client::{self, Program};
+use crate::fixture::member::Member;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
 
 const PROBLEMS: &str = "/api/v1/problems";
 
 /// Uploads a package whose only testcase expects `answer` for 20 + 22, and returns its hash.
-pub(super) fn upload(stand: &Stand, gateway: &Member, problem: &str, answer: &str) -> String {
-    let dir = stand
+pub(super) fn upload(fixture: &Fixture, gateway: &Member, problem: &str, answer: &str) -> String {
+    let dir = fixture
         .dir
         .join("uploads")
         .join(&gateway.start.name)
@@ -72,23 +72,23 @@ fn judged(gateway: &Member, problem: &'static str, mark: &str) -> String {
         ..Program::right(mark)
     };
     let id = client::submit(gateway.url(), &program, None).unwrap().id();
-    verdict(gateway, &id, PATIENCE)
+    verdict(gateway, &id, WAIT_TIMEOUT)
 }
 
 #[test]
 fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
-    let stand = Stand::new();
-    let (first, second) = (stand.gateway("g1"), stand.gateway("g2"));
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let both = [&first, &second];
-    let _host = stand.judgehost("j1");
-    let old = upload(&stand, &first, "adding", "42\n");
+    let _host = fixture.judgehost("j1");
+    let old = upload(&fixture, &first, "adding", "42\n");
     all_have(&both, "adding", &[&old]);
     assert_eq!(judged(&second, "adding", "the first version"), "AC");
-    let new = upload(&stand, &second, "adding", "43\n");
+    let new = upload(&fixture, &second, "adding", "43\n");
     all_have(&both, "adding", &[&new, &old]);
     assert_eq!(judged(&first, "adding", "the second version"), "WA");
     // A known version becomes the newest again.
-    assert_eq!(upload(&stand, &first, "adding", "42\n"), old);
+    assert_eq!(upload(&fixture, &first, "adding", "42\n"), old);
     all_have(&both, "adding", &[&old, &new]);
     assert_eq!(judged(&second, "adding", "the first one again"), "AC");
     let path = format!("{PROBLEMS}/adding/versions/{old}?force=true");
@@ -104,18 +104,18 @@ fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
     let refused = client::submit(second.url(), &program, None).unwrap();
     assert_eq!(refused.status, 422, "{refused:?}");
     // A deleted version can be uploaded again.
-    assert_eq!(upload(&stand, &second, "adding", "42\n"), old);
+    assert_eq!(upload(&fixture, &second, "adding", "42\n"), old);
     all_have(&both, "adding", &[&old]);
 }
 
 #[test]
 fn a_gateway_that_was_away_or_lost_its_disk_catches_up() {
-    let stand = Stand::new();
-    let mut first = stand.gateway("g1");
-    let (mut away, mut wiped) = (stand.gateway("g2"), stand.gateway("g3"));
-    let _host = stand.judgehost("j1");
-    let gone = upload(&stand, &first, "gone", "42\n");
-    let wrong = upload(&stand, &away, "adding", "43\n");
+    let fixture = Fixture::new();
+    let mut first = fixture.gateway("g1");
+    let (mut away, mut wiped) = (fixture.gateway("g2"), fixture.gateway("g3"));
+    let _host = fixture.judgehost("j1");
+    let gone = upload(&fixture, &first, "gone", "42\n");
+    let wrong = upload(&fixture, &away, "adding", "43\n");
     let all = [&first, &away, &wiped];
     all_have(&all, "gone", &[&gone]);
     all_have(&all, "adding", &[&wrong]);
@@ -125,7 +125,7 @@ fn a_gateway_that_was_away_or_lost_its_disk_catches_up() {
         delete(first.url(), &format!("{PROBLEMS}/gone?force=true")).status,
         204
     );
-    let right = upload(&stand, &first, "adding", "42\n");
+    let right = upload(&fixture, &first, "adding", "42\n");
     std::fs::remove_dir_all(&wiped.start.data).unwrap();
     for member in [&mut away, &mut wiped] {
         member.start_again();
@@ -167,8 +167,8 @@ fn slow_gateway(problem: &str) -> String {
 
 #[test]
 fn a_submission_that_comes_before_its_package_is_told_to_come_again() {
-    let stand = Stand::new();
-    let gateway = stand.gateway("g1");
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
     let program = Program {
         problem: "coming",
         ..Program::right("early")
@@ -179,12 +179,12 @@ fn a_submission_that_comes_before_its_package_is_told_to_come_again() {
         "role": "gateway", "name": "slow", "version": "0", "url": slow_gateway("coming"), "inventory": "another",
     });
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
-    let exchange = stand.topology.live_exchange();
+    let exchange = fixture.topology.live_exchange();
     let said = said.to_string();
-    let wire = stand.wire();
+    let wire = fixture.wire();
     wire.publish(&exchange, "host.gateway.slow", kind, said.as_bytes());
     let mut reply = submit();
-    until("the package is on its way", PATIENCE, || {
+    until("the package is on its way", WAIT_TIMEOUT, || {
         reply = submit();
         reply.status != 422
     });

@@ -6,10 +6,10 @@ use std::net::TcpStream;
 use serde_json::json;
 
 use super::socket::Socket;
-use crate::stand::client::Program;
-use crate::stand::member::Member;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::Program;
+use crate::fixture::member::Member;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 /// Enough slow clients that buffering for them would show: 40 times 24 frames of 60 kB is 58 MB.
 const SLOW: usize = 40;
@@ -23,30 +23,30 @@ fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
         25,
         "WebSocket clients that never read: memory flat, others unaffected, then dropped",
     );
-    let stand = Stand::new();
-    let gateway = stand.start(
-        stand
+    let fixture = Fixture::new();
+    let gateway = fixture.start(
+        fixture
             .member("gateway", "g1")
             .set("websocket.user_timeout=5s"),
     );
     gateway.ready();
-    let host = stand.judgehost("j1");
+    let host = fixture.judgehost("j1");
     // One warm-up round covers one-time allocations.
-    let warm: Vec<_> = (0..4).map(|at| stand.submit(&wordy(at))).collect();
-    stand.all_agree(&[&gateway], &warm);
+    let warm: Vec<_> = (0..4).map(|at| fixture.submit(&wordy(at))).collect();
+    fixture.all_agree(&[&gateway], &warm);
     drop(host);
     let ids: Vec<String> = (0..FRAMES)
-        .map(|at| stand.submit(&wordy(at + 100)).id)
+        .map(|at| fixture.submit(&wordy(at + 100)).id)
         .collect();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let mut slow: Vec<TcpStream> = (0..SLOW).map(|_| deaf(&gateway, &ids)).collect();
     let mut good = Socket::connect(gateway.url());
     good.follow(&ids, 0);
-    until("all are there", PATIENCE, || {
+    until("all are there", WAIT_TIMEOUT, || {
         gateway.metric("gavel_sessions") == SLOW as f64 + 1.0
     });
     let before = resident_kb(&gateway);
-    let _host = stand.judgehost("j2");
+    let _host = fixture.judgehost("j2");
     good.until_verdicts(ids.len());
     let after = resident_kb(&gateway);
     eprintln!("resident: {before} kB before, {after} kB after");
@@ -54,15 +54,15 @@ fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
         after < before + GROWTH_KB,
         "{before} kB before, {after} kB after"
     );
-    until("those who do not read are dropped", PATIENCE, || {
+    until("those who do not read are dropped", WAIT_TIMEOUT, || {
         gateway.metric("gavel_sessions") <= 1.0
     });
     // Only the slow clients were disconnected.
-    let next = stand.submit(&Program::right("after"));
+    let next = fixture.submit(&Program::right("after"));
     good.follow(&[&next.id], 0);
     good.until_verdicts(ids.len() + 1);
     for socket in &mut slow {
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         let mut rest = Vec::new();
         // Either a close or a reset ends the read.
         let _ = socket.read_to_end(&mut rest);
@@ -99,9 +99,9 @@ fn deaf(gateway: &Member, ids: &[&str]) -> TcpStream {
          Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
     );
     stream.write_all(request.as_bytes()).unwrap();
-    let mut answer = [0; 12];
-    stream.read_exact(&mut answer).unwrap();
-    assert_eq!(&answer, b"HTTP/1.1 101");
+    let mut response = [0; 12];
+    stream.read_exact(&mut response).unwrap();
+    assert_eq!(&response, b"HTTP/1.1 101");
     for id in ids {
         let payload = json!({"submissionId": id, "since": 0});
         let text = json!({"type": "subscribe", "payload": payload}).to_string();

@@ -3,17 +3,17 @@
 use serde_json::{Value, json};
 
 use crate::common::http::{delete, get, post};
-use crate::common::workspaces::{ALL, Seat, make, visit, when};
-use crate::stand::member::Member;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
+use crate::fixture::member::Member;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 #[test]
 fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
-    let stand = Stand::new();
-    let mut gateways = ["g1", "g2"].map(|name| stand.gateway(name));
+    let fixture = Fixture::new();
+    let mut gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
     post(gateways[0].url(), ALL, &json!({}), &[]).refused(503, "workspaces_unavailable");
     let mut hosts = ["j1", "j2"].map(|name| {
-        let mut start = stand.member("judgehost", name);
+        let mut start = fixture.member("judgehost", name);
         start.arguments.extend(
             [
                 "--set",
@@ -23,9 +23,9 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
             ]
             .map(str::to_owned),
         );
-        stand.start(start)
+        fixture.start(start)
     });
-    until("all tunnels stand", PATIENCE, || {
+    until("all tunnels stand", WAIT_TIMEOUT, || {
         gateways
             .iter()
             .all(|it| it.log().matches("a host of workspaces is there").count() == 2)
@@ -51,7 +51,7 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
                     == large
             );
         }
-        let mut seat = Seat::at(gateway.url(), &shell);
+        let mut seat = TerminalClient::at(gateway.url(), &shell);
         seat.sees("$");
         assert_eq!(seat.runs("echo $((++n))"), count);
         assert!(
@@ -73,7 +73,7 @@ fn a_judgehost_dies(gateways: &mut [Member], hosts: &mut [Member], apps: &[Strin
         .each_ref()
         .map(|it| when(gateways[1].url(), it, "ready"));
     assert_ne!(doomed["host"], spared["host"]);
-    let mut seat = Seat::at(gateways[1].url(), &apps[0]);
+    let mut seat = TerminalClient::at(gateways[1].url(), &apps[0]);
     hosts[usize::from(doomed["host"] == "j2")].kill();
     gateways[0].kill();
     gateways[0].start_again();

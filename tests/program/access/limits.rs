@@ -7,7 +7,7 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 
 use super::{Site, until};
-use crate::common::people::{Who, gavel};
+use crate::common::people::{Caller, gavel};
 
 #[test]
 fn an_address_is_limited_for_strangers_only() {
@@ -16,16 +16,16 @@ fn an_address_is_limited_for_strangers_only() {
         "admission.address_bucket.refill_per_second=0.01",
         "admission.ip_bucket.burst=0",
     ];
-    let ask = |site: &Site, who: &Who, from| {
+    let ask = |site: &Site, who: &Caller, from| {
         who.with("x-forwarded-for", from)
             .get(site.url(), "contests")
     };
-    let passing = |site: &Site, who: &Who| {
+    let passing = |site: &Site, who: &Caller| {
         (0..9)
             .filter(|_| ask(site, who, "2001:db8::1").status == 200)
             .count()
     };
-    let (site, nobody) = (Site::open(&few), Who::default());
+    let (site, nobody) = (Site::open(&few), Caller::default());
     assert_eq!(passing(&site, &nobody), 9);
     let site = Site::proxied(&few);
     assert_eq!(
@@ -35,7 +35,7 @@ fn an_address_is_limited_for_strangers_only() {
         ],
         [3, 9]
     );
-    let refused = ask(&site, &Who::bearer("wrong"), "2001:db8::2");
+    let refused = ask(&site, &Caller::bearer("wrong"), "2001:db8::2");
     refused.refused(429, "rate_limited_address");
     let left = format!(
         "\"address\";r=0;t={}",
@@ -64,7 +64,7 @@ fn an_address_gets_half_of_the_connections() {
     assert!(all[3].read(&mut [0]).is_err(), "it is open");
     drop(all);
     until("there is room again", || {
-        Who::default().feed(site.url()).is_some()
+        Caller::default().feed(site.url()).is_some()
     });
 }
 
@@ -97,12 +97,12 @@ fn answers_say_what_is_left_and_a_quota_survives_a_restart() {
 fn unknown_fields_are_named_or_refused() {
     let site = Site::open(&["pools.judging=false"]);
     let body = json!({"urgency": "low", "source": null, "files": [{"name": "a.sh", "content": "", "mode": 1}]});
-    let warnings = Who::default().offer(site.url(), &body).json()["warnings"].to_string();
+    let warnings = Caller::default().offer(site.url(), &body).json()["warnings"].to_string();
     assert!(
         warnings.contains("/urgency ") && warnings.contains("/files/0/mode "),
         "{warnings}"
     );
-    let strict = Who::default().with("prefer", "wait=1, Handling = \"strict\"; x");
+    let strict = Caller::default().with("prefer", "wait=1, Handling = \"strict\"; x");
     strict
         .offer(site.url(), &body)
         .refused(400, "invalid_request");
@@ -112,7 +112,7 @@ fn unknown_fields_are_named_or_refused() {
 #[test]
 fn who_waits_is_told_its_position() {
     let site = Site::open(&["pools.judging=false"]);
-    let (url, anybody) = (site.url(), Who::default());
+    let (url, anybody) = (site.url(), Caller::default());
     let all = [
         ("many", "normal"),
         ("many", "normal"),
@@ -153,5 +153,5 @@ fn who_waits_is_told_its_position() {
 #[test]
 fn what_no_pool_can_judge_is_refused_until_a_probe_works() {
     let site = Site::open(&["debug.faults=true", "admission.breaker.open_seconds=3"]);
-    crate::common::walls::break_and_mend(site.url(), site.url());
+    crate::common::backends::break_and_restore_pool(site.url(), site.url());
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Site;
-use crate::common::people::Who;
+use crate::common::people::Caller;
 
 /// The expected status for each route and role. The run belongs to the team and the race to the
 /// user. The submission is the team's, in a private contest. `stranger` is another tenant's admin,
@@ -167,7 +167,7 @@ fn each_route_says_who_may_call_it() {
         "workspaces.repositories=contests",
     ])
     .closed();
-    let described = Who::default()
+    let described = Caller::default()
         .send(site.url(), "GET /api/openapi.json", &Value::Null)
         .json();
     let is_missing = |route: &&str| {
@@ -181,7 +181,7 @@ fn each_route_says_who_may_call_it() {
         "POST /api/v1/system/faults",
     ];
     assert_eq!(Vec::from_iter(routes.into_iter().filter(is_missing)), apart);
-    let callers = [&[Who::default()][..], &CALLERS.map(|line| site.who(line))].concat();
+    let callers = [&[Caller::default()][..], &CALLERS.map(|line| site.who(line))].concat();
     let submission =
         callers[2].submit(site.url(), &json!({"contest": "private", "team": "otters"}));
     let (line, body) = request(&site, "POST /api/v1/runs", "", "", &Value::Null);
@@ -199,7 +199,7 @@ fn each_route_says_who_may_call_it() {
         )
         .json();
     for (route, expected) in rows {
-        let status = |who: &Who| match request(
+        let status = |who: &Caller| match request(
             &site,
             route,
             &submission,

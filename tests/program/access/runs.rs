@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Site;
-use crate::common::people::{Who, gavel};
+use crate::common::people::{Caller, gavel};
 use crate::common::receiver::{OK, Receiver};
 
 const PAGE: &str = "https://elsewhere.test";
@@ -33,7 +33,7 @@ fn every_route_of_other_judges_asks_for_a_key() {
         "POST /dify/v1/sandbox/run",
     ];
     let routes: Vec<_> = judge0.chain(others.map(str::to_owned)).collect();
-    let page = Who::default().with("origin", PAGE);
+    let page = Caller::default().with("origin", PAGE);
     for route in &routes {
         assert_eq!(
             page.send(site.url(), route, &Value::Null).status,
@@ -42,12 +42,12 @@ fn every_route_of_other_judges_asks_for_a_key() {
         );
     }
     let site = site.closed();
-    let (cookie, _) = Who::signed_in(site.url(), &site.admin("user add a/ada"));
+    let (cookie, _) = Caller::signed_in(site.url(), &site.admin("user add a/ada"));
     for route in &routes {
-        for who in [&page, &cookie, &Who::bearer("wrong")] {
-            let answer = who.send(site.url(), route, &Value::Null);
+        for who in [&page, &cookie, &Caller::bearer("wrong")] {
+            let response = who.send(site.url(), route, &Value::Null);
             assert_eq!(
-                (answer.status, answer.text.is_empty()),
+                (response.status, response.text.is_empty()),
                 (401, route.contains("judge0")),
                 "{route}"
             );
@@ -59,7 +59,7 @@ fn every_route_of_other_judges_asks_for_a_key() {
 fn a_key_works_from_any_page_and_for_its_own_tenant() {
     let (site, page) = (
         Site::open(&["pools.judging=false"]).closed(),
-        Who::default().with("origin", PAGE),
+        Caller::default().with("origin", PAGE),
     );
     let [own, other, admin] = ["a", "b", "a --role admin"].map(|it| {
         site.admin(&format!("key add --tenant {it}"))["token"]
@@ -131,7 +131,7 @@ fn a_port_of_its_own_has_nothing_else_and_an_account_may_stand_in() {
             .as_str()
             .unwrap()
     );
-    let nobody = Who::default();
+    let nobody = Caller::default();
     // Send more requests than a user's token bucket holds.
     for _ in 0..15 {
         assert_eq!(
@@ -143,7 +143,7 @@ fn a_port_of_its_own_has_nothing_else_and_an_account_may_stand_in() {
         ["GET /submissions", "GET /healthz"].map(|it| nobody.send(&apart, it, &Value::Null).status),
         [403, 404]
     );
-    let page = Who::bearer("of-another-server").with("origin", PAGE);
+    let page = Caller::bearer("of-another-server").with("origin", PAGE);
     assert_eq!(
         page.send(site.url(), "POST /piston/execute", &program())
             .json()["run"]["code"],

@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 
 use super::Site;
 use crate::common::feed::types;
-use crate::common::people::{Who, is_thrown_out};
+use crate::common::people::{Caller, assert_disconnected};
 
-fn listed(site: &Site, who: &Who, query: &str) -> Vec<String> {
+fn listed(site: &Site, who: &Caller, query: &str) -> Vec<String> {
     let (mut ids, mut before) = (Vec::new(), String::new());
     loop {
         let page = who
@@ -22,7 +22,7 @@ fn listed(site: &Site, who: &Who, query: &str) -> Vec<String> {
 }
 
 /// Returns everything that a caller can read about a submission and a contest.
-fn told(site: &Site, who: &Who, submission: &str, contest: &str) -> Vec<Value> {
+fn told(site: &Site, who: &Caller, submission: &str, contest: &str) -> Vec<Value> {
     let (url, who) = (site.url(), who.with("x-request-id", "same"));
     let paths = [
         format!("submissions/{submission}"),
@@ -57,7 +57,7 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
     let site = Site::open(&[]).closed();
     let url = site.url();
     let [a, b] = ["a", "b"].map(|it| site.who(&format!("key add --role admin --tenant {it}")));
-    let once = |who: &Who, user| {
+    let once = |who: &Caller, user| {
         who.with("x-gavel-user", user)
             .with("idempotency-key", "once")
     };
@@ -67,7 +67,7 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
     assert_eq!(once(&b, "ada").submit(url, &json!({})), own);
 
     let namesake = site.who("user add b/ada --team otters --judge-of private");
-    for who in [&b, &namesake, &Who::default()] {
+    for who in [&b, &namesake, &Caller::default()] {
         let nothing = told(&site, who, &uuid::Uuid::now_v7().to_string(), "nowhere");
         assert_eq!(told(&site, who, &hidden, "private"), nothing);
         assert!(!who.get(url, "contests").text.contains("private"));
@@ -98,7 +98,7 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
 #[test]
 fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
     let site = Site::open(&[]).closed();
-    let (url, public) = (site.url(), Who::default());
+    let (url, public) = (site.url(), Caller::default());
     let team = site.who("user add a/otter --team otters");
     let rival = site.who("user add a/newt --team newts");
     let judge = site.who("user add a/judy --judge-of open,frozen");
@@ -155,7 +155,7 @@ fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
 #[test]
 fn what_was_stored_before_belongs_to_no_tenant_until_one_adopts_it() {
     let site = Site::open(&["http.behind_access_control=true"]);
-    let anybody = Who::bearer("meant for a proxy").with("x-gavel-user", "a");
+    let anybody = Caller::bearer("meant for a proxy").with("x-gavel-user", "a");
     let old = anybody.submit(site.url(), &json!({}));
     let seizing = anybody.send(
         site.url(),
@@ -165,8 +165,8 @@ fn what_was_stored_before_belongs_to_no_tenant_until_one_adopts_it() {
     seizing.refused(409, "conflict");
     let feed = anybody.feed(site.url()).unwrap();
     let mut site = site.closed();
-    is_thrown_out(feed);
-    let named = Who::default().with("x-gavel-user", "a");
+    assert_disconnected(feed);
+    let named = Caller::default().with("x-gavel-user", "a");
     named
         .offer(site.url(), &json!({}))
         .refused(401, "unauthorized");

@@ -11,7 +11,7 @@ use ring::signature::{
 use serde_json::{Value, json};
 
 use super::{Site, openssl, until};
-use crate::common::people::{Who, is_thrown_out};
+use crate::common::people::{Caller, assert_disconnected};
 
 const SECRET: &[u8] = b"a secret of thirty-two bytes, or more";
 
@@ -87,7 +87,7 @@ fn only_genuine_tokens_count() {
     let signers = issuer(dir.path());
     let site = Site::of(dir, &[]).closed();
     site.admin("user add a/boss --role admin");
-    let role = |token: &str| Who::bearer(token).role(site.url());
+    let role = |token: &str| Caller::bearer(token).role(site.url());
     let (usual, mut bad) = (
         json!({}),
         vec![
@@ -153,11 +153,11 @@ fn a_token_ends_with_its_time_or_its_key() {
     let dir = tempfile::tempdir().unwrap();
     let [_, (_, rsa), ..] = &issuer(dir.path());
     let (site, usual) = (Site::of(dir, &[]).closed(), json!({}));
-    let role = |token: &str| Who::bearer(token).role(site.url());
+    let role = |token: &str| Caller::bearer(token).role(site.url());
     let brief = token(&json!({"alg": "RS256"}), &json!({"exp": now() + 3}), rsa);
-    is_thrown_out(Who::bearer(&brief).feed(site.url()).unwrap());
+    assert_disconnected(Caller::bearer(&brief).feed(site.url()).unwrap());
     let lasting = token(&json!({"alg": "RS256"}), &usual, rsa);
-    Who::bearer(&lasting).submit(site.url(), &usual);
+    Caller::bearer(&lasting).submit(site.url(), &usual);
     site.file("keys.json", r#"{"keys": []}"#);
     until("a key that was withdrawn counts no more", || {
         role(&lasting) == "unauthorized"

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::{Site, files, says};
-use crate::common::people::{Who, admin, gavel, try_admin};
+use crate::common::people::{Caller, admin, gavel, try_admin};
 use crate::common::random::Random;
 use crate::common::server::Server;
 
@@ -97,10 +97,10 @@ fn damage_to_any_file_ends_in_complete_data_or_a_reported_error() {
             says(&try_admin(&data, "recover"), 0, "The new store is ready");
             Server::start(site.options_for(&data))
         });
-        for revoked in [&site.revoked, &Who::of(&key)] {
+        for revoked in [&site.revoked, &Caller::of(&key)] {
             assert_eq!(revoked.role(server.url()), "unauthorized", "{context}");
         }
-        assert_eq!(Who::default().role(server.url()), "public", "{context}");
+        assert_eq!(Caller::default().role(server.url()), "public", "{context}");
         let is_complete = site.responses(&server) == expected;
         server.terminate();
         let log = server.log();
@@ -119,7 +119,7 @@ fn damage_to_any_file_ends_in_complete_data_or_a_reported_error() {
 fn a_recovery_that_may_have_lost_a_revocation_invalidates_all_credentials() {
     let mut site = Site::new();
     let data = site.server.data();
-    let account = Who::of(&admin(&data, "password admin"));
+    let account = Caller::of(&admin(&data, "password admin"));
     says(&try_admin(&data, "check"), 0, "matches its checksums");
     says(&try_admin(&data, "recover"), 2, "stop the server first");
     site.server.terminate();
@@ -153,7 +153,7 @@ fn a_recovery_that_may_have_lost_a_revocation_invalidates_all_credentials() {
     for old in [&site.operator, &account] {
         assert_eq!(old.role(url), "unauthorized");
     }
-    let renewed = Who::of(&admin(&data, "password admin"));
+    let renewed = Caller::of(&admin(&data, "password admin"));
     let submission = renewed.get(url, &format!("submissions/{}", site.ids[0]));
     assert_eq!(submission.json()["verdict"], "AC");
     assert!(

@@ -32,12 +32,12 @@ const STATUSES: &str = r#"
 "#;
 
 fn waited(open: &Open, body: &Value) -> Value {
-    let answer = open.post(
+    let response = open.post(
         "/judge0/submissions?wait=true&fields=*",
         &merged(json!({"language_id": 46}), body),
     );
-    assert_eq!(answer.status, 201, "{answer:?}");
-    answer.json()
+    assert_eq!(response.status, 201, "{response:?}");
+    response.json()
 }
 
 #[test]
@@ -100,17 +100,17 @@ fn files_come_in_archives() {
 #[test]
 fn base64_is_rubys_and_callbacks_are_put() {
     let (open, receiver) = (Open::with(&[]), Receiver::with(OK));
-    let answer = waited(
+    let response = waited(
         &open,
         &json!({"source_code": "printf '\\377%.0s' {1..46}", "callback_url": receiver.url()}),
     );
     assert_eq!(
-        answer["error"],
+        response["error"],
         "some attributes for this submission cannot be converted to UTF-8, use base64_encoded=true query parameter"
     );
     let read = open.get(&format!(
         "/judge0/submissions/{}?base64_encoded=true",
-        answer["token"].as_str().unwrap()
+        response["token"].as_str().unwrap()
     ));
     assert_eq!(read["stdout"], "/".repeat(60) + "\n/w==\n");
     assert_eq!(
@@ -167,14 +167,14 @@ fn the_requests_of_its_pages_work() {
         ("source_code=echo+a", "application/x-www-form-urlencoded"),
         (part, "multipart/form-data; boundary=b"),
     ] {
-        let answer = post_bytes(
+        let response = post_bytes(
             open.server.url(),
             "/judge0/submissions?wait=true&language_id=46",
             form.as_bytes(),
             kind,
             &[],
         );
-        has(&answer.json(), &json!({"stdout": "a\n"}));
+        has(&response.json(), &json!({"stdout": "a\n"}));
     }
     has(
         &open.get("/judge0/languages/105"),

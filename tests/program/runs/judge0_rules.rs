@@ -64,8 +64,8 @@ fn sound() -> Value {
 
 #[track_caller]
 fn is_invalid(open: &Open, more: &Value, errors: &Value) {
-    let answer = open.post("/judge0/submissions", &merged(sound(), more));
-    assert_eq!((answer.status, &answer.json()), (422, errors), "{more}");
+    let response = open.post("/judge0/submissions", &merged(sound(), more));
+    assert_eq!((response.status, &response.json()), (422, errors), "{more}");
 }
 
 fn says(open: &Open, [field, value, message]: [Value; 3]) {
@@ -75,9 +75,9 @@ fn says(open: &Open, [field, value, message]: [Value; 3]) {
 
 #[track_caller]
 fn refuses(open: &Open, line: &str, status: impl Into<Value>, error: impl Into<Value>) {
-    let answer = open.ask(line);
+    let response = open.ask(line);
     assert_eq!(
-        (json!(answer.status), answer.json()["error"].take()),
+        (json!(response.status), response.json()["error"].take()),
         (status.into(), error.into())
     );
 }
@@ -189,8 +189,8 @@ fn batches_lists_and_the_queue() {
         "judge0.settings=MAX_QUEUE_SIZE=4,ENABLE_SUBMISSION_DELETE=true",
     ]);
     let batch = |all: &[Value]| {
-        let answer = open.post("/judge0/submissions/batch", &json!({"submissions": all}));
-        (answer.status, answer.json())
+        let response = open.post("/judge0/submissions/batch", &json!({"submissions": all}));
+        (response.status, response.json())
     };
     assert_eq!(
         batch(&[json!({"language_id": 46})]),

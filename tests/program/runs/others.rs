@@ -91,12 +91,12 @@ fn each_field_is_read() {
     let open = Open::with(&[]);
     for (route, table) in ROUTES.iter().zip([SANDBOXFUSION, PISTON, DIFY]) {
         for [body, status, wanted] in rows(table) {
-            let answer = open.post(
+            let response = open.post(
                 route,
                 &merged(json!({"language": "python", "version": "*"}), &body),
             );
             has(
-                &json!([answer.status, answer.json()]),
+                &json!([response.status, response.json()]),
                 &json!([status, wanted]),
             );
         }
@@ -168,10 +168,10 @@ fn what_never_runs_is_no_fault_of_the_program() {
                 "POST /api/v1/submissions/{}/cancel",
                 newest()["token"].as_str().unwrap()
             ));
-            let answer = asking.join().unwrap();
+            let response = asking.join().unwrap();
             assert!(
-                answer.status == status && answer.text.contains(text),
-                "{answer:?}"
+                response.status == status && response.text.contains(text),
+                "{response:?}"
             );
         });
     }

@@ -152,19 +152,19 @@ fn no_token_is_lost_by_kills_at_seeded_moments() {
     let mut open = Open::with(&[]);
     for seed in 1..=8_u64 {
         let client = crate::common::http::Client::new(open.server.url());
-        let hand_in = |number: usize| {
+        let submit_run = |number: usize| {
             // Every second input is large enough to be stored outside the database.
             let stdin = format!("{seed} {number} ").repeat(1 + number % 2 * 2000);
-            let answer = client.try_post(
+            let response = client.try_post(
                 "/judge0/submissions",
                 &json!({"language_id": 46, "source_code": "cat", "stdin": stdin}),
                 &[],
             )?;
-            Some((answer.json()["token"].as_str().unwrap().to_owned(), stdin))
+            Some((response.json()["token"].as_str().unwrap().to_owned(), stdin))
         };
-        let mut taken = vec![hand_in(0).unwrap()];
+        let mut taken = vec![submit_run(0).unwrap()];
         std::thread::scope(|scope| {
-            scope.spawn(|| taken.extend((1..900).map_while(hand_in)));
+            scope.spawn(|| taken.extend((1..900).map_while(submit_run)));
             std::thread::sleep(Duration::from_micros(seed * 2_654_435_761 % 400_000));
             open.server.kill();
         });
@@ -205,13 +205,13 @@ fn only_one_users_same_program_follows_itself_in_a_sandbox() {
     );
     assert_eq!(fresh.len(), 1);
     for user in 0..20 {
-        let answer = crate::common::http::post(
+        let response = crate::common::http::post(
             open.server.url(),
             "/api/v1/runs?wait=25",
             &bash(source),
             &[("x-gavel-user", &user.to_string())],
         );
-        assert!(fresh.contains(&pid(answer.json())));
+        assert!(fresh.contains(&pid(response.json())));
     }
     assert!(pids(vec![bash(source); 200]).len() > 1);
 }

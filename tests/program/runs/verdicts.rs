@@ -106,8 +106,8 @@ fn a_run_without_expected_output_is_mle_only_if_a_thread_died() {
         has(&run(&open, &body), &json!({"outcome": outcome}));
     }
     let body = json!({"language_id": 71, "source_code": "[0] * 10**13", "redirect_stderr_to_stdout": true});
-    let answer = open.post("/judge0/submissions?wait=true", &body).json();
-    has(&answer, &json!({"message": "Memory limit exceeded"}));
+    let response = open.post("/judge0/submissions?wait=true", &body).json();
+    has(&response, &json!({"message": "Memory limit exceeded"}));
 }
 
 #[test]

@@ -4,9 +4,9 @@ use std::fs;
 
 use serde_json::json;
 
-use super::Workshop;
+use super::VerifyFixture;
 
-impl Workshop {
+impl VerifyFixture {
     fn write(&self, name: &str, content: &str) {
         let path = self.path().join("sum").join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -16,7 +16,7 @@ impl Workshop {
 
 #[test]
 fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     let bounds = "import sys\nsys.exit('negative' if '-' in input() else 42)\n";
     shop.write("input_validators/bounds.py", bounds);
     shop.write("input_validators/broken.c", "int main(");
@@ -44,7 +44,7 @@ fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
 
 #[test]
 fn unknown_keys_and_promises_about_nothing_are_reported() {
-    let shop = Workshop::new();
+    let shop = VerifyFixture::new();
     shop.write("problem.yaml", "name: Sum\nlimits: {timelimit: 5}\n");
     shop.write("data/secret/testdata.yaml", "on_rejects: break\n");
     shop.write("submissions.json", r#"{"accepted/gone.py": {}}"#);

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Yard, groups, shell};
+use super::{WorkspaceFixture, groups, shell};
 use crate::access::until;
 use crate::common::http::{ask, delete, get, post};
 use crate::common::workspaces::{ALL, make, visit, when};
@@ -21,7 +21,7 @@ h.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Mirror).serve_forever()"#;
 fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     let profile =
         include_str!("../../../workspaces/profiles/static-site.toml").replace("spares = 1", "");
-    let yard = Yard::with(&[("profiles/static-site.toml", &profile)], &[]);
+    let yard = WorkspaceFixture::with(&[("profiles/static-site.toml", &profile)], &[]);
     let (base, pid) = (yard.url(), yard.server.pid());
 
     until("languages are tested", || {
@@ -91,7 +91,7 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
 
 #[test]
 fn an_app_is_served_under_its_name_alone_and_not_trusted() {
-    let yard = Yard::with(
+    let yard = WorkspaceFixture::with(
         &[(
             "profiles/left.toml",
             "command = ['sh', '-c', 'trap \"\" HUP; python3 app.py &']\nport = 4000\nsigned = true",

@@ -1,12 +1,12 @@
 //! `gavel workspace`, `race` and `app`, in pipes and in a tmux terminal.
 
-use super::{Yard, shell};
+use super::{WorkspaceFixture, shell};
 use crate::common::server::GAVEL;
 
-struct Window<'a>(&'a Yard);
+struct Window<'a>(&'a WorkspaceFixture);
 
 impl<'a> Window<'a> {
-    fn of(yard: &'a Yard, line: &str) -> Self {
+    fn of(yard: &'a WorkspaceFixture, line: &str) -> Self {
         let window = Self(yard);
         window.tmux(&format!("new -d -x 120 -y 30 '{GAVEL} {line} --url {}; echo code $? $(stty -a | grep -o .icanon); sleep 60'", yard.url()));
         window
@@ -34,7 +34,7 @@ impl Drop for Window<'_> {
     }
 }
 
-fn gavel(yard: &Yard, line: &str) -> String {
+fn gavel(yard: &WorkspaceFixture, line: &str) -> String {
     shell(
         yard.dir.path(),
         &format!("GAVEL_URL={} {GAVEL} {line}", yard.url()),
@@ -43,7 +43,7 @@ fn gavel(yard: &Yard, line: &str) -> String {
 
 #[test]
 fn attach_is_a_real_terminal_that_can_be_left() {
-    let yard = Yard::with(&[], &[]);
+    let yard = WorkspaceFixture::with(&[], &[]);
     let id = gavel(&yard, "workspace new");
     let window = Window::of(&yard, &format!("workspace attach {id:.6}"));
     window.shows(&["/work $"]);
@@ -62,7 +62,7 @@ fn attach_is_a_real_terminal_that_can_be_left() {
 
 #[test]
 fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
-    let yard = Yard::with(
+    let yard = WorkspaceFixture::with(
         &[(
             "repo/build.sh",
             "echo Who?; read -r name; make; echo \"by $name\"",
@@ -93,7 +93,7 @@ fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
 
 #[test]
 fn a_prompt_and_a_folder_become_apps() {
-    let yard = Yard::with(&[], &[]);
+    let yard = WorkspaceFixture::with(&[], &[]);
     let fetch = |url: &str| shell(yard.dir.path(), &format!("curl --noproxy '*' -s {url}"));
     assert!(fetch(&gavel(&yard, "app 'a chess club'")).contains("A chess club"));
     let url = gavel(&yard, "app ./repo");

@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use super::{SHELL, Yard, races, shell};
+use super::{SHELL, WorkspaceFixture, races, shell};
 use crate::common::http::{delete, get, post};
-use crate::common::workspaces::{ALL, Seat, when};
+use crate::common::workspaces::{ALL, TerminalClient, when};
 
 #[test]
 fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
-    let yard = Yard::with(&[], &[]);
+    let yard = WorkspaceFixture::with(&[], &[]);
     yard.shell("shell").runs("echo mine | tee /tmp/kept >kept");
     let mut seat = yard.shell("shell");
     let (data, port) = (
@@ -41,11 +41,11 @@ fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
         "ls /proc/$$/fd/[3-9]",
     ];
     assert_eq!(seat.runs(&python("print(socket.socket().fileno())")), "3");
-    for crime in tries.into_iter().chain(calls.iter().map(String::as_str)) {
+    for attack in tries.into_iter().chain(calls.iter().map(String::as_str)) {
         assert_eq!(
-            seat.runs(&format!("({crime}) >/dev/null 2>&1 || echo refused")),
+            seat.runs(&format!("({attack}) >/dev/null 2>&1 || echo refused")),
             "refused",
-            "{crime}"
+            "{attack}"
         );
     }
     assert_eq!(
@@ -62,7 +62,7 @@ fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
 
 #[test]
 fn a_flood_and_a_fork_bomb_hold_up_nobody() {
-    let yard = Yard::with(
+    let yard = WorkspaceFixture::with(
         &[("profiles/shell.toml", &format!("{SHELL}processes = 64"))],
         &[],
     );
@@ -85,12 +85,12 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
         r"printf '\e]'; cat /dev/zero",
         ":(){ :|:& };:",
     ]
-    .map(|crime| {
+    .map(|attack| {
         let mut seat = yard.shell("shell");
-        seat.types(&format!("{crime}\n"));
+        seat.types(&format!("{attack}\n"));
         seat
     });
-    Seat::at(yard.url(), &hostile[3].id).sees("fork:");
+    TerminalClient::at(yard.url(), &hostile[3].id).sees("fork:");
     assert_eq!(honest.runs("sleep 3; seq 20000").lines().count(), 20_000);
     assert!(
         resident() < before + 40_000,
@@ -109,7 +109,7 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
 #[test]
 fn hooks_submodules_and_links_of_a_repository_lead_nowhere() {
     let build = "set -ex; test -L out; test ! -e out/secret; test ! -e hooked; test ! -e .git/hooks/post-checkout; test -d sub; test ! -e sub/secret; test ! -e /repository";
-    let yard = Yard::with(&[("repo/build.sh", build)], &[]);
+    let yard = WorkspaceFixture::with(&[("repo/build.sh", build)], &[]);
     shell(
         yard.dir.path(),
         r#"top=$PWD; git init -q other; cd other; echo x >secret; git add .; git commit -qm one; cd ../repo

@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::{SHELL, Yard, groups, shell};
+use super::{SHELL, WorkspaceFixture, groups, shell};
 use crate::access::until;
 use crate::common::feed::{Feed, types};
 use crate::common::http::{ask, get, post};
-use crate::common::workspaces::{Seat, when};
+use crate::common::workspaces::{TerminalClient, when};
 
 /// Starts a race. Returns its path and a feed that follows it.
-pub(super) fn start(yard: &Yard, contenders: &[&str]) -> (String, Feed) {
+pub(super) fn start(yard: &WorkspaceFixture, contenders: &[&str]) -> (String, Feed) {
     let made = post(
         yard.url(),
         "/api/jobs",
@@ -28,7 +28,7 @@ pub(super) fn result(feed: &mut Feed) -> Value {
 
 #[test]
 fn requests_answers_and_events_field_by_field() {
-    let yard = Yard::with(
+    let yard = WorkspaceFixture::with(
         &[("repo/build.sh", "make; read -r line; echo \"got $line\"")],
         &[],
     );
@@ -96,7 +96,7 @@ fn requests_answers_and_events_field_by_field() {
     a_failed_clone_is_an_error(&yard);
 }
 
-fn a_failed_clone_is_an_error(yard: &Yard) {
+fn a_failed_clone_is_an_error(yard: &WorkspaceFixture) {
     shell(yard.dir.path(), "rm -r repo/.git");
     let error = start(yard, &["elide"]).1.until("error").pop().unwrap();
     assert!(
@@ -124,7 +124,7 @@ fn a_title_is_no_bell_and_who_rings_and_fails_does_not_win() {
             "command = ['sh', '-c', 'sleep 1; printf \"\\a\"; sleep 100']\nafter_bell = '1s'",
         ),
     ];
-    let yard = Yard::with(&files, &[]);
+    let yard = WorkspaceFixture::with(&files, &[]);
     let job = result(&mut start(&yard, &["title", "fails", "stays"]).1);
     assert!(
         job["winner"] == "stays"
@@ -136,14 +136,14 @@ fn a_title_is_no_bell_and_who_rings_and_fails_does_not_win() {
 
 #[test]
 fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
-    let mut yard = Yard::with(
+    let mut yard = WorkspaceFixture::with(
         &[("profiles/a.toml", SHELL), ("profiles/b.toml", SHELL)],
         &[],
     );
-    let running = |yard: &Yard| {
+    let running = |yard: &WorkspaceFixture| {
         let (path, _) = start(yard, &["a", "b"]);
         let mut seats = ["aResult", "bResult"].map(|it| {
-            Seat::at(
+            TerminalClient::at(
                 yard.url(),
                 get(yard.url(), &path).json()["job"][it]["id"]
                     .as_str()
@@ -189,7 +189,7 @@ fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
     until("its groups are gone", || groups(dead).is_empty());
 }
 
-fn both_have_succeeded(yard: &Yard, job: &Value) {
+fn both_have_succeeded(yard: &WorkspaceFixture, job: &Value) {
     assert_eq!(
         job["results"],
         json!([job["elideResult"], job["standardResult"]])

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::{SHELL, Yard, groups};
+use super::{SHELL, WorkspaceFixture, groups};
 use crate::access::until;
 use crate::common::http::{delete, get, post};
-use crate::common::workspaces::{ALL, Seat, make, when};
+use crate::common::workspaces::{ALL, TerminalClient, make, when};
 
-fn is_a_real_terminal(yard: &Yard, profile: &str) {
+fn is_a_real_terminal(yard: &WorkspaceFixture, profile: &str) {
     let mut seat = yard.shell(profile);
     seat.feed.send(&json!({"type": "terminal_resize", "payload": {"workspaceId": seat.id, "cols": 132, "rows": 40}}));
     assert_eq!(seat.runs("tty; stty size </dev/tty; flock lock pwd; grep -c 'CapEff.*0000000000000000\\|Seccomp:.2' /proc/self/status"), "/dev/pts/0\n40 132\n/work\n2");
@@ -19,7 +19,7 @@ fn is_a_real_terminal(yard: &Yard, profile: &str) {
     seat.sees("42x");
     seat.types("\x1a");
     seat.sees("Stopped");
-    let mut late = Seat::at(yard.url(), &seat.id);
+    let mut late = TerminalClient::at(yard.url(), &seat.id);
     let screen = late.feed.until("terminal_output").pop().unwrap()["payload"].take();
     assert!(
         screen["snapshot"] == true
@@ -58,7 +58,7 @@ fn is_a_real_terminal(yard: &Yard, profile: &str) {
 
 #[test]
 fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
-    let yard = Yard::with(&[], &[]);
+    let yard = WorkspaceFixture::with(&[], &[]);
     is_a_real_terminal(&yard, "shell");
     let mut seat = yard.shell("shell");
     assert_eq!(seat.runs("whoami; git init -q && echo {} >package.json && npm install --offline --silent && ls -1").lines().last(), Some("package.json"));
@@ -70,7 +70,7 @@ fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
 
 #[test]
 fn docker_workspaces_are_the_same_and_end_with_their_server() {
-    let mut yard = Yard::with(
+    let mut yard = WorkspaceFixture::with(
         &[(
             "profiles/boxed.toml",
             &format!("{SHELL}image = 'gavel/languages:latest'"),
@@ -86,14 +86,14 @@ fn docker_workspaces_are_the_same_and_end_with_their_server() {
         ),
     );
 
-    let mut seat = Seat::at(yard.url(), &id);
+    let mut seat = TerminalClient::at(yard.url(), &id);
     seat.sees("$");
     assert_eq!(
         seat.runs("cat a.c; ls /.dockerenv"),
         "int main() {}\n/.dockerenv"
     );
     let containers = || {
-        crate::common::walls::docker(&["ps", "--all", "--format", "{{.Labels}}"])
+        crate::common::backends::docker(&["ps", "--all", "--format", "{{.Labels}}"])
             .matches(&format!("instance={pid}-"))
             .count()
     };
@@ -114,7 +114,7 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
             "command = ['tail', '/dev/zero']\nmemory = '32MiB'",
         ),
     ];
-    let yard = Yard::with(&files, &["debug.faults=true"]);
+    let yard = WorkspaceFixture::with(&files, &["debug.faults=true"]);
     let ends = |id: &str, expected: &str| {
         let end = when(yard.url(), id, "ended");
         assert!(
@@ -158,7 +158,7 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
 
 #[test]
 fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
-    let mut yard = Yard::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
+    let mut yard = WorkspaceFixture::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
     let ask = |body: Value| post(yard.url(), ALL, &body, &[("idempotency-key", "k")]);
     for wrong in [
         json!({"profile": "clone"}),
@@ -194,7 +194,7 @@ fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
 
     let admin = |line| crate::common::people::admin(&yard.server.data(), line);
     admin("init");
-    let key = crate::common::people::Who::of(&admin("key add --per-day 1"));
+    let key = crate::common::people::Caller::of(&admin("key add --per-day 1"));
     assert_eq!(
         key.send(yard.url(), &format!("POST {ALL}"), &json!({}))
             .status,

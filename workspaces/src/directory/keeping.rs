@@ -15,10 +15,10 @@ use crate::state::{Reason, Workspace, after, until};
 
 /// The revision of a final state that a gateway set because the host no longer reports the
 /// workspace.
-pub(super) const GIVEN_UP: u64 = 1 << 50;
+pub(super) const LOST_REVISION: u64 = 1 << 50;
 /// How long to wait for an update from a host. A disconnected host reconnects within seconds.
-const PATIENCE: Duration = Duration::from_secs(15);
-const RARELY: Duration = Duration::from_secs(60);
+const HOST_RECONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Directory {
     /// Runs the maintenance loop and never returns. `may_live` is called for a host that is not
@@ -34,7 +34,7 @@ impl Directory {
             )
             .await;
             let mut done = self.store_all().await.and(ended.into_iter().collect());
-            if swept.elapsed() > RARELY {
+            if swept.elapsed() > SWEEP_INTERVAL {
                 swept = Instant::now();
                 done = done.and(self.sweep(keep).await);
             }
@@ -106,7 +106,7 @@ impl Directory {
             .get(&id)
             .is_some_and(|it| !it.now.borrow().status.has_ended());
         if lived
-            && stored.status.revision == GIVEN_UP
+            && stored.status.revision == LOST_REVISION
             && let Some(link) = self.link(&stored.head)
         {
             tokio::spawn(async move { link.order(HostOrder::Cancel(id)).await });
@@ -125,14 +125,14 @@ impl Directory {
         let why = |(it, unheard): (Workspace, Option<Instant>)| {
             let is_overdue = until(after(
                 it.status.expires_at.unwrap_or(it.head.created_at),
-                20 * RARELY,
+                20 * SWEEP_INTERVAL,
             ))
             .is_zero();
             match self.link(&it.head) {
                 Some(link) if link.greeting().boot != it.head.boot => {
                     Some((it, "its server was restarted"))
                 }
-                _ if unheard?.elapsed() < PATIENCE => None,
+                _ if unheard?.elapsed() < HOST_RECONNECT_TIMEOUT => None,
                 Some(_) => Some((it, "its host no longer reports it")),
                 _ if is_overdue || !may_live(&it.head.host) => Some((it, "its host was lost")),
                 _ => None,
@@ -144,7 +144,7 @@ impl Directory {
     async fn give_up(&self, (mut workspace, why): (Workspace, &str)) -> Result<(), RecordError> {
         tracing::warn!(workspace = %workspace.head.id, host = workspace.head.host, why, "a workspace has ended");
         workspace.status.end(Reason::Failed, why);
-        workspace.status.revision = GIVEN_UP;
+        workspace.status.revision = LOST_REVISION;
         self.write(&workspace).await
     }
 

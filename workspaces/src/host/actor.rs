@@ -8,12 +8,12 @@ use actix::{
     Actor, ActorContext, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message, Supervised,
     fut,
 };
-use actors::answers_supervision;
+use actors::impl_supervision_handlers;
 use actors::supervision::{ChildDown, ExitReason, Supervision};
 
 use super::running::Running;
 use super::{Shared, group};
-use crate::link::{Refused, Wish};
+use crate::link::{Refused, StartOptions};
 use crate::state::{Head, Reason, Workspace, after, until};
 use crate::terminal::recording;
 
@@ -24,7 +24,7 @@ const LINGERS: Duration = Duration::from_secs(120);
 
 #[derive(Message)]
 #[rtype(result = "Result<Vec<Workspace>, Refused>")]
-pub(super) struct StartWorkspaces(pub(super) Vec<Head>, pub(super) Wish);
+pub(super) struct StartWorkspaces(pub(super) Vec<Head>, pub(super) StartOptions);
 
 pub(super) struct Workspaces {
     shared: Arc<Shared>,
@@ -146,5 +146,5 @@ impl Actor for WorkspaceActor {
     type Context = Context<Self>;
 }
 
-answers_supervision!(Workspaces);
-answers_supervision!(WorkspaceActor);
+impl_supervision_handlers!(Workspaces);
+impl_supervision_handlers!(WorkspaceActor);

@@ -3,12 +3,12 @@
 use std::error::Error;
 use std::io;
 
-use sandboxes::sandbox::WallError;
+use sandboxes::sandbox::BackendError;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
     #[error(transparent)]
-    Sandbox(#[from] WallError),
+    Sandbox(#[from] BackendError),
     #[error("failed to {0}")]
     Step(&'static str, #[source] io::Error),
     #[error("{0}")]

@@ -16,7 +16,7 @@ use super::repository::Repository;
 use super::room::{Limits, OWN, pack};
 use super::running::Running;
 use crate::config::HostConfig;
-use crate::link::{Refused, Wish};
+use crate::link::{Refused, StartOptions};
 use crate::profiles::Profile;
 use crate::state::Head;
 
@@ -24,7 +24,7 @@ use crate::state::Head;
 pub(super) fn plan(
     shared: &Arc<Shared>,
     heads: Vec<Head>,
-    wish: Wish,
+    wish: StartOptions,
     turn: usize,
 ) -> Result<Vec<Life>, Refused> {
     let config = &shared.config;
@@ -126,7 +126,7 @@ fn terms(
 /// Selects the repository. One that the profile names does not have to be on the allowlist.
 fn repository(
     config: &HostConfig,
-    wish: &Wish,
+    wish: &StartOptions,
     profile: &Profile,
 ) -> Result<Option<Repository>, Refused> {
     match (&wish.repository, &profile.repository) {
@@ -152,7 +152,7 @@ fn profile(shared: &Shared, head: &Head, ttl: Option<Duration>) -> Result<Arc<Pr
 }
 
 /// Packs the profile's files, the prompt and the caller's files into an archive to unpack at `/`.
-fn files(profile: &Profile, wish: &Wish) -> Result<Vec<u8>, Refused> {
+fn files(profile: &Profile, wish: &StartOptions) -> Result<Vec<u8>, Refused> {
     let own = profile.contents.iter().cloned().chain(
         wish.prompt
             .clone()

@@ -18,11 +18,11 @@ use tokio::time::{sleep, timeout};
 
 use super::failure::Failure;
 use super::repository::Cloned;
-use super::room::{Limits, Room};
+use super::room::{Limits, ActiveSandbox};
 use super::running::Running;
 use super::{Shared, cache};
 use crate::state::{Reason, State, after, until};
-use crate::way_out::WayOut;
+use crate::egress_proxy::EgressProxy;
 
 /// The total time allowed for queueing, creating the sandbox and cloning the repository.
 const START_WITHIN: Duration = Duration::from_secs(900);
@@ -94,7 +94,7 @@ impl Life {
     async fn provide(
         &self,
         plug: impl FnOnce(std::os::fd::OwnedFd) -> std::io::Result<()>,
-    ) -> Result<Room, Failure> {
+    ) -> Result<ActiveSandbox, Failure> {
         let (running, beginning) = (&self.running, self.beginning.take().expect("a workspace is provisioned only once"));
         self.places.set(beginning.places.await);
         running.change(|it| it.reach(State::Provisioning));
@@ -110,7 +110,7 @@ impl Life {
         *running.sandbox.lock() = Some(Arc::clone(&made.sandbox));
         plug(master).map_err(Failure::step("open the terminal"))?;
         let reported = Arc::clone(running);
-        let way_out = WayOut {
+        let egress_proxy = EgressProxy {
             id: running.head.id,
             profile: Arc::clone(&running.profile),
             config: Arc::clone(&self.shared.config),
@@ -118,7 +118,7 @@ impl Life {
             requests: 0.into(),
             progress: Box::new(move |it| reported.report(it)),
         };
-        let room = Room::open(made, beginning.limits, way_out)?;
+        let room = ActiveSandbox::open(made, beginning.limits, egress_proxy)?;
         if let Some(cloned) = cloned {
             room.unpack(WORK, &cloned.archive).await?;
             running.change(|it| it.commit = Some(cloned.commit));
@@ -129,7 +129,7 @@ impl Life {
         Ok(room)
     }
 
-    async fn work(&self, mut room: Room) -> Result<End, Failure> {
+    async fn work(&self, mut room: ActiveSandbox) -> Result<End, Failure> {
         let (Running { head, profile, .. }, now) = (&*self.running, wall_now());
         self.started.set(Some(Instant::now()));
         self.running.change(|it| {
@@ -173,7 +173,7 @@ impl Life {
         tokio::select! { end = serving => end, end = self.deploy(&room, is_reused).then(|()| pending()) => end }
     }
 
-    async fn reuse(&self, room: &mut Room) -> Result<bool, Failure> {
+    async fn reuse(&self, room: &mut ActiveSandbox) -> Result<bool, Failure> {
         let Some(archive) = self
             .key
             .as_ref()
@@ -189,7 +189,7 @@ impl Life {
 
     /// Waits until the app responds. Its files are cached before any visitor can change them,
     /// unless a user has typed in the terminal.
-    async fn deploy(&self, room: &Room, is_reused: bool) {
+    async fn deploy(&self, room: &ActiveSandbox, is_reused: bool) {
         let mut pause = Duration::from_millis(10);
         while timeout(10 * TICK, self.is_healthy()).await != Ok(Some(true)) {
             sleep(pause).await;

@@ -12,17 +12,17 @@ use uuid::Uuid;
 
 use super::Shared;
 use super::failure::Failure;
-use super::room::{Limits, Room};
+use super::room::{Limits, ActiveSandbox};
 use crate::link::Refused;
 use crate::metered::Meter;
 use crate::profiles::{CLONE, Profile};
 use crate::state::printable;
 use crate::terminal::Terminal;
-use crate::way_out::WayOut;
+use crate::egress_proxy::EgressProxy;
 
 const MOST_BYTES: usize = 256 << 20;
 /// Limits concurrent clones, because each archive is briefly held in memory.
-static AT_ONCE: Semaphore = Semaphore::const_new(4);
+static CLONE_PERMITS: Semaphore = Semaphore::const_new(4);
 
 pub(super) enum Repository {
     Remote(Url),
@@ -82,7 +82,7 @@ impl Repository {
     }
 
     pub(super) async fn fetch(self, shared: Arc<Shared>, id: Uuid) -> Result<Cloned, Failure> {
-        let _turn = AT_ONCE.acquire().await;
+        let _turn = CLONE_PERMITS.acquire().await;
         let mut profile = Profile::clone(&shared.profiles[CLONE]);
         let (url, bind) = match self {
             Self::Local(host) => (
@@ -112,7 +112,7 @@ impl Repository {
             processes: profile.processes,
             cpus: shared.config.cpus.clone(),
         };
-        let way_out = WayOut {
+        let egress_proxy = EgressProxy {
             id,
             profile: Arc::clone(&profile),
             config: Arc::clone(&shared.config),
@@ -120,7 +120,7 @@ impl Repository {
             requests: 0.into(),
             progress: Box::new(|_| {}),
         };
-        let mut room = Room::open(made, limits, way_out)?;
+        let mut room = ActiveSandbox::open(made, limits, egress_proxy)?;
         room.set("REPOSITORY", &url);
         // Remote repositories always need the proxy, even if the operator allows one on localhost.
         ["NO_PROXY", "no_proxy"]
@@ -147,7 +147,7 @@ impl Repository {
     }
 }
 
-async fn clone(room: &Room, profile: &Profile) -> Result<Cloned, Failure> {
+async fn clone(room: &ActiveSandbox, profile: &Profile) -> Result<Cloned, Failure> {
     if let code @ 1.. = room.run(&profile.command).await? {
         return Err(Failure::Described(format!("exit code {code}")));
     }

@@ -5,13 +5,13 @@ use std::io;
 use std::sync::Arc;
 
 use hyper::body::Bytes;
-use sandboxes::workspace::{Command, LastingSandbox, WORK};
+use sandboxes::workspace::{Command, WorkspaceSandbox, WORK};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinHandle;
 
 use super::failure::Failure;
-use super::supply::Made;
-use crate::way_out::{self, WayOut};
+use super::supply::NewSandbox;
+use crate::egress_proxy::{self, EgressProxy};
 
 /// The directory for the profile's files and the prompt.
 pub(super) const OWN: &str = "/tmp/gavel";
@@ -22,18 +22,18 @@ pub(super) struct Limits {
     pub(super) cpus: Vec<u32>,
 }
 
-pub(super) struct Room {
-    pub(super) sandbox: Arc<LastingSandbox>,
+pub(super) struct ActiveSandbox {
+    pub(super) sandbox: Arc<WorkspaceSandbox>,
     /// The template for commands. It has no arguments.
     command: Command,
-    way_out: JoinHandle<()>,
+    egress_proxy: JoinHandle<()>,
 }
 
-impl Room {
-    pub(super) fn open(made: Made, limits: Limits, way_out: WayOut) -> Result<Self, Failure> {
+impl ActiveSandbox {
+    pub(super) fn open(made: NewSandbox, limits: Limits, egress_proxy: EgressProxy) -> Result<Self, Failure> {
         made.sandbox.limit(limits.memory_bytes, limits.processes)?;
         let (proxy, prompt) = (
-            format!("http://127.0.0.1:{}", way_out::PORT),
+            format!("http://127.0.0.1:{}", egress_proxy::PORT),
             format!("{OWN}/prompt"),
         );
         let usual = [
@@ -43,7 +43,7 @@ impl Room {
             ("LANG", "C.UTF-8"),
             ("TERM", "xterm-256color"),
             ("GAVEL_PROMPT_FILE", &prompt),
-            ("GAVEL_PROGRESS_URL", way_out::PROGRESS_URL),
+            ("GAVEL_PROGRESS_URL", egress_proxy::PROGRESS_URL),
         ];
         let mut env = Vec::from(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
         for (name, value) in [
@@ -53,7 +53,7 @@ impl Room {
         ] {
             env.extend([name.to_owned(), name.to_lowercase()].map(|name| (name, value.to_owned())));
         }
-        env.extend(way_out.profile.env.clone());
+        env.extend(egress_proxy.profile.env.clone());
         Ok(Self {
             sandbox: made.sandbox,
             command: Command {
@@ -61,7 +61,7 @@ impl Room {
                 env,
                 cpus: limits.cpus,
             },
-            way_out: tokio::spawn(way_out.serve(made.listener)),
+            egress_proxy: tokio::spawn(egress_proxy.serve(made.listener)),
         })
     }
 
@@ -135,9 +135,9 @@ impl Room {
     }
 }
 
-impl Drop for Room {
+impl Drop for ActiveSandbox {
     fn drop(&mut self) {
-        self.way_out.abort();
+        self.egress_proxy.abort();
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use actors::clock::wall_now;
 use parking_lot::Mutex;
-use sandboxes::workspace::LastingSandbox;
+use sandboxes::workspace::WorkspaceSandbox;
 use serde_json::Value;
 use tokio::sync::{SetOnce, watch};
 
@@ -25,7 +25,7 @@ pub(super) struct Running {
     pub(super) status: watch::Sender<Status>,
     pub(super) terminal: Arc<Terminal>,
     pub(super) meter: Arc<Meter>,
-    pub(super) sandbox: Mutex<Option<Arc<LastingSandbox>>>,
+    pub(super) sandbox: Mutex<Option<Arc<WorkspaceSandbox>>>,
     pub(super) asked_to_stop: SetOnce<(Reason, &'static str)>,
     changed: watch::Sender<()>,
 }

@@ -10,27 +10,27 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use sandboxes::languages::Catalogue;
 use sandboxes::root::{self, Bind, RootPlan};
-use sandboxes::workspace::{LastingSandbox, Site, SiteConfig};
+use sandboxes::workspace::{WorkspaceSandbox, Site, SiteConfig};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use super::failure::Failure;
 use crate::config::HostConfig;
 use crate::profiles::Profile;
-use crate::way_out;
+use crate::egress_proxy;
 
 /// Delays replacing a spare sandbox, so that the workspace that took it starts first.
 const LATER: Duration = Duration::from_millis(50);
 
-pub(super) struct Made {
-    pub(super) sandbox: Arc<LastingSandbox>,
+pub(super) struct NewSandbox {
+    pub(super) sandbox: Arc<WorkspaceSandbox>,
     /// The listener of the egress proxy.
     pub(super) listener: TcpListener,
     /// The value of `PATH` in the sandbox.
     pub(super) path: String,
 }
 
-type Making = Result<(Made, OwnedFd), Failure>;
+type Making = Result<(NewSandbox, OwnedFd), Failure>;
 
 pub(super) struct Supply {
     config: Arc<HostConfig>,
@@ -118,11 +118,11 @@ impl Supply {
         }
         let (sandbox, master) = site.make(profile.image.clone(), binds).await?;
         let listener = sandbox
-            .listen(way_out::PORT)
+            .listen(egress_proxy::PORT)
             .await
             .map_err(Failure::step("start the egress proxy"))?;
         Ok((
-            Made {
+            NewSandbox {
                 sandbox: Arc::new(sandbox),
                 listener,
                 path,

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
-use super::{BEAT, Call, Stream, drive, receive, send};
+use super::{HEARTBEAT_INTERVAL, Call, Stream, drive, receive, send};
 use crate::link::{Input, Link};
 
 /// Maintains a tunnel to `path` on each of the `gateways`. Never returns.
@@ -20,12 +20,12 @@ pub async fn dial(
     host: Arc<dyn Link>,
     gateways: watch::Receiver<Vec<String>>,
     path: String,
-    proof: HeaderValue,
+    credentials: HeaderValue,
 ) {
     let (mut open, mut called, mut failing) =
         (FuturesUnordered::new(), HashSet::new(), HashSet::new());
     let mut again = tokio::time::interval(Duration::from_millis(500));
-    let (host, path, proof) = (&host, &path, &proof);
+    let (host, path, credentials) = (&host, &path, &credentials);
     let call = |gateway: String| async move {
         (
             serve(
@@ -34,7 +34,7 @@ pub async fn dial(
                     "{}{path}",
                     gateway.trim_end_matches('/').replacen("http", "ws", 1)
                 ),
-                proof,
+                credentials,
             )
             .await,
             gateway,
@@ -56,14 +56,14 @@ pub async fn dial(
 }
 
 /// Serves one tunnel until it closes. Fails only if the tunnel could not be established.
-async fn serve(host: &Arc<dyn Link>, url: String, proof: &HeaderValue) -> io::Result<()> {
+async fn serve(host: &Arc<dyn Link>, url: String, credentials: &HeaderValue) -> io::Result<()> {
     let mut request = url
         .as_str()
         .into_client_request()
         .map_err(io::Error::other)?;
-    request.headers_mut().insert(AUTHORIZATION, proof.clone());
+    request.headers_mut().insert(AUTHORIZATION, credentials.clone());
     let (socket, _) = tokio::time::timeout(
-        BEAT,
+        HEARTBEAT_INTERVAL,
         tokio_tungstenite::connect_async_with_config(request, None, true),
     )
     .await?
@@ -71,24 +71,24 @@ async fn serve(host: &Arc<dyn Link>, url: String, proof: &HeaderValue) -> io::Re
     let mut calls = JoinSet::new();
     let end = drive(socket, yamux::Mode::Server, mpsc::channel(1).1, |stream| {
         while calls.try_join_next().is_some() {}
-        calls.spawn(answer(Arc::clone(host), stream));
+        calls.spawn(serve_call(Arc::clone(host), stream));
     })
     .await;
     tracing::info!(url, ?end, "a workspace tunnel closed");
     Ok(())
 }
 
-async fn answer(host: Arc<dyn Link>, mut stream: Stream) -> io::Result<()> {
+async fn serve_call(host: Arc<dyn Link>, mut stream: Stream) -> io::Result<()> {
     match receive(&mut stream).await? {
         Call::Greeting => send(&mut stream, host.greeting()).await?,
         Call::Order(order) => send(&mut stream, &host.order(order).await).await?,
-        Call::Changes => tell(&mut stream, host.changes(), drop).await?,
+        Call::Changes => send_all(&mut stream, host.changes(), drop).await?,
         Call::Attach(id) => {
             let seat = host.attach(id).ok_or(io::ErrorKind::NotFound)?;
-            tell(&mut stream, seat.frames, seat.keyboard).await?;
+            send_all(&mut stream, seat.frames, seat.keyboard).await?;
         }
-        Call::Open(id, door) => {
-            let opened = host.open(id, door).await;
+        Call::Open(id, stream_target) => {
+            let opened = host.open(id, stream_target).await;
             send(&mut stream, &opened.as_ref().err().map(ToString::to_string)).await?;
             tokio::io::copy_bidirectional(&mut stream, &mut opened?).await?;
         }
@@ -97,13 +97,13 @@ async fn answer(host: Arc<dyn Link>, mut stream: Stream) -> io::Result<()> {
 }
 
 /// Sends the items of `all` and receives input, until `all` ends or the gateway disconnects.
-async fn tell(
+async fn send_all(
     stream: &mut Stream,
     mut all: BoxStream<'static, impl serde::Serialize>,
     typed: impl Fn(Input),
 ) -> io::Result<()> {
     let (mut reader, mut writer) = tokio::io::split(stream);
-    let telling = async {
+    let sending = async {
         while let Some(one) = all.next().await {
             send(&mut writer, &one).await?;
         }
@@ -114,5 +114,5 @@ async fn tell(
             typed(receive(&mut reader).await?);
         }
     };
-    tokio::select! { end = telling => end, end = hearing => end }
+    tokio::select! { end = sending => end, end = hearing => end }
 }

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use sandboxes::dialogue::{Dialogue, Ends, Meter, Pipe, Record, Recorder};
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Run, Sandbox, WallError};
+use sandboxes::sandbox::{Run, Sandbox, BackendError};
 use tokio::net::unix::pipe::Receiver;
 use tokio::time::MissedTickBehavior;
 
@@ -61,8 +61,8 @@ pub(super) struct Half<'a> {
 
 /// How a dialogue ended.
 pub(super) struct Talked {
-    pub(super) submission: Result<Outcome, WallError>,
-    pub(super) validator: Result<Outcome, WallError>,
+    pub(super) submission: Result<Outcome, BackendError>,
+    pub(super) validator: Result<Outcome, BackendError>,
     /// Whether the validator ended before the submission.
     pub(super) validator_first: bool,
     /// Whether the validator was stopped because its decision could not change the verdict.
@@ -77,8 +77,8 @@ pub(super) async fn talk(
     validator: Half<'_>,
     limits: TalkLimits,
     record_bytes: Option<usize>,
-) -> Result<Talked, WallError> {
-    let wiring = Wiring::lay(&validator, record_bytes).map_err(|source| WallError::Step {
+) -> Result<Talked, BackendError> {
+    let wiring = Wiring::lay(&validator, record_bytes).map_err(|source| BackendError::Step {
         step: "join two programs",
         source,
     })?;
@@ -153,11 +153,11 @@ struct Side<'a> {
     meter: Arc<Meter>,
     /// Set when it was stopped; the inner value is `None` when that was not for a limit.
     stopped: Option<Option<Stop>>,
-    ended: Option<(Instant, Result<Outcome, WallError>)>,
+    ended: Option<(Instant, Result<Outcome, BackendError>)>,
 }
 
 impl<'a> Side<'a> {
-    async fn start(half: Half<'a>, ends: (Arc<File>, Arc<File>)) -> Result<Self, WallError> {
+    async fn start(half: Half<'a>, ends: (Arc<File>, Arc<File>)) -> Result<Self, BackendError> {
         let Half { sandbox, mut run } = half;
         let meter = Arc::new(Meter::default());
         let (stdin, stdout) = ends;
@@ -175,7 +175,7 @@ impl<'a> Side<'a> {
         })
     }
 
-    async fn stop(&mut self, why: Option<Stop>) -> Result<(), WallError> {
+    async fn stop(&mut self, why: Option<Stop>) -> Result<(), BackendError> {
         if self.stopped.is_none() && self.ended.is_none() {
             self.stopped = Some(why);
             self.sandbox.cancel().await?;
@@ -185,13 +185,13 @@ impl<'a> Side<'a> {
 
     /// Records the program's end. A file that could not be executed counts as ended. Any other
     /// error is a sandbox failure and is returned.
-    fn end(&mut self, outcome: Result<Outcome, WallError>) -> Result<(), WallError> {
+    fn end(&mut self, outcome: Result<Outcome, BackendError>) -> Result<(), BackendError> {
         let outcome = match outcome {
             Ok(mut outcome) if outcome.stop == Some(Stop::Cancelled) => {
                 outcome.stop = self.stopped.unwrap_or(Some(Stop::Cancelled));
                 Ok(outcome)
             }
-            Err(error) if !matches!(error, WallError::NotExecutable { .. }) => return Err(error),
+            Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => return Err(error),
             outcome => outcome,
         };
         self.ended = Some((Instant::now(), outcome));
@@ -247,7 +247,7 @@ struct Talking<'a> {
 }
 
 impl Talking<'_> {
-    async fn run(mut self) -> Result<Talked, WallError> {
+    async fn run(mut self) -> Result<Talked, BackendError> {
         let mut ticks = tokio::time::interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         while self.submission.is_running() || self.validator.is_running() {
@@ -265,7 +265,7 @@ impl Talking<'_> {
                 _ = ticks.tick() => self.look().await?,
             }
         }
-        let gone = || WallError::Lost("a program of the dialogue ended without an outcome".to_owned());
+        let gone = || BackendError::Lost("a program of the dialogue ended without an outcome".to_owned());
         let (_, submission) = self.submission.ended.ok_or_else(gone)?;
         let (_, validator) = self.validator.ended.ok_or_else(gone)?;
         let validator_first = match (&submission, &validator) {
@@ -281,7 +281,7 @@ impl Talking<'_> {
         })
     }
 
-    async fn submission_ended(&mut self) -> Result<(), WallError> {
+    async fn submission_ended(&mut self) -> Result<(), BackendError> {
         self.submissions_output = None;
         if self.submission.outcome().is_none() {
             // It could not be executed, so there is nothing to judge.
@@ -324,7 +324,7 @@ impl Talking<'_> {
     }
 
     /// Polls both programs and stops one that has exceeded a time limit.
-    async fn look(&mut self) -> Result<(), WallError> {
+    async fn look(&mut self) -> Result<(), BackendError> {
         if self.looked.elapsed() >= LATE {
             self.looked = Instant::now();
             return Ok(());

@@ -8,7 +8,7 @@ use judging::evidence::{Evidence, Exit, Stop};
 use judging::grading::{GraderCall, GraderReply};
 use judging::rules::SignalName;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{Sandbox, WallError, in_full};
+use sandboxes::sandbox::{Sandbox, BackendError, in_full};
 
 use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
@@ -16,7 +16,7 @@ use crate::judge::evidence::evidence;
 use crate::judge::jury::JuryProgram;
 
 /// How much of a grader's output is read. The result is a single line.
-const ANSWER_BYTES: u64 = 4 << 10;
+const RESULT_BYTES: u64 = 4 << 10;
 /// How much of a failed grader's standard error is shown to staff.
 const STDERR_BYTES: usize = 4 << 10;
 
@@ -58,18 +58,18 @@ impl SlotRuns<'_> {
         let run = program.run(&call.arguments, Some(results), limits.clone(), false);
         let outcome = match sandbox.run(run).await {
             Ok(outcome) => outcome,
-            Err(error @ WallError::NotExecutable { .. }) => {
+            Err(error @ BackendError::NotExecutable { .. }) => {
                 return failed(format!("cannot be executed: {}", in_full(&error)));
             }
             Err(error) => return Err(error.into()),
         };
         let Some(evidence) = evidence(&outcome) else {
-            return Err(WallError::Lost("a grader was cancelled".to_owned()).into());
+            return Err(BackendError::Lost("a grader was cancelled".to_owned()).into());
         };
         if let Some(what) = went_wrong(&evidence) {
             return failed(format!("{what}{}", stderr(&outcome)));
         }
-        let answer = outcome.stdout.start(ANSWER_BYTES);
+        let answer = outcome.stdout.start(RESULT_BYTES);
         let answer = answer.map_err(|e| RunError::Attempt(AttemptError::Output(e)))?;
         match GraderReply::read(&answer) {
             Ok(reply) => Ok(Ok(reply)),

@@ -10,7 +10,7 @@ use judging::rules::{Cause, RunVerdict, is_borderline, run_verdict};
 use judging::validation::Comparison;
 use judging::validators::{AfterPass, Decision, after_pass};
 use sandboxes::outcome::{Captured, Outcome};
-use sandboxes::sandbox::WallError;
+use sandboxes::sandbox::BackendError;
 
 use super::{REPEATED_WALL_FACTOR, SlotRuns};
 use crate::judge::errors::{AttemptError, RunError};
@@ -50,7 +50,7 @@ impl SlotRuns<'_> {
                 (None, None) => self.pass(sandbox, index, &turn).await,
             };
             let mut pass = match pass {
-                Err(RunError::Wall(WallError::NotExecutable { cause })) => {
+                Err(RunError::Backend(BackendError::NotExecutable { cause })) => {
                     return Ok(self.not_executable(index, &cause));
                 }
                 pass => pass?,
@@ -114,7 +114,7 @@ impl SlotRuns<'_> {
         turn: &Turn<'_>,
         wall_factor: u32,
     ) -> Result<Outcome, RunError> {
-        let no_program = || RunError::Wall(WallError::Lost("there is no program".to_owned()));
+        let no_program = || RunError::Backend(BackendError::Lost("there is no program".to_owned()));
         let mut run = self.prepared.run_of(turn).ok_or_else(no_program)?;
         run.limits.wall *= wall_factor;
         self.prepared.furnish(sandbox, turn.testcase).await?;
@@ -225,7 +225,7 @@ impl SlotRuns<'_> {
     ) -> Result<(Outcome, Evidence, Option<RunVerdict>), RunError> {
         let Some(mut evidence) = evidence(&outcome) else {
             let reason = "a run was cancelled unexpectedly".to_owned();
-            return Err(RunError::Wall(WallError::Lost(reason)));
+            return Err(RunError::Backend(BackendError::Lost(reason)));
         };
         if self.prepared.package.format == Format::V2025_09 {
             // In 2025-09 ("Limits"), everything that a submission writes counts as output.

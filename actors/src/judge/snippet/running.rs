@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::{RunPlan, Shortage};
 use sandboxes::outcome::{Outcome, sealed_file};
 use sandboxes::sandbox::{
-    BOX_DIR, Content, FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, WallError, WantedFile,
+    BOX_DIR, Content, FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, BackendError, WantedFile,
 };
 
 use crate::judge::errors::AttemptError;
@@ -68,12 +68,12 @@ impl Running<'_> {
             .lease
             .fresh_sandbox(Some(self.identity))
             .await
-            .map_err(AttemptError::Wall)?;
+            .map_err(AttemptError::Backend)?;
         if !self.is_script
             && let files = self.program.files()
             && !files.is_empty()
         {
-            sandbox.place(files).await.map_err(AttemptError::Wall)?;
+            sandbox.place(files).await.map_err(AttemptError::Backend)?;
         }
         let (mut runs, mut room) = (Vec::new(), MOST_OUTPUT_BYTES);
         for (input, ordinal) in self.snippet.inputs.iter().zip(1..) {
@@ -103,7 +103,7 @@ impl Running<'_> {
         let mut run = self.once(sandbox, input, room).await?;
         let Evidence {
             mut cpu,
-            mut wall,
+            mut backend,
             mut memory_bytes,
             ..
         } = run.evidence;
@@ -111,14 +111,14 @@ impl Running<'_> {
         while run.verdict == Verdict::Ac && count <= self.snippet.repeats {
             run = self.once(sandbox, input, room).await?;
             cpu += run.evidence.cpu;
-            wall += run.evidence.wall;
+            backend += run.evidence.wall;
             memory_bytes += run.evidence.memory_bytes;
             count += 1;
         }
         if run.verdict == Verdict::Ac {
             run.evidence = Evidence {
                 cpu: cpu / count,
-                wall: wall / count,
+                backend: backend / count,
                 memory_bytes: memory_bytes / u64::from(count),
                 ..run.evidence
             };
@@ -132,16 +132,16 @@ impl Running<'_> {
         input: &Input,
         room: u64,
     ) -> Result<RunReport, AttemptError> {
-        self.furnish(sandbox).await.map_err(AttemptError::Wall)?;
+        self.furnish(sandbox).await.map_err(AttemptError::Backend)?;
         let mut outcome = match sandbox
             .run(self.run(input).map_err(AttemptError::Output)?)
             .await
         {
-            Err(WallError::NotExecutable { cause }) => {
+            Err(BackendError::NotExecutable { cause }) => {
                 let (evidence, failed) = never_executed(&cause.to_string());
                 return Ok(report(failed.verdict, &failed.message, evidence));
             }
-            outcome => outcome.map_err(AttemptError::Wall)?,
+            outcome => outcome.map_err(AttemptError::Backend)?,
         };
         if self.snippet.joins_errors {
             let searched = self.program.search_joined_errors(&mut outcome);
@@ -158,7 +158,7 @@ impl Running<'_> {
 
     /// Places the program's files in its working directory, unless it is a single compiled source
     /// file.
-    async fn furnish(&self, sandbox: &mut SandboxHandle) -> Result<(), WallError> {
+    async fn furnish(&self, sandbox: &mut SandboxHandle) -> Result<(), BackendError> {
         if !self.snippet.fetch.is_empty() {
             sandbox.reset_work(&[]).await?;
         } else if self.snippet.files.len() == 1 && !self.is_script {
@@ -261,8 +261,8 @@ async fn fetch(
         remove: false,
     }];
     let taken = match sandbox.take(dir, &wanted).await {
-        Err(WallError::Refused(_)) => return Ok(None),
-        taken => taken.map_err(AttemptError::Wall)?,
+        Err(BackendError::Refused(_)) => return Ok(None),
+        taken => taken.map_err(AttemptError::Backend)?,
     };
     let content = taken
         .first()

@@ -4,7 +4,7 @@
 use std::sync::atomic::Ordering;
 
 use judging::ids::ContentHash;
-use sandboxes::sandbox::{Slot, WallError};
+use sandboxes::sandbox::{Slot, BackendError};
 
 use super::{PoolClosed, PoolHandle, SlotLease};
 use crate::pool::reuse::KeepSandbox;
@@ -31,8 +31,8 @@ impl SlotLease {
     /// Returns a fresh sandbox on this slot: the spare, or a new one.
     ///
     /// # Errors
-    /// [`WallError`] if the sandbox backend cannot create one.
-    pub async fn sandbox(&self) -> Result<SandboxHandle, WallError> {
+    /// [`BackendError`] if the sandbox backend cannot create one.
+    pub async fn sandbox(&self) -> Result<SandboxHandle, BackendError> {
         self.fresh_sandbox(None).await
     }
 
@@ -60,8 +60,8 @@ impl SlotLease {
     pub(crate) async fn fresh_sandbox(
         &self,
         or_of: Option<ContentHash>,
-    ) -> Result<SandboxHandle, WallError> {
-        let lost = || WallError::Lost("the pool restarted".to_owned());
+    ) -> Result<SandboxHandle, BackendError> {
+        let lost = || BackendError::Lost("the pool restarted".to_owned());
         let addr = self.pool.shared.addr.get().ok_or_else(lost)?;
         let slot = self.index();
         let answer = addr.send(TakeSandbox { slot, or_of }).await;

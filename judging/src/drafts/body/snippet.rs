@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::Fields;
 use crate::bytes::from_base64;
 use crate::drafts::Refusal;
-use crate::snippets::{Ceilings, File, Input, Limits, Snippet};
+use crate::snippets::{MaxLimits, File, Input, Limits, Snippet};
 use crate::submissions::Priority;
 
 /// The parsed body of a request to run a snippet.
@@ -31,7 +31,7 @@ impl Fields {
     ///
     /// # Errors
     /// Fails if a field is missing or malformed.
-    pub fn snippet(&mut self, most: Ceilings) -> Result<SnippetBody, Refusal> {
+    pub fn snippet(&mut self, most: MaxLimits) -> Result<SnippetBody, Refusal> {
         const TEXTS: &str = "a list of strings";
         let source = self.bytes("source")?;
         let input = Input {
@@ -58,7 +58,7 @@ impl Fields {
         })
     }
 
-    fn limits(&mut self, most: Ceilings) -> Result<Limits, Refusal> {
+    fn limits(&mut self, most: MaxLimits) -> Result<Limits, Refusal> {
         let usual = Limits::default();
         let mut number = |field| self.value::<u64>(&[field], "a non-negative integer");
         let cpu = number("timeLimitMs")?.map_or(usual.cpu.min(most.time), Duration::from_millis);

@@ -186,10 +186,10 @@ fn inputs_from_windows_are_told_once() {
             .file("data/secret/3.in", "c\r\n")
             .file("data/secret/3.ans", "x"),
     );
-    let told = package.warnings.iter().map(ToString::to_string);
-    let told: Vec<String> = told.filter(|one| one.contains("Windows")).collect();
+    let reported = package.warnings.iter().map(ToString::to_string);
+    let reported: Vec<String> = reported.filter(|one| one.contains("Windows")).collect();
     assert_eq!(
-        told,
+        reported,
         [
             "hello/data/secret/2.in: has Windows line endings, which programs read as a part of each line; other inputs affected: 1"
         ]
@@ -207,9 +207,9 @@ fn testcases_in_capital_letters_are_named() {
         .without("data/secret/1.in")
         .without("data/secret/1.ans")
         .files(&["data/secret/2.IN", "data/secret/2.ANS"]);
-    let said = alone.load().unwrap_err().to_string();
+    let error_text = alone.load().unwrap_err().to_string();
     assert!(
-        said.contains("data/secret/2.ANS is ignored because of its name"),
-        "{said}"
+        error_text.contains("data/secret/2.ANS is ignored because of its name"),
+        "{error_text}"
     );
 }

@@ -26,15 +26,15 @@ fn what_no_file_may_be_called_is_as_if_absent() {
     let package = draft.load().unwrap();
     assert_eq!(names(&package), ["secret/1", "secret/_"]);
     assert_eq!(package.submissions.len(), 1);
-    let told: BTreeSet<&Path> = package
+    let reported: BTreeSet<&Path> = package
         .warnings
         .iter()
         .filter(|warning| warning.message.contains("ignored because of its name"))
         .map(|warning| warning.path.as_path())
         .collect();
-    assert_eq!(told.len(), 2 * odd.len() + 2, "{:#?}", package.warnings);
-    assert!(told.contains(Path::new("hello/data/secret/a b.in")));
-    assert_eq!(package.misnamed.len(), told.len());
+    assert_eq!(reported.len(), 2 * odd.len() + 2, "{:#?}", package.warnings);
+    assert!(reported.contains(Path::new("hello/data/secret/a b.in")));
+    assert_eq!(package.misnamed.len(), reported.len());
 
     for path in &package.misnamed {
         let path = draft.root().join(path);
@@ -68,10 +68,10 @@ fn a_package_of_odd_names_alone_says_so() {
         .file("data/secret/test 1.ans", "x");
     let error = draft.load().unwrap_err();
     assert_eq!(error.code(), "package_no_testcases");
-    let said = error.to_string();
+    let error_text = error.to_string();
     assert!(
-        said.contains("test 1.ans is ignored because of its name"),
-        "{said}"
+        error_text.contains("test 1.ans is ignored because of its name"),
+        "{error_text}"
     );
 }
 

@@ -17,7 +17,7 @@ pub enum Stopped {
     /// The program reached the CPU time limit.
     Cpu,
     /// The program reached the wall time limit.
-    Wall,
+    Backend,
     /// The program used almost no CPU for too long. This never occurs with [`super::Output::Pipe`].
     Idle,
     /// The program exceeded the output limit.

@@ -7,7 +7,7 @@ use std::process;
 
 use runner::workspace::{Command, WORK};
 
-use crate::faults::{Named, Step};
+use crate::faults::{StepContext, Step};
 use crate::{restraint, seccomp, sys};
 
 pub(super) struct Programs {

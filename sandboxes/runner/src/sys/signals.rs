@@ -9,7 +9,7 @@ use super::{check, owned};
 /// Resets every signal to its default action, because programs inherit ignored signals. The Rust
 /// runtime ignores `SIGPIPE`. `nohup` and non-interactive shells ignore `SIGHUP`, `SIGINT` and
 /// `SIGQUIT` for background jobs.
-pub(crate) fn heed_signals() {
+pub(crate) fn reset_signals() {
     for signal in 1..=libc::SIGRTMAX() {
         // SAFETY: the default action installs no handler. The call fails harmlessly for signals
         // that cannot be changed.
@@ -19,7 +19,7 @@ pub(crate) fn heed_signals() {
 
 /// Blocks `SIGPIPE`, so that writing to a closed pipe returns an error. Children inherit the
 /// blocked signal.
-pub(crate) fn outlive_readers() -> Result<()> {
+pub(crate) fn block_sigpipe() -> Result<()> {
     // SAFETY: `sigset_t` is plain data for which zero is valid; the calls fill it in and read it.
     unsafe {
         let mut signals: libc::sigset_t = std::mem::zeroed();

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use runner::protocol::{self, Blob, FileToPlace, FileWanted, Reply, Request};
 
 use super::RunnerSandbox;
-use crate::link::faults::{step, wall_error};
+use crate::link::faults::{step, backend_error};
 use crate::link::shown;
 use crate::outcome::sealed_file;
 use crate::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, WallError, WantedFile,
+    CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, BackendError, WantedFile,
 };
 
 /// Larger content is sent as a memfd.
@@ -35,7 +35,7 @@ impl Batch {
         self.files.len() >= FILES_PER_FRAME || self.inline >= runner::frames::MAX_FRAME / 4
     }
 
-    fn add(&mut self, file: PlacedFile, may_show: bool) -> Result<(), WallError> {
+    fn add(&mut self, file: PlacedFile, may_show: bool) -> Result<(), BackendError> {
         let content = match file.content {
             Content::Bytes(bytes) if bytes.len() <= INLINE_BYTES => {
                 self.inline += bytes.len();
@@ -88,8 +88,8 @@ fn shown_in_place(file: &File) -> Option<File> {
 }
 
 /// Returns `dir` relative to the work directory.
-fn below_work(dir: &str) -> Result<String, WallError> {
-    let outside = || WallError::Refused(format!("{dir:?} is not inside {WORK_DIR}"));
+fn below_work(dir: &str) -> Result<String, BackendError> {
+    let outside = || BackendError::Refused(format!("{dir:?} is not inside {WORK_DIR}"));
     let below = dir.strip_prefix(WORK_DIR).ok_or_else(outside)?;
     if !below.is_empty() && !below.starts_with('/') {
         return Err(outside());
@@ -98,7 +98,7 @@ fn below_work(dir: &str) -> Result<String, WallError> {
 }
 
 impl RunnerSandbox {
-    pub(super) async fn place_all(&mut self, files: Vec<PlacedFile>) -> Result<(), WallError> {
+    pub(super) async fn place_all(&mut self, files: Vec<PlacedFile>) -> Result<(), BackendError> {
         let may_show = self.relocate.is_none() && !self.is_over_stream();
         let mut rest = files.into_iter().peekable();
         while rest.peek().is_some() {
@@ -119,7 +119,7 @@ impl RunnerSandbox {
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
-    ) -> Result<(), WallError> {
+    ) -> Result<(), BackendError> {
         let mut batch = Batch::default();
         for file in files {
             batch.add(file, false)?;
@@ -127,7 +127,7 @@ impl RunnerSandbox {
         if batch.inline > runner::frames::MAX_FRAME / 2 || batch.descriptors.len() > FILES_PER_FRAME
         {
             let many = "too many files for the working directory";
-            return Err(WallError::Refused(many.to_owned()));
+            return Err(BackendError::Refused(many.to_owned()));
         }
         let Batch {
             files, descriptors, ..
@@ -140,7 +140,7 @@ impl RunnerSandbox {
         &mut self,
         dir: &str,
         limits: CollectLimits,
-    ) -> Result<Vec<CollectedFile>, WallError> {
+    ) -> Result<Vec<CollectedFile>, BackendError> {
         let CollectLimits { files, total_bytes } = limits;
         self.expect_files(total_bytes);
         let directory = below_work(dir)?;
@@ -156,7 +156,7 @@ impl RunnerSandbox {
         &mut self,
         dir: &str,
         wanted: &[WantedFile],
-    ) -> Result<Vec<CollectedFile>, WallError> {
+    ) -> Result<Vec<CollectedFile>, BackendError> {
         let directory = below_work(dir)?;
         let wanted = wanted.iter().map(|file| FileWanted {
             name: file.name.clone(),
@@ -172,7 +172,7 @@ impl RunnerSandbox {
     /// Sets the expected size of collected files, allowing for the pending response to a cancelled
     /// call.
     fn expect_files(&mut self, bytes: u64) {
-        let before = if self.unanswered > 0 {
+        let before = if self.pending_responses > 0 {
             self.collecting
         } else {
             0
@@ -180,16 +180,16 @@ impl RunnerSandbox {
         self.collecting = bytes.max(before);
     }
 
-    async fn collected(&mut self, request: Request) -> Result<Vec<CollectedFile>, WallError> {
-        self.unanswered += 1;
+    async fn collected(&mut self, request: Request) -> Result<Vec<CollectedFile>, BackendError> {
+        self.pending_responses += 1;
         self.send(&request, Vec::new()).await?;
         let mut collected = Vec::new();
         loop {
-            let (reply, descriptors) = self.answer().await?;
+            let (reply, descriptors) = self.response().await?;
             let Reply::Collected { result, more } = reply else {
                 return Err(self.lose("unexpected response type".to_owned()));
             };
-            let taken = result.map_err(wall_error)?;
+            let taken = result.map_err(backend_error)?;
             if taken.len() != descriptors.len() {
                 return Err(self.lose("collected files arrived without their content".to_owned()));
             }

@@ -12,12 +12,12 @@ use runner::protocol::{
 
 use super::RunnerSandbox;
 use crate::dialogue::{self, Dialogue, Meter};
-use crate::link::faults::{step, wall_error};
+use crate::link::faults::{step, backend_error};
 use crate::link::holder::Exhausted;
 use crate::link::pump::Pump;
 use crate::link::wire::Wire;
 use crate::outcome::{Captured, Exit, Outcome, Stop};
-use crate::sandbox::{Executable, Run, WallError};
+use crate::sandbox::{Executable, Run, BackendError};
 
 /// The limit on input files copied for queued runs, in bytes. A larger file is sent once the
 /// earlier runs have finished.
@@ -85,7 +85,7 @@ impl RunnerSandbox {
         stdin: Option<Arc<File>>,
         dialogue: Option<Dialogue>,
         files: &mut Vec<Arc<File>>,
-    ) -> Result<(Option<Blob>, Output, Connected), WallError> {
+    ) -> Result<(Option<Blob>, Output, Connected), BackendError> {
         let Some(Dialogue { stdout, meter }) = dialogue else {
             let stdin = stdin.map(|file| {
                 files.push(file);
@@ -140,7 +140,7 @@ impl RunnerSandbox {
     }
 
     /// Waits until `bytes` more input can be queued without exceeding the limit.
-    async fn make_room(&mut self, bytes: u64) -> Result<(), WallError> {
+    async fn make_room(&mut self, bytes: u64) -> Result<(), BackendError> {
         while self.arrived.len() < self.unfinished.len() {
             let waiting = self.unfinished.iter().skip(self.arrived.len());
             let queued: u64 = waiting.map(|run| run.travelling_bytes).sum();
@@ -174,7 +174,7 @@ impl RunnerSandbox {
         });
     }
 
-    async fn wait_for_arrival(&mut self) -> Result<(), WallError> {
+    async fn wait_for_arrival(&mut self) -> Result<(), BackendError> {
         let arrived = self.arrived.len();
         while self.arrived.len() == arrived {
             match self.receive().await? {
@@ -182,13 +182,13 @@ impl RunnerSandbox {
                 (Reply::Pulse(pulse), _) => self.pulse(pulse),
                 (Reply::Collected { more: true, .. }, _) => {}
                 // The response to a cancelled call.
-                _ => self.unanswered = self.unanswered.saturating_sub(1),
+                _ => self.pending_responses = self.pending_responses.saturating_sub(1),
             }
         }
         Ok(())
     }
 
-    pub(super) async fn queue(&mut self, run: Run) -> Result<(), WallError> {
+    pub(super) async fn queue(&mut self, run: Run) -> Result<(), BackendError> {
         self.alive()?;
         let travelling_bytes = self.travelling(&run);
         self.make_room(travelling_bytes).await?;
@@ -198,7 +198,7 @@ impl RunnerSandbox {
 
     /// Buffers a run without sending it. Over a socket no input is copied, so this never has to
     /// wait.
-    pub(super) fn hold_run(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, WallError> {
+    pub(super) fn hold_run(&mut self, run: Box<Run>) -> Result<Option<Box<Run>>, BackendError> {
         if self.is_over_stream() {
             return Ok(Some(run));
         }
@@ -217,7 +217,7 @@ impl RunnerSandbox {
         &mut self,
         run: Run,
         travelling_bytes: u64,
-    ) -> Result<(Request, Vec<Arc<File>>), WallError> {
+    ) -> Result<(Request, Vec<Arc<File>>), BackendError> {
         let mut files = Vec::new();
         let program = match run.executable {
             Executable::File(file) => {
@@ -233,7 +233,7 @@ impl RunnerSandbox {
             Executable::Path(path) => match path.into_os_string().into_string() {
                 Ok(path) => Program::Path(self.text(path)),
                 Err(path) => {
-                    return Err(WallError::Refused(format!(
+                    return Err(BackendError::Refused(format!(
                         "path {} is not UTF-8",
                         path.display()
                     )));
@@ -274,9 +274,9 @@ impl RunnerSandbox {
         Ok((Request::Run(Box::new(request)), files))
     }
 
-    pub(super) async fn next_outcome(&mut self) -> Result<Outcome, WallError> {
+    pub(super) async fn next_outcome(&mut self) -> Result<Outcome, BackendError> {
         if self.unfinished.is_empty() {
-            return Err(WallError::Lost("no run is in progress".to_owned()));
+            return Err(BackendError::Lost("no run is in progress".to_owned()));
         }
         if self.arrived.is_empty()
             && let Err(error) = self.wait_for_arrival().await
@@ -286,7 +286,7 @@ impl RunnerSandbox {
         }
         let (Some(arrived), Some(run)) = (self.arrived.pop_front(), self.unfinished.pop_front())
         else {
-            return Err(WallError::Lost("no outcome arrived".to_owned()));
+            return Err(BackendError::Lost("no outcome arrived".to_owned()));
         };
         match arrived.result {
             Ok(mut measured) => {
@@ -294,8 +294,8 @@ impl RunnerSandbox {
                 Ok(outcome(*measured, output, self.clock_offset_ns))
             }
             Err(fault) => {
-                let error = wall_error(fault);
-                if let WallError::Runner { .. } = error {
+                let error = backend_error(fault);
+                if let BackendError::Runner { .. } = error {
                     self.lost = Some(error.to_string());
                 }
                 Err(error)
@@ -310,22 +310,22 @@ impl RunnerSandbox {
         connected: &Connected,
         file: Option<OwnedFd>,
         measured: &mut Measured,
-    ) -> Result<Captured, WallError> {
-        let said = measured.stdout_bytes;
+    ) -> Result<Captured, BackendError> {
+        let reported_bytes = measured.stdout_bytes;
         let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
         match (connected, file.map(File::from)) {
             (Connected::Dialogue(_), _) => Ok(Captured::of_bytes(Vec::new())),
-            (Connected::Attached, None) if said == 0 => Ok(Captured::of_bytes(Vec::new())),
-            (Connected::Inline, None) if measured.stdout.len() as u64 == said => {
+            (Connected::Attached, None) if reported_bytes == 0 => Ok(Captured::of_bytes(Vec::new())),
+            (Connected::Inline, None) if measured.stdout.len() as u64 == reported_bytes => {
                 Ok(Captured::of_bytes(std::mem::take(&mut measured.stdout)))
             }
             (_, None) => Err(self.lose("an outcome arrived without its output".to_owned())),
             // The file also contains anything that the program wrote beyond the limit.
-            (Connected::Inline, Some(file)) if size(&file) >= said => {
-                Ok(Captured::of_file(file, said))
+            (Connected::Inline, Some(file)) if size(&file) >= reported_bytes => {
+                Ok(Captured::of_file(file, reported_bytes))
             }
-            (Connected::Attached, Some(file)) if size(&file) == said => {
-                Ok(Captured::of_file(file, said))
+            (Connected::Attached, Some(file)) if size(&file) == reported_bytes => {
+                Ok(Captured::of_file(file, reported_bytes))
             }
             (_, Some(_)) => Err(self.lose("the output's size differs from the reported size".to_owned())),
         }
@@ -340,7 +340,7 @@ fn outcome(measured: Measured, stdout: Captured, clock_offset_ns: i64) -> Outcom
         },
         stop: measured.stopped.map(|stopped| match stopped {
             Stopped::Cpu => Stop::CpuLimit,
-            Stopped::Wall => Stop::WallLimit,
+            Stopped::Backend => Stop::WallLimit,
             Stopped::Idle => Stop::Idle,
             Stopped::Output => Stop::OutputLimit,
             Stopped::Cancelled => Stop::Cancelled,

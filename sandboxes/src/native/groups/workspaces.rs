@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Hierarchy, InstanceGroups, JUDGING, make, remove_tree, step};
-use crate::sandbox::WallError;
+use crate::sandbox::BackendError;
 
 /// The resource usage of a workspace.
 #[derive(Clone, Copy, Debug, Default)]
@@ -32,7 +32,7 @@ pub(crate) struct WorkspaceGroups {
 
 impl WorkspaceGroups {
     /// Creates the parent cgroup of all workspaces, with a limit on their total memory.
-    pub(crate) fn of_all(memory_bytes: u64, gives_way: bool) -> Result<Self, WallError> {
+    pub(crate) fn of_all(memory_bytes: u64, gives_way: bool) -> Result<Self, BackendError> {
         let instance = Arc::new(InstanceGroups::below(if gives_way {
             "gavel-idle"
         } else {
@@ -67,7 +67,7 @@ impl WorkspaceGroups {
         }
         if gives_way {
             let lowered = write(&parents, &["cpu.idle", "cpu.weight", "cpu.shares"], 1);
-            lowered.map_err(|error| WallError::Missing {
+            lowered.map_err(|error| BackendError::Missing {
                 mechanism: "cgroup cpu controller",
                 reason: format!("without it ({error}) workspaces would take CPU time from judging; give them CPUs of their own with workspaces.cpus"),
             })?;
@@ -77,7 +77,7 @@ impl WorkspaceGroups {
     }
 
     /// Creates the cgroup of one workspace.
-    pub(crate) fn child(&self, number: u32) -> Result<Self, WallError> {
+    pub(crate) fn child(&self, number: u32) -> Result<Self, BackendError> {
         let directories = self
             .directories
             .iter()
@@ -95,7 +95,7 @@ impl WorkspaceGroups {
     }
 
     /// Sets the memory and process limits. Call this only once.
-    pub(crate) fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), WallError> {
+    pub(crate) fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), BackendError> {
         write(
             &self.directories,
             &["memory.max", "memory.limit_in_bytes"],
@@ -147,7 +147,7 @@ impl WorkspaceGroups {
     }
 
     /// Opens the files for joining the cgroup. A process joins by writing `0` to each of them.
-    pub(crate) fn doors(&self) -> io::Result<Vec<Arc<File>>> {
+    pub(crate) fn membership_files(&self) -> io::Result<Vec<Arc<File>>> {
         let open = |path| File::options().write(true).open(path);
         self.directories
             .iter()

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
-use sandboxes::hostile::{Crime, Mixed, ROWS, Row, Suite, crimes};
+use sandboxes::hostile::{Attack, Mixed, ROWS, Row, Suite, attacks};
 use sandboxes::languages::Catalogue;
 
 use super::show::{Cells, Show};
-use super::walls::{Standing, WALLS, stand};
+use super::backends::{ReadyBackend, BACKENDS, set_up};
 
 /// The default directory of attack programs, relative to the repository root.
 const PROGRAMS: &str = "testdata/hostile";
@@ -21,7 +21,7 @@ pub(in crate::cli::verify) struct Wishes<'a> {
     /// The directory of attack programs.
     pub(in crate::cli::verify) directory: Option<&'a Path>,
     /// Backend names. Empty selects all available backends.
-    pub(in crate::cli::verify) walls: &'a [String],
+    pub(in crate::cli::verify) backends: &'a [String],
     /// Only programs whose names match one of these.
     pub(in crate::cli::verify) programs: &'a [judging::expectations::Glob],
     /// Run only one program of each category.
@@ -43,42 +43,42 @@ pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCod
     let directory = wishes
         .directory
         .map_or_else(|| PathBuf::from(PROGRAMS), Path::to_owned);
-    let mut crimes = crimes(&directory, &catalogue)
+    let mut attacks = attacks(&directory, &catalogue)
         .with_context(|| format!("failed to read the programs of {}", directory.display()))?;
     if !wishes.programs.is_empty() {
-        crimes.retain(|crime| wishes.programs.iter().any(|glob| glob.matches(&crime.name)));
+        attacks.retain(|attack| wishes.programs.iter().any(|glob| glob.matches(&attack.name)));
     }
-    if crimes.is_empty() {
+    if attacks.is_empty() {
         bail!("no program in {} matches", directory.display());
     }
-    for name in wishes.walls {
-        if !WALLS.iter().any(|(known, _)| known == name) {
-            let known: Vec<&str> = WALLS.iter().map(|(name, _)| *name).collect();
+    for name in wishes.backends {
+        if !BACKENDS.iter().any(|(known, _)| known == name) {
+            let known: Vec<&str> = BACKENDS.iter().map(|(name, _)| *name).collect();
             bail!("unknown sandbox backend {name:?}: choose from {}", known.join(", "));
         }
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    runtime.block_on(hold(wishes, &catalogue, &crimes))
+    runtime.block_on(hold(wishes, &catalogue, &attacks))
 }
 
 async fn hold(
     wishes: &Wishes<'_>,
     catalogue: &Catalogue,
-    crimes: &[Crime],
+    attacks: &[Attack],
 ) -> anyhow::Result<ExitCode> {
     let shelf = tempfile::tempdir().context("failed to create a temporary directory")?;
     let show = Show { json: wishes.json };
     let mut cells = Cells::default();
     let mut held = true;
-    for (name, build) in WALLS {
-        let asked = wishes.walls.iter().any(|wall| wall == name);
-        if !wishes.walls.is_empty() && !asked {
+    for (name, build) in BACKENDS {
+        let asked = wishes.backends.iter().any(|wall| wall == name);
+        if !wishes.backends.is_empty() && !asked {
             continue;
         }
-        let standing = match stand(name, *build, catalogue, crimes).await {
-            Ok(standing) => standing,
+        let ready = match set_up(name, *build, catalogue, attacks).await {
+            Ok(ready) => ready,
             Err(reason) if asked => bail!("sandbox backend {name} is unavailable: {reason:#}"),
             Err(reason) => {
                 show.absent(name, &reason)?;
@@ -87,10 +87,10 @@ async fn hold(
             }
         };
         held &= match wishes.mixed {
-            Some(count) => mix(standing, crimes, count, wishes.seed, shelf.path(), &show).await?,
+            Some(count) => mix(ready, attacks, count, wishes.seed, shelf.path(), &show).await?,
             None => {
-                let suite = Suite::prepare(standing.sites[0].clone(), shelf.path()).await?;
-                let chosen = choose(&suite, crimes, wishes.brief);
+                let suite = Suite::prepare(ready.sites[0].clone(), shelf.path()).await?;
+                let chosen = choose(&suite, attacks, wishes.brief);
                 each(&suite, chosen, &show, &mut cells).await?
             }
         };
@@ -103,14 +103,14 @@ async fn hold(
 
 /// Selects the attacks to run. With `brief`, takes from each category the first one that applies to
 /// this backend and whose language is available, or else the category's first.
-fn choose<'a>(suite: &Suite, crimes: &'a [Crime], brief: bool) -> Vec<&'a Crime> {
+fn choose<'a>(suite: &Suite, attacks: &'a [Attack], brief: bool) -> Vec<&'a Attack> {
     if !brief {
-        return crimes.iter().collect();
+        return attacks.iter().collect();
     }
     let of_row = |row: &Row| {
-        let programs = || crimes.iter().filter(move |crime| crime.row == row.name);
+        let programs = || attacks.iter().filter(move |attack| attack.row == row.name);
         programs()
-            .find(|crime| suite.holds(crime))
+            .find(|attack| suite.holds(attack))
             .or_else(|| programs().next())
     };
     ROWS.iter().filter_map(of_row).collect()
@@ -118,13 +118,13 @@ fn choose<'a>(suite: &Suite, crimes: &'a [Crime], brief: bool) -> Vec<&'a Crime>
 
 async fn each(
     suite: &Suite,
-    crimes: Vec<&Crime>,
+    attacks: Vec<&Attack>,
     show: &Show,
     cells: &mut Cells,
 ) -> anyhow::Result<bool> {
     let mut held = true;
-    for crime in crimes {
-        let ruling = suite.commit(crime).await?;
+    for attack in attacks {
+        let ruling = suite.commit(attack).await?;
         held &= ruling.is_held();
         show.ruling(&ruling)?;
         cells.add(&ruling);
@@ -133,21 +133,21 @@ async fn each(
 }
 
 async fn mix(
-    standing: Standing,
-    crimes: &[Crime],
+    ready: ReadyBackend,
+    attacks: &[Attack],
     count: usize,
     seed: u64,
     shelf: &Path,
     show: &Show,
 ) -> anyhow::Result<bool> {
-    let [one, other] = standing.sites;
+    let [one, other] = ready.sites;
     let suites = [
         Suite::prepare(one, shelf).await?,
         Suite::prepare(other, shelf).await?,
     ];
     let mixed = Mixed {
         suites: [&suites[0], &suites[1]],
-        crimes,
+        attacks,
         count,
         seed,
     };

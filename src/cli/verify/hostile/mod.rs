@@ -2,4 +2,4 @@
 
 pub(super) mod command;
 mod show;
-mod walls;
+mod backends;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use comfy_table::{Table, presets};
-use sandboxes::hostile::{MixedReport, ROWS, Ruling};
+use sandboxes::hostile::{MixedReport, ROWS, AttackResult};
 use serde::Serialize;
 
 /// Prints attack results as text or JSON.
@@ -33,8 +33,8 @@ struct Reasons(BTreeMap<(String, String), Vec<String>>);
 
 impl Serialize for Reasons {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let lines = self.0.iter().map(|((wall, reason), programs)| {
-            serde_json::json!({ "wall": wall, "reason": reason, "programs": programs })
+        let lines = self.0.iter().map(|((backend, reason), programs)| {
+            serde_json::json!({ "wall": backend, "reason": reason, "programs": programs })
         });
         serializer.collect_seq(lines)
     }
@@ -54,9 +54,9 @@ struct Counts {
 }
 
 impl Cells {
-    pub(super) fn add(&mut self, ruling: &Ruling) {
-        if !self.walls.contains(&ruling.wall) {
-            self.walls.push(ruling.wall.clone());
+    pub(super) fn add(&mut self, ruling: &AttackResult) {
+        if !self.backends.contains(&ruling.wall) {
+            self.backends.push(ruling.wall.clone());
         }
         let row = self.rows.entry(ruling.row).or_default();
         for counts in [
@@ -80,8 +80,8 @@ impl Cells {
         }
     }
 
-    pub(super) fn absent(&mut self, wall: &str, reason: &anyhow::Error) {
-        self.absent.insert(wall.to_owned(), format!("{reason:#}"));
+    pub(super) fn absent(&mut self, backend: &str, reason: &anyhow::Error) {
+        self.absent.insert(backend.to_owned(), format!("{reason:#}"));
     }
 
     fn open(&self) -> usize {
@@ -94,26 +94,26 @@ impl Cells {
         let mut table = Table::new();
         table.load_style(presets::ASCII_MARKDOWN);
         let line = |first: &str, cell: &dyn Fn(&String) -> String| {
-            let cells = self.walls.iter().map(cell);
+            let cells = self.backends.iter().map(cell);
             std::iter::once(first.to_owned())
                 .chain(cells)
                 .collect::<Vec<_>>()
         };
-        table.set_header(line("attacks", &|wall| wall.clone()));
+        table.set_header(line("attacks", &|backend| backend.clone()));
         for row in ROWS {
             if let Some(counts) = self.rows.get(row.name) {
-                let cell = |wall: &String| counts.get(wall).copied().unwrap_or_default().text();
+                let cell = |backend: &String| counts.get(backend).copied().unwrap_or_default().text();
                 table.add_row(line(row.name, &cell));
             }
         }
-        let sum = |wall: &String| self.sums.get(wall).copied().unwrap_or_default().text();
+        let sum = |backend: &String| self.sums.get(backend).copied().unwrap_or_default().text();
         table.add_row(line("all", &sum));
         table
     }
 }
 
 impl Counts {
-    fn add(&mut self, ruling: &Ruling) {
+    fn add(&mut self, ruling: &AttackResult) {
         let count = if ruling.exception.is_some() {
             &mut self.excepted
         } else if ruling.off.is_some() {
@@ -145,13 +145,13 @@ fn list(title: &str, reasons: &Reasons) {
     if !reasons.0.is_empty() {
         anstream::println!("\n{title}");
     }
-    for ((wall, reason), programs) in &reasons.0 {
-        anstream::println!("  {wall}: {reason}: {}", programs.join(" "));
+    for ((backend, reason), programs) in &reasons.0 {
+        anstream::println!("  {backend}: {reason}: {}", programs.join(" "));
     }
 }
 
 impl Show {
-    pub(super) fn ruling(&self, ruling: &Ruling) -> anyhow::Result<()> {
+    pub(super) fn ruling(&self, ruling: &AttackResult) -> anyhow::Result<()> {
         if self.json {
             anstream::println!("{}", serde_json::to_string(ruling)?);
             return Ok(());
@@ -187,12 +187,12 @@ impl Show {
         Ok(())
     }
 
-    pub(super) fn absent(&self, wall: &str, reason: &anyhow::Error) -> anyhow::Result<()> {
+    pub(super) fn absent(&self, backend: &str, reason: &anyhow::Error) -> anyhow::Result<()> {
         if self.json {
-            let line = serde_json::json!({ "wall": wall, "absent": format!("{reason:#}") });
+            let line = serde_json::json!({ "wall": backend, "absent": format!("{reason:#}") });
             anstream::println!("{}", serde_json::to_string(&line)?);
         } else {
-            anstream::println!("{wall:<12} is unavailable: {reason:#}");
+            anstream::println!("{backend:<12} is unavailable: {reason:#}");
         }
         Ok(())
     }
@@ -207,8 +207,8 @@ impl Show {
         list("excepted by the programs' headers:", &cells.excepted);
         list("held, with known limitations from the programs' headers:", &cells.known);
         list("off:", &cells.off);
-        for (wall, reason) in &cells.absent {
-            anstream::println!("{wall} is unavailable: {reason}");
+        for (backend, reason) in &cells.absent {
+            anstream::println!("{backend} is unavailable: {reason}");
         }
         anstream::println!(
             "\n{}",
@@ -238,7 +238,7 @@ impl Show {
             "",
         ]);
         for series in &report.series {
-            let pair = |bound: &sandboxes::hostile::Bound| {
+            let pair = |bound: &sandboxes::hostile::CpuStats| {
                 format!("{:.1} / {:.1} ms", bound.median_ms, bound.p95_ms)
             };
             table.add_row([

@@ -9,16 +9,16 @@ use tokio::time::Instant;
 
 use super::fields::{Wanted, no_text};
 use super::validation::draft;
-use super::{Answer, Call, Failure, error, refused};
+use super::{CompatResult, Call, Failure, error, refused};
 use crate::service::SnippetDraft;
 
 /// After this timeout, `wait=true` returns the current status.
-const PATIENCE: Duration = Duration::from_secs(600);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// How long the rest of a partly admitted batch is retried. Clients expect all or nothing.
 const FOR_THE_REST: Duration = Duration::from_secs(4);
 
-pub(super) async fn one(mut call: Call) -> Answer {
+pub(super) async fn one(mut call: Call) -> CompatResult {
     call.check_maintenance()?;
     let awaited = call.params.text("wait").as_deref() == Some("true");
     if awaited {
@@ -36,14 +36,14 @@ pub(super) async fn one(mut call: Call) -> Answer {
     };
     let (service, token) = (call.foreign.service(), draft.id);
     service
-        .run_patiently(&call.caller, draft, Instant::now())
+        .run_with_retries(&call.caller, draft, Instant::now())
         .await
         .map_err(refused)?;
     call.reservation = None;
     if !awaited {
         return Ok(HttpResponse::Created().json(json!({"token": token})));
     }
-    let ran = crate::http::runs::waited(&call.foreign.system, &call.caller, token, PATIENCE)
+    let ran = crate::http::runs::waited(&call.foreign.system, &call.caller, token, WAIT_TIMEOUT)
         .await
         .map_err(refused)?;
     let shown = wanted.of(&call, &ran).await?;
@@ -52,7 +52,7 @@ pub(super) async fn one(mut call: Call) -> Answer {
     ))
 }
 
-pub(super) async fn batch(mut call: Call) -> Answer {
+pub(super) async fn batch(mut call: Call) -> CompatResult {
     call.check_maintenance()?;
     let most = call.foreign.settings.number("max_submission_batch_size") as usize;
     let all = call.params.list("submissions", most).unwrap_or_default();
@@ -63,7 +63,7 @@ pub(super) async fn batch(mut call: Call) -> Answer {
         let taken = call
             .foreign
             .service()
-            .run_patiently(
+            .run_with_retries(
                 &call.caller,
                 draft(&call.foreign, params, is_base64)?,
                 Instant::now() + FOR_THE_REST,

@@ -14,7 +14,7 @@ use super::params::encode;
 use super::statuses::{Status, message};
 use super::{Call, Failure, error, refused};
 use crate::http::foreign::results;
-use crate::service::Ran;
+use crate::service::RunState;
 use crate::service::views::times;
 
 const USUAL: &str = "stdout time memory stderr token compile_output message status test_cases";
@@ -67,7 +67,7 @@ impl Wanted {
     }
 
     /// Returns `None` if a field is not UTF-8 and base64 is off.
-    pub(super) async fn of(&self, call: &Call, ran: &Ran) -> Result<Option<Value>, Failure> {
+    pub(super) async fn of(&self, call: &Call, ran: &RunState) -> Result<Option<Value>, Failure> {
         let (service, mut shown) = (call.foreign.service(), Shown::new(ran, self.is_base64));
         if OF_REQUEST.split(' ').any(|it| self.names.contains(&it)) {
             shown.snippet = service
@@ -95,21 +95,21 @@ pub(super) fn no_text(of: &str) -> String {
 }
 
 /// The body of a callback.
-pub(crate) fn callback(ran: &Ran) -> Value {
+pub(crate) fn callback(ran: &RunState) -> Value {
     Shown::new(ran, true)
         .object(USUAL.split(' '), ran.deciding())
         .unwrap_or_default()
 }
 
 struct Shown<'a> {
-    ran: &'a Ran,
+    ran: &'a RunState,
     is_base64: bool,
     snippet: Snippet,
     language: Option<Language>,
 }
 
 impl<'a> Shown<'a> {
-    fn new(ran: &'a Ran, is_base64: bool) -> Self {
+    fn new(ran: &'a RunState, is_base64: bool) -> Self {
         Self {
             ran,
             is_base64,

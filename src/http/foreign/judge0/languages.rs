@@ -3,7 +3,7 @@
 use actix_web::{HttpResponse, web};
 use serde_json::{Value, json};
 
-use super::{Answer, Call, not_found};
+use super::{CompatResult, Call, not_found};
 use crate::service::{Offered, Service};
 
 pub(super) const PLAIN_TEXT: u64 = 43;
@@ -128,7 +128,7 @@ pub(super) async fn all(call: Call) -> web::Json<Value> {
     )
 }
 
-pub(super) async fn one(call: Call, id: web::Path<String>) -> Answer {
+pub(super) async fn one(call: Call, id: web::Path<String>) -> CompatResult {
     let found = id
         .parse()
         .ok()

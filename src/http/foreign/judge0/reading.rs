@@ -8,15 +8,15 @@ use serde_json::{Value, json};
 
 use super::fields::{Wanted, no_text};
 use super::statuses::Status;
-use super::{Answer, Call, Failure, error, header, not_found, refused};
-use crate::service::{Ran, Refusal};
+use super::{CompatResult, Call, Failure, error, header, not_found, refused};
+use crate::service::{RunState, Refusal};
 
 /// The maximum page size. Each submission can be megabytes in size.
 const PAGE: usize = 100;
 /// The maximum response size. A batch with outputs at the default limit fits.
-const ANSWER_BYTES: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
-pub(super) async fn one(call: Call, token: web::Path<String>) -> Answer {
+pub(super) async fn one(call: Call, token: web::Path<String>) -> CompatResult {
     let wanted = Wanted::by(&call)?;
     call.foreign.service().arrival_of(&token.parse()).await;
     let ran = find(&call, token.parse().ok())
@@ -29,7 +29,7 @@ pub(super) async fn one(call: Call, token: web::Path<String>) -> Answer {
     Ok(HttpResponse::Ok().json(shown))
 }
 
-pub(super) async fn batch(call: Call) -> Answer {
+pub(super) async fn batch(call: Call) -> CompatResult {
     let tokens = header(&call.request, "tokens")
         .or_else(|| call.params.text("tokens"))
         .unwrap_or_default();
@@ -42,7 +42,7 @@ pub(super) async fn batch(call: Call) -> Answer {
     Ok(HttpResponse::Ok().json(json!({"submissions": many(&call, ids).await?})))
 }
 
-pub(super) async fn list(call: Call) -> Answer {
+pub(super) async fn list(call: Call) -> CompatResult {
     let call = call.authorized().await?;
     let number = |name, usual, least| match call
         .params
@@ -69,7 +69,7 @@ pub(super) async fn list(call: Call) -> Answer {
     Ok(HttpResponse::Ok().json(json!({"submissions": many(&call, ids).await?, "meta": meta})))
 }
 
-pub(super) async fn delete(call: Call, token: web::Path<String>) -> Answer {
+pub(super) async fn delete(call: Call, token: web::Path<String>) -> CompatResult {
     let call = call.authorized().await?;
     call.check_maintenance()?;
     let mut wanted = Wanted::by(&call)?;
@@ -98,7 +98,7 @@ pub(super) async fn delete(call: Call, token: web::Path<String>) -> Answer {
     Ok(HttpResponse::Ok().json(shown))
 }
 
-async fn find(call: &Call, id: Option<SubmissionId>) -> Result<Option<Ran>, Failure> {
+async fn find(call: &Call, id: Option<SubmissionId>) -> Result<Option<RunState>, Failure> {
     let Some(id) = id else { return Ok(None) };
     let service = call.foreign.service();
 
@@ -123,7 +123,7 @@ async fn many(call: &Call, ids: Vec<Option<SubmissionId>>) -> Result<Vec<Value>,
             None => Value::Null,
         };
         bytes += one.to_string().len();
-        if bytes > ANSWER_BYTES {
+        if bytes > MAX_RESPONSE_BYTES {
             return Err(error(
                 400,
                 "the response is too large, ask for fewer submissions or fields",

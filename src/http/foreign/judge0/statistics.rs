@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 
 use super::languages::Language;
 use super::statuses::Status;
-use super::{Answer, Call, Failure, refused};
+use super::{CompatResult, Call, Failure, refused};
 use crate::service::Scope;
 use crate::service::views::times;
 
@@ -23,7 +23,7 @@ const DAY_MS: i64 = 86_400_000;
 #[derive(Default)]
 pub(in crate::http) struct Statistics(Mutex<HashMap<String, (Timestamp, Value)>>);
 
-pub(super) async fn read(call: Call) -> Answer {
+pub(super) async fn read(call: Call) -> CompatResult {
     let (caller, mut kept) = (&call.caller, call.foreign.statistics.0.lock().await);
     caller.needs(Scope::Read).map_err(refused)?;
     let (key, now) = (
@@ -31,9 +31,9 @@ pub(super) async fn read(call: Call) -> Answer {
         times::now(),
     );
     kept.retain(|_, (at, _)| now.0 - at.0 < KEPT_MS);
-    let is_anew =
+    let must_refresh =
         call.params.flag("invalidate_cache") == Some(true) && caller.needs(Scope::Admin).is_ok();
-    if is_anew || !kept.contains_key(&key) {
+    if must_refresh || !kept.contains_key(&key) {
         kept.insert(key.clone(), (now, counted(&call, now).await?));
     }
     Ok(HttpResponse::Ok().json(&kept[&key].1))

@@ -8,7 +8,7 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
 use super::Call;
-use crate::service::Ran;
+use crate::service::RunState;
 use crate::service::views::shapes;
 
 const DESCRIPTIONS: [&str; 14] = [
@@ -34,7 +34,7 @@ pub(super) struct Status(pub(super) usize);
 
 impl Status {
     /// Returns the status of a submission according to `run`.
-    pub(super) fn of(ran: &Ran, run: Option<&RunReport>) -> Self {
+    pub(super) fn of(ran: &RunState, run: Option<&RunReport>) -> Self {
         let Some(report) = &ran.report else {
             return Self(if ran.status == shapes::Status::Queued {
                 1
@@ -79,7 +79,7 @@ impl Status {
     }
 }
 
-pub(super) fn message(ran: &Ran, run: Option<&RunReport>) -> Option<String> {
+pub(super) fn message(ran: &RunState, run: Option<&RunReport>) -> Option<String> {
     let Some(run) = run else {
         return ran
             .report

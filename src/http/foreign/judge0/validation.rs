@@ -14,7 +14,7 @@ use super::{Failure, Foreign, Params};
 use crate::http::foreign::{Api, assertions};
 use crate::service::SnippetDraft;
 use crate::service::access::random_bytes;
-use crate::service::webhooks::Asked;
+use crate::service::webhooks::WebhookRequest;
 
 const MOST_TEST_CASES: usize = 100;
 
@@ -310,7 +310,7 @@ impl Reading<'_> {
         })
     }
 
-    fn callback(&mut self) -> Option<Box<Asked>> {
+    fn callback(&mut self) -> Option<Box<WebhookRequest>> {
         const FIELD: &str = "callback_url";
         let url = self.params.present(FIELD)?;
         match self.foreign.service().check_receiver(&url) {
@@ -322,10 +322,10 @@ impl Reading<'_> {
             ),
         }
         self.notes.insert(FIELD.to_owned(), json!(url));
-        Some(Box::new(Asked {
+        Some(Box::new(WebhookRequest {
             url,
             is_callback: true,
-            ..Asked::default()
+            ..WebhookRequest::default()
         }))
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn of_secret(content: &[u8]) -> Result<Vec<Key>, String> {
     Ok(vec![Key {
         id: None,
         algorithm: "HS256",
-        material: secret(judging::text::without_mark(content).trim_ascii_end())?,
+        material: secret(judging::text::strip_bom(content).trim_ascii_end())?,
     }])
 }
 

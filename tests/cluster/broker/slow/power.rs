@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use crate::stand::load::Load;
-use crate::stand::member::Member;
-use crate::stand::replica::Replica;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::load::Load;
+use crate::fixture::member::Member;
+use crate::fixture::replica::Replica;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 const CUTS: u32 = 4;
 
@@ -75,7 +75,7 @@ impl Disk {
     /// Switches to a copy of the image.
     fn become_copy(&mut self, copy: PathBuf) {
         // The children of the killed processes exit shortly after them.
-        until("nobody is on the disk", PATIENCE, || {
+        until("nobody is on the disk", WAIT_TIMEOUT, || {
             let status = Command::new("umount").arg(&self.mount).status();
             status.unwrap().success()
         });
@@ -94,7 +94,7 @@ impl Drop for Disk {
 
 /// The machine whose power fails.
 struct Machine<'a> {
-    stand: &'a Stand,
+    fixture: &'a Fixture,
     disk: &'a mut Disk,
     gateways: Vec<Member>,
     host: Member,
@@ -102,24 +102,24 @@ struct Machine<'a> {
 
 impl<'a> Machine<'a> {
     /// Starts two gateways and a judgehost with their data on the disk.
-    fn new(stand: &'a Stand, disk: &'a mut Disk) -> Self {
+    fn new(fixture: &'a Fixture, disk: &'a mut Disk) -> Self {
         let member = |role: &'static str, name: &str| {
-            let mut start = stand.member(role, name);
+            let mut start = fixture.member(role, name);
             start.data = disk.mount.join(name);
-            start.log = stand.dir.join(format!("{name}.log"));
+            start.log = fixture.dir.join(format!("{name}.log"));
             // Do not wait a minute for a gateway to give up on a stream.
             if role == "gateway" {
                 let key = "debug.reseed_after=5s".to_owned();
                 start.arguments.extend(["--set".to_owned(), key]);
             }
-            let member = stand.start(start);
+            let member = fixture.start(start);
             member.ready();
             member
         };
         Self {
             gateways: vec![member("gateway", "g1"), member("gateway", "g2")],
             host: member("judgehost", "j1"),
-            stand,
+            fixture,
             disk,
         }
     }
@@ -130,14 +130,14 @@ impl<'a> Machine<'a> {
         for member in self.gateways.iter().chain([&self.host]) {
             member.signal(Signal::STOP);
         }
-        self.stand.broker.run("freeze", &["1"]);
+        self.fixture.broker.run("freeze", &["1"]);
         let copy = self.disk.copy(number);
-        self.stand.broker.run("kill", &["1"]);
+        self.fixture.broker.run("kill", &["1"]);
         for member in self.gateways.iter_mut().chain([&mut self.host]) {
             member.kill();
         }
         self.disk.become_copy(copy);
-        self.stand.broker.run("resume", &["1"]);
+        self.fixture.broker.run("resume", &["1"]);
         for member in self.gateways.iter_mut().chain([&mut self.host]) {
             member.start_again();
         }
@@ -153,19 +153,19 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
     );
     let mut disk = Disk::new();
     let data = disk.mount.join("broker").display().to_string();
-    let stand = Stand::with_broker("power", &["--data", &data]);
-    let mut all = Machine::new(&stand, &mut disk);
-    stand.broker.run("settle", &[]);
+    let fixture = Fixture::with_broker("power", &["--data", &data]);
+    let mut all = Machine::new(&fixture, &mut disk);
+    fixture.broker.run("settle", &[]);
     // Flush the identities of the broker and the gateways to disk. This test is not about a
     // machine's first 30 seconds.
     run("sync", &[Path::new("-f"), &all.disk.mount]);
-    let load = Load::start(&stand.directory, Duration::from_millis(50));
+    let load = Load::start(&fixture.directory, Duration::from_millis(50));
     for number in 1..=CUTS {
         load.take(40);
         let seen = all.power_cut(number);
         let began = Instant::now();
         for gateway in &all.gateways {
-            gateway.becomes_ready(PATIENCE * 3);
+            gateway.becomes_ready(WAIT_TIMEOUT * 3);
         }
         load.take(10);
         eprintln!(
@@ -175,7 +175,7 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
         unchanged(&seen, &Replica::read(all.gateways[0].url()));
     }
     let gateways: Vec<&Member> = all.gateways.iter().collect();
-    let agreed = stand.nothing_lost_but_order(&gateways, &load.stop());
+    let agreed = fixture.nothing_lost_but_order(&gateways, &load.stop());
     let count = |name| {
         gateways
             .iter()
@@ -186,7 +186,7 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
     let repaired = count("gavel_stream_repaired_total");
     eprintln!("after the last cut: {reseeds} reseeds, {repaired} facts published again");
     // The stream is complete again, so a new gateway learns everything from it.
-    let newcomer = stand.gateway("g3");
+    let newcomer = fixture.gateway("g3");
     let fresh = Replica::read(newcomer.url());
     assert_eq!(fresh.submissions, agreed.submissions);
 }

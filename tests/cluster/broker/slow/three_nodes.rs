@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use crate::stand::client::{self, Program};
-use crate::stand::load::Load;
-use crate::stand::member::Member;
-use crate::stand::rows::row;
-use crate::stand::{PATIENCE, Stand, until};
+use crate::fixture::client::{self, Program};
+use crate::fixture::load::Load;
+use crate::fixture::member::Member;
+use crate::fixture::rows::row;
+use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
 
 /// The pause between a client's submissions.
 const PAUSE: Duration = Duration::from_millis(150);
@@ -18,19 +18,19 @@ struct Three {
     gateways: [Member; 2],
     _hosts: [Member; 2],
     // Declared last, so that the logs outlive the processes that write them.
-    stand: Stand,
+    fixture: Fixture,
 }
 
 /// Two gateways and two judgehosts on three nodes.
 fn three() -> Three {
-    let stand = Stand::with_broker("three", &["--nodes", "3"]);
-    let gateways = ["g1", "g2"].map(|name| stand.gateway(name));
-    let hosts = ["j1", "j2"].map(|name| stand.judgehost(name));
-    stand.broker.run("settle", &[]);
+    let fixture = Fixture::with_broker("three", &["--nodes", "3"]);
+    let gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
+    let hosts = ["j1", "j2"].map(|name| fixture.judgehost(name));
+    fixture.broker.run("settle", &[]);
     Three {
         gateways,
         _hosts: hosts,
-        stand,
+        fixture,
     }
 }
 
@@ -38,7 +38,7 @@ impl Three {
     /// Returns the number of the node that leads a queue.
     fn leader(&self, queue: &str) -> String {
         let arguments = ["--quiet", "list_queues", "name", "leader"];
-        let listed = self.stand.broker.ctl(1, &arguments);
+        let listed = self.fixture.broker.ctl(1, &arguments);
         let line = listed
             .lines()
             .find_map(|line| line.strip_prefix(&format!("{queue}\t")));
@@ -59,11 +59,11 @@ fn row_01_a_killed_leader_of_queue_and_stream_loses_nothing() {
         "kill -9 of the node that leads a queue, and of the one that leads the stream",
     );
     let three = three();
-    let broker = &three.stand.broker;
-    let load = Load::start(&three.stand.directory, PAUSE);
+    let broker = &three.fixture.broker;
+    let load = Load::start(&three.fixture.directory, PAUSE);
     for queue in [
-        three.stand.topology.job_queue("container", "normal"),
-        three.stand.topology.events(),
+        three.fixture.topology.job_queue("container", "normal"),
+        three.fixture.topology.events(),
     ] {
         load.take(10);
         let leader = three.leader(&queue);
@@ -74,7 +74,7 @@ fn row_01_a_killed_leader_of_queue_and_stream_loses_nothing() {
     }
     let submitted = load.stop();
     assert!(submitted.longest_gap < GAP, "{:?}", submitted.longest_gap);
-    three.stand.nothing_lost(&three.gateways(), &submitted);
+    three.fixture.nothing_lost(&three.gateways(), &submitted);
 }
 
 #[test]
@@ -84,38 +84,38 @@ fn row_03_nodes_are_upgraded_one_by_one_under_load() {
         "each node stopped gracefully and started again, under load",
     );
     let three = three();
-    let load = Load::start(&three.stand.directory, PAUSE);
+    let load = Load::start(&three.fixture.directory, PAUSE);
     for number in ["1", "2", "3"] {
         load.take(10);
-        three.stand.broker.run("halt", &[number]);
+        three.fixture.broker.run("halt", &[number]);
         load.take(10);
-        three.stand.broker.run("resume", &[number]);
+        three.fixture.broker.run("resume", &[number]);
     }
     load.take(10);
     let submitted = load.stop();
     assert!(submitted.longest_gap < GAP, "{:?}", submitted.longest_gap);
-    three.stand.nothing_lost(&three.gateways(), &submitted);
+    three.fixture.nothing_lost(&three.gateways(), &submitted);
 }
 
 #[test]
 fn row_04_a_minority_that_is_cut_off_decides_nothing() {
     let _row = row(4, "one node cut off from the others, and healed");
     let three = three();
-    let load = Load::start(&three.stand.directory, PAUSE);
+    let load = Load::start(&three.fixture.directory, PAUSE);
     for number in ["1", "3"] {
         load.take(10);
-        three.stand.broker.run("isolate", &[number]);
+        three.fixture.broker.run("isolate", &[number]);
         load.take(25);
-        three.stand.broker.run("heal", &[]);
+        three.fixture.broker.run("heal", &[]);
         load.take(10);
-        until("the node is back", PATIENCE, || {
-            let status = three.stand.broker.run("status", &[]);
+        until("the node is back", WAIT_TIMEOUT, || {
+            let status = three.fixture.broker.run("status", &[]);
             status.lines().all(|line| line.contains(" runs "))
         });
     }
     let submitted = load.stop();
     assert!(submitted.longest_gap < GAP, "{:?}", submitted.longest_gap);
-    three.stand.nothing_lost(&three.gateways(), &submitted);
+    three.fixture.nothing_lost(&three.gateways(), &submitted);
 }
 
 #[test]
@@ -125,16 +125,16 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
         "two of three nodes no longer see each other: 503 while there is no majority, then all goes on",
     );
     let three = three();
-    let load = Load::start(&three.stand.directory, PAUSE);
+    let load = Load::start(&three.fixture.directory, PAUSE);
     load.take(10);
-    three.stand.broker.run("cut", &["1", "2"]);
+    three.fixture.broker.run("cut", &["1", "2"]);
     // Two nodes pause, which leaves the third in the minority. From RabbitMQ 4.2 on, nodes do not
     // pause, so losing the majority takes more.
-    if !three.stand.broker.pauses() {
+    if !three.fixture.broker.pauses() {
         load.take(40);
-        three.stand.broker.run("isolate", &["3"]);
+        three.fixture.broker.run("isolate", &["3"]);
     }
-    until("a gateway answers 503", PATIENCE, || {
+    until("a gateway answers 503", WAIT_TIMEOUT, || {
         let url = three.gateways[0].url();
         // Use a new submission. One that was accepted before the nodes noticed would get a 202
         // again.
@@ -152,11 +152,11 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
     // Existing data stays readable throughout.
     let listed = client::get(three.gateways[0].url(), "/api/v1/submissions").unwrap();
     assert_eq!(listed.status, 200, "{listed:?}");
-    three.stand.broker.run("heal", &[]);
+    three.fixture.broker.run("heal", &[]);
     load.take(20);
     eprintln!(
         "submissions were taken again {:?} after the first 503",
         began.elapsed()
     );
-    three.stand.nothing_lost(&three.gateways(), &load.stop());
+    three.fixture.nothing_lost(&three.gateways(), &load.stop());
 }

@@ -1,0 +1,197 @@
+//! Test fixtures: mock gateways with configurable faults, a judgehost's transfer client, and
+//! packages.
+
+use std::collections::HashMap;
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::{TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Barrier};
+use std::time::Duration;
+
+use cluster::transfer::{PackageTar, Secret, Transfer, TransferConfig, wire};
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages;
+use tokio::sync::watch;
+
+pub(crate) const SECRET: &str = "a-secret-of-many-letters";
+
+/// A mock gateway's response to a request.
+#[derive(Clone)]
+pub(crate) enum MockResponse {
+    /// Status, headers, body.
+    Whole(u16, Vec<(&'static str, String)>, Vec<u8>),
+    /// Sends the headers and half of the body, then closes the connection.
+    Half(Vec<u8>),
+    /// Sends the headers and half of the body, then stalls.
+    Stalled(Vec<u8>),
+    /// Waits at the barrier twice, then responds.
+    Held(Arc<Barrier>, Box<MockResponse>),
+}
+
+/// A mock gateway that runs until the process ends.
+pub(crate) struct Gateway {
+    pub(crate) url: String,
+    asked: Arc<AtomicUsize>,
+}
+
+impl Gateway {
+    pub(crate) fn start(responses: HashMap<String, MockResponse>) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let asked = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&asked);
+        std::thread::spawn(move || {
+            for stream in listener.incoming() {
+                let (responses, counter) = (responses.clone(), Arc::clone(&counter));
+                std::thread::spawn(move || serve(&stream.unwrap(), &responses, &counter));
+            }
+        });
+        Self { url, asked }
+    }
+
+    /// Starts a gateway that returns the same response to every request for `path`.
+    pub(crate) fn of(path: String, response: MockResponse) -> Self {
+        Self::start(HashMap::from([(path, response)]))
+    }
+
+    pub(crate) fn asked(&self) -> usize {
+        self.asked.load(Ordering::SeqCst)
+    }
+}
+
+/// Serves one request per connection. A client that disconnects is not an error.
+fn serve(mut stream: &TcpStream, responses: &HashMap<String, MockResponse>, asked: &AtomicUsize) {
+    let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+    let Some(first) = lines.next() else { return };
+    let headers: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+    asked.fetch_add(1, Ordering::SeqCst);
+    let proved = headers.contains(&format!("authorization: Bearer {SECRET}"));
+    let path = first.split(' ').nth(1).unwrap_or_default();
+    let response = match responses.get(path) {
+        Some(response) if proved => response.clone(),
+        None if proved => missing(),
+        _ => MockResponse::Whole(401, Vec::new(), Vec::new()),
+    };
+    let _ = send(&mut stream, response);
+}
+
+fn send(stream: &mut impl Write, response: MockResponse) -> std::io::Result<()> {
+    match response {
+        MockResponse::Whole(status, headers, body) => {
+            let headers: String = headers
+                .iter()
+                .map(|(name, value)| format!("{name}: {value}\r\n"))
+                .collect();
+            let length = body.len();
+            write!(
+                stream,
+                "HTTP/1.1 {status} X\r\nconnection: close\r\n{headers}content-length: {length}\r\n\r\n"
+            )?;
+            stream.write_all(&body)
+        }
+        MockResponse::Half(body) => send_half(stream, &body),
+        MockResponse::Stalled(body) => {
+            send_half(stream, &body)?;
+            std::thread::sleep(Duration::from_secs(60));
+            Ok(())
+        }
+        MockResponse::Held(barrier, response) => {
+            barrier.wait();
+            barrier.wait();
+            send(stream, *response)
+        }
+    }
+}
+
+fn send_half(stream: &mut impl Write, body: &[u8]) -> std::io::Result<()> {
+    let length = body.len();
+    write!(stream, "HTTP/1.1 200 X\r\ncontent-length: {length}\r\n\r\n")?;
+    stream.write_all(&body[..length / 2])?;
+    stream.flush()
+}
+
+fn missing() -> MockResponse {
+    MockResponse::Whole(404, Vec::new(), br#"{"code":"not_found"}"#.to_vec())
+}
+
+pub(crate) fn whole(body: Vec<u8>) -> MockResponse {
+    MockResponse::Whole(200, Vec::new(), body)
+}
+
+/// A judgehost with its cache, and packages to send.
+pub(crate) struct Fixture {
+    pub(crate) dir: tempfile::TempDir,
+    pub(crate) gateways: watch::Sender<Vec<String>>,
+}
+
+impl Fixture {
+    pub(crate) fn new(gateways: &[&Gateway]) -> Self {
+        let urls = gateways.iter().map(|gateway| gateway.url.clone()).collect();
+        Self {
+            dir: tempfile::tempdir().unwrap(),
+            gateways: watch::channel(urls).0,
+        }
+    }
+
+    pub(crate) fn config(&self) -> TransferConfig {
+        let secret = Secret::parse(SECRET, "a test").unwrap();
+        let mut config = TransferConfig::new(
+            self.gateways.subscribe(),
+            secret,
+            self.dir.path().join("cache"),
+        );
+        config.stalled = Duration::from_secs(2);
+        config
+    }
+
+    pub(crate) fn open(&self) -> Transfer {
+        Transfer::new(self.config()).unwrap()
+    }
+
+    pub(crate) fn in_cache(&self, dir: &str) -> usize {
+        fs::read_dir(self.dir.path().join("cache").join(dir))
+            .unwrap()
+            .count()
+    }
+}
+
+/// A package called `sum`. Its input distinguishes it from other packages.
+pub(crate) struct Package {
+    pub(crate) id: ProblemId,
+    pub(crate) hash: ContentHash,
+    pub(crate) tar: Vec<u8>,
+}
+
+impl Package {
+    pub(crate) fn new(input: &str) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().join("sum");
+        fs::create_dir_all(root.join("data/secret")).unwrap();
+        fs::write(root.join("problem.yaml"), "name: Sum\n").unwrap();
+        fs::write(root.join("data/secret/1.in"), input).unwrap();
+        fs::write(root.join("data/secret/1.ans"), "3\n").unwrap();
+        let mut tar = PackageTar::of(&root, &packages::Leniency::default()).unwrap();
+        let mut bytes = Vec::new();
+        while let Some(piece) = tar.next_piece().unwrap() {
+            bytes.extend(piece);
+        }
+        Self {
+            id: ProblemId("sum".to_owned()),
+            hash: packages::content_hash(&root).unwrap(),
+            tar: bytes,
+        }
+    }
+
+    pub(crate) fn path(&self) -> String {
+        wire::package(self.hash)
+    }
+
+    pub(crate) fn sent(&self) -> MockResponse {
+        let limit = (
+            wire::TIME_LIMITS,
+            r#"{"limit":{"secs":1,"nanos":500000000}}"#.to_owned(),
+        );
+        MockResponse::Whole(200, vec![limit], self.tar.clone())
+    }
+}

@@ -1,0 +1,87 @@
+//! The egress proxy, tested against the test's own servers on loopback.
+
+use serde_json::json;
+
+use super::{SHELL, WorkspaceFixture, races};
+use crate::common::http::get;
+use crate::common::receiver::{OK, Receiver};
+
+const KEY: &str = "sk-the-real-one";
+
+fn port(receiver: &Receiver) -> u16 {
+    url::Url::parse(&receiver.url()).unwrap().port().unwrap()
+}
+
+#[test]
+fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
+    let provider = Receiver::with(OK);
+    let config = format!(
+        "[[workspaces.secrets]]\nname = 'claude'\nurl = 'http://127.0.0.1:{}/base'\nheader = 'x-api-key'\nfile = 'key'",
+        port(&provider)
+    );
+    let agent = r#"#!/bin/sh -e
+        env; cat /proc/[0-9]*/environ; grep -rs sk-the /tmp /work /etc || true
+        for how in -i --proxytunnel; do curl -fsS $how -H "x-api-key: $ANTHROPIC_API_KEY" -d '{"model": "m"}' "$ANTHROPIC_BASE_URL/v1/messages"; done
+        curl -fs -X TRACE "$ANTHROPIC_BASE_URL" || touch /tmp/built"#;
+    let yard = WorkspaceFixture::with(
+        &[
+            ("gavel.toml", &config),
+            ("key", KEY),
+            ("tools/claude", agent),
+        ],
+        &[],
+    );
+    let job = races::result(&mut races::start(&yard, &["claude-code"]).1);
+    let cast = get(yard.url(), job["results"][0]["recording"].as_str().unwrap()).text;
+    assert!(
+        job["winner"] == "claude-code" && cast.contains("ANTHROPIC_BASE_URL="),
+        "{job} {cast}"
+    );
+    assert!(
+        ![cast, job.to_string(), yard.server.log()]
+            .concat()
+            .contains(KEY)
+    );
+    assert!(
+        yard.shell("shell")
+            .runs("curl -s -d {} http://claude.internal/")
+            .contains("not among the hosts")
+    );
+    let heard = Vec::from_iter(
+        provider
+            .heard(OK, 2)
+            .into_iter()
+            .map(|it| json!([it.line.trim(), it.headers["x-api-key"], it.body])),
+    );
+    assert_eq!(
+        heard,
+        vec![json!(["POST /base/v1/messages HTTP/1.1", KEY, {"model": "m"}]); 2]
+    );
+}
+
+#[test]
+fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
+    let (listed, other) = (Receiver::with(OK), Receiver::with(OK));
+    let profile = format!("{SHELL}hosts = ['*:{}']\nrequests = 5", port(&listed));
+    for (allow, expected) in [
+        ("", "000403 000403 403000 000403 403000 000429"),
+        ("127.0.0.1", "000204 000204 200204 000403 403000 000429"),
+    ] {
+        let yard = WorkspaceFixture::with(
+            &[("profiles/shell.toml", &profile)],
+            &[&format!("workspaces.allow={allow}")],
+        );
+        let mut seat = yard.shell("shell");
+        let tries = [
+            ("127.0.0.1", &listed),
+            ("localhost", &listed),
+            ("-p 0x7f.1", &listed),
+            ("127.0.0.1", &other),
+            ("-p 127.0.0.1", &other),
+            ("127.0.0.1", &listed),
+        ];
+        let codes = tries.map(|(how, to)| seat.runs(&format!("curl --noproxy '' -so /dev/null -w '%{{http_connect}}%{{http_code}}' -d {{}} {how}:{}", port(to))));
+        assert_eq!(codes.join(" "), expected);
+        assert_eq!(yard.server.log().contains("reached out"), !allow.is_empty());
+    }
+}
