@@ -2,7 +2,7 @@ import { defineConfig } from "@playwright/test";
 
 export default defineConfig({
   testDir: "tests",
-  // Servers pin programs to CPUs, and do not know of each other.
+  // Each server pins programs to CPUs without coordinating with other servers.
   workers: 1,
   timeout: 180_000,
   expect: { timeout: 20_000 },

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSyn
 import { gzipSync } from "node:zlib";
 import { defineConfig, type Plugin } from "vite";
 
-/** The licence of each library that has a module in the page. */
+/** Returns the licence of each library in the bundle. */
 function notices(modules: Iterable<string>): string {
   const roots = new Set([...modules].flatMap((id) => /node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []));
   const texts = (root: string) =>
@@ -16,7 +16,7 @@ function notices(modules: Iterable<string>): string {
     .join("\n\n");
 }
 
-/** Leaves `dist` as the server wants it. */
+/** Writes the licence file and gzips the assets for embedding in the binary. */
 const forTheBinary: Plugin = {
   name: "for-the-binary",
   writeBundle() {
@@ -28,9 +28,9 @@ const forTheBinary: Plugin = {
   },
 };
 
-/** cargo notices that embedded files have changed, but not that there are some now. */
-const tellCargo: Plugin = {
-  name: "tell-cargo",
+/** Forces a rebuild: cargo detects changes to embedded files, but not their first appearance. */
+const triggerCargoRebuild: Plugin = {
+  name: "trigger-cargo-rebuild",
   writeBundle() {
     utimesSync("../src/http/page.rs", new Date(), new Date());
   },
@@ -39,7 +39,7 @@ const tellCargo: Plugin = {
 const server = process.env.GAVEL_URL ?? "http://127.0.0.1:8080";
 
 export default defineConfig({
-  plugins: [svelte(), forTheBinary, !existsSync("dist/index.html") && tellCargo],
+  plugins: [svelte(), forTheBinary, !existsSync("dist/index.html") && triggerCargoRebuild],
   html: { cspNonce: "NONCE" },
   build: { target: "es2022", reportCompressedSize: false, modulePreload: { polyfill: false } },
   server: { proxy: { "/api": server, "/ws": { target: server, ws: true } } },

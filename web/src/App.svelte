@@ -1,19 +1,19 @@
-<!-- What is around every page. -->
+<!-- The application shell: header, navigation and notifications. -->
 <script lang="ts">
   import Pages from "./Pages.svelte";
   import Failure from "./parts/Failure.svelte";
   import { moment } from "./parts/format";
   import SignInLink from "./parts/SignInLink.svelte";
-  import { answer, api } from "./server/api";
+  import { api, unwrap } from "./server/api";
   import { live } from "./server/live.svelte";
   import { Action, Reading } from "./server/requests.svelte";
   import { address, current } from "./state/address.svelte";
   import { me } from "./state/me.svelte";
   import { news } from "./state/news.svelte";
 
-  const identity = new Reading(async () => (me.identity = await answer(api.GET("/api/v1/whoami"))));
+  const identity = new Reading(async () => (me.identity = await unwrap(api.GET("/api/v1/whoami"))));
   const maySubmit = $derived(me.may("submit"));
-  const offered = new Reading(async () => (maySubmit ? answer(api.GET("/api/v1/profiles")) : undefined));
+  const offered = new Reading(async () => (maySubmit ? unwrap(api.GET("/api/v1/profiles")) : undefined));
   const leaving = new Action();
   const links = $derived(
     [
@@ -26,7 +26,7 @@
   );
 
   async function signOut() {
-    await answer(api.DELETE("/api/v1/session"));
+    await unwrap(api.DELETE("/api/v1/session"));
     location.assign("/");
   }
 
@@ -59,9 +59,9 @@
   <Failure of={identity} /><Failure of={leaving} />
   {#if me.identity}{#key me.key}<Pages offered={offered.value} />{/key}{/if}
 </main>
-<div class="toasts stack" role="status" aria-label="News">
+<div class="toasts stack" role="status" aria-label="Notifications">
   {#if live.behind}<p class="note warn">
-      No connection: this page is behind since {moment(live.behind)}. It catches up by itself.
+      Connection lost at {moment(live.behind)}. This page may be out of date. Reconnecting…
     </p>{/if}
   {#if news.latest}<p class="note {news.latest.tone}">{news.latest.text}</p>{/if}
 </div>

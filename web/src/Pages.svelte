@@ -1,4 +1,4 @@
-<!-- Which page an address has. The server knows the same addresses: src/http/page.rs. -->
+<!-- The router. The server has the same routes in src/http/page.rs. -->
 <script lang="ts">
   import Absent from "./parts/Absent.svelte";
   import Loaded from "./parts/Loaded.svelte";
@@ -37,7 +37,7 @@
       props={{ offered }}
     />
   {:else if first === "jobs" || first === "apps"}{#if offered || !me.may("submit")}<Absent
-        why="There are no workspaces for you here"
+        why="Workspaces are not available to you"
       />{/if}
   {:else if first === "system"}<Loaded page={() => import("./system/System.svelte")} props={{}} />
   {:else if first === "sign-in"}<Loaded page={() => import("./home/SignIn.svelte")} props={{}} />

@@ -11,13 +11,13 @@ async function open(page: Page) {
   return app;
 }
 
-test("a wish becomes an app with a WebSocket, counts down, and is gone", async ({ page, server }) => {
+test("a prompt becomes an app with a WebSocket, counts down, and is gone", async ({ page, server }) => {
   page.on("dialog", (dialog) => dialog.accept());
   await server.start();
   await page.goto(server.url);
   await link(page, "Apps").click();
-  await named(page, "Your wish").fill("Our chess club, Tuesdays at seven, beginners welcome");
-  await button(page, "Make it").click();
+  await named(page, "App description").fill("Our chess club, Tuesdays at seven, beginners welcome");
+  await button(page, "Create app").click();
   await expect(named(page, "Progress")).toHaveJSProperty("value", 100);
   await expect(page.getByRole("timer")).toHaveText(/^23:59:\d\d left/);
   await button(page, "Extend").click();
@@ -43,12 +43,12 @@ test("the bar shows what a generator reports, and the countdown ends the app", a
   server.settings.push("workspaces.profiles=profiles");
   await server.start();
   await page.goto(`${server.url}/apps`);
-  await named(page, "Your wish").pressSequentially("a\n");
+  await named(page, "App description").pressSequentially("a\n");
   for (const step of ["73 % Thinking", /00:00:0\d left/, "Its time is up"])
     await expect(page.getByRole("article")).toContainText(step);
 });
 
-/** Runs as the app's page; what it got. */
+/** Runs in the app's page and returns everything that it could access. */
 async function attack(judge: string) {
   const got: unknown[] = [document.cookie, document.referrer, window.opener, localStorage.length];
   document.cookie = "gavel_session=planted; Domain=localhost; Path=/";

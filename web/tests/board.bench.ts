@@ -1,4 +1,4 @@
-/** The figures of docs/reference/benchmarks.md#web-ui. */
+/** Measures the web UI results in docs/reference/benchmarks.md. */
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "./fixtures";
 

@@ -46,7 +46,7 @@ test("the whole path of a contestant by keyboard", async ({ page, server }) => {
   await reach(named(page, "Source"), "End");
   await keyboard.type(WRONG);
   await keyboard.press("Control+Enter");
-  await expect(named(page, "Runs").getByText("Other output")).toHaveCount(2);
+  await expect(named(page, "Runs").getByText("Different output")).toHaveCount(2);
   await keyboard.press("Control+Shift+Enter");
   await expect(named(page, "Last submission")).toContainText("Wrong answer");
   await keyboard.press("Control+a");
@@ -79,7 +79,7 @@ test("the editor takes files, marks errors, keeps drafts, and knows Vim", async 
   await expect(named(page, "Source")).toContainText("absent");
   await named(page, "Language").selectOption("python3");
   await write(page, "print(input() * 2)\n1 / 0");
-  await page.getByLabel("Own input").check();
+  await page.getByLabel("Custom input").check();
   await named(page, "Input").fill("ab");
   await button(page, "Run").click();
   await expect(named(page, "Output")).toContainText("abab");
@@ -107,7 +107,7 @@ test("a team is notified of its own verdicts on request, and sees nothing of ano
   await expect(page.getByLabel("Sound")).not.toBeChecked();
   const theirs = await server.submit("herons", `${RIGHT} # of herons`);
   await server.submit("otters", WRONG);
-  await expect(named(page, "News")).toContainText("A: ✗ Wrong answer");
+  await expect(named(page, "Notifications")).toContainText("A: ✗ Wrong answer");
   await page.getByLabel("Notify me").check();
   await server.submit("otters", RIGHT);
   await expect.poll(() => notified).toEqual(["A: ✓ Accepted"]);
@@ -135,6 +135,6 @@ test("a verdict comes although the server is killed while it judges", async ({ p
   await server.kill();
   await expect(page).toHaveTitle(/^Offline/);
   await server.start();
-  await expect(named(page, "News")).toHaveText("A: ✓ Accepted");
+  await expect(named(page, "Notifications")).toHaveText("A: ✓ Accepted");
   await expect(named(page, "Last submission")).toContainText(/(\d+) of \1 testcases/);
 });

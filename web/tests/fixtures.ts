@@ -1,4 +1,4 @@
-/** What every test has: a server, and a page on which an exception or a breach of the policy is a failure. */
+/** Test fixtures: a server, and a page on which any exception or CSP violation fails the test. */
 import { test as base, expect, type Page } from "@playwright/test";
 import axe from "axe-core";
 import { PASSWORD, Server } from "./server";
@@ -41,7 +41,7 @@ export async function write(page: Page, source: string) {
   await page.keyboard.insertText(source);
 }
 
-/** What axe-core finds. A document gets it once: loading it takes longer than running it. */
+/** Returns axe-core's violations. It is injected once per document, because loading it is slow. */
 async function violations(page: Page) {
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
   return page.evaluate(async () => {
@@ -52,7 +52,10 @@ async function violations(page: Page) {
   });
 }
 
-/** Light and dark, wide and narrow: no violation, nothing sticks out, and a picture in `test-results/looks`. */
+/**
+ * Checks accessibility and horizontal overflow in both colour schemes and two widths. Saves
+ * screenshots in `test-results/looks`.
+ */
 export async function look(page: Page, name: string) {
   for (const [width, colorScheme] of [
     [390, "light"],

@@ -1,4 +1,4 @@
-/** A `gavel serve` of one test. */
+/** A `gavel serve` process for one test. */
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -54,7 +54,7 @@ export class Server {
     this.write(`contests/${contest.id}.yaml`, JSON.stringify(contest));
   }
 
-  /** A problem like `hello`. From the first one on, the built-in ones are not there. */
+  /** Creates a problem like `hello`. Custom problems replace the built-in ones. */
   problem(id: string, name = id, statement = "Greet.", input = "Ada") {
     const write = (path: string, text: string) => this.write(`testdata/problems/${id}/${path}`, text);
     write("problem.yaml", JSON.stringify({ problem_format_version: "2025-09", name, limits: { time_limit: 2 } }));
@@ -75,7 +75,7 @@ export class Server {
     });
   }
 
-  /** Makes the accounts `admin`, `otters`, `herons` and `judge`. */
+  /** Creates the accounts `admin`, `otters`, `herons` and `judge`. */
   close() {
     const admin = (line: string) => this.command("admin", ...line.split(" ")).trim();
     this.write("password", PASSWORD);
@@ -86,7 +86,7 @@ export class Server {
     this.#key = admin("key add --role operator");
   }
 
-  /** On the port that it had before, if any. */
+  /** Starts the server, on its previous port if it had one. */
   async start() {
     const flags = [
       "--listen",
@@ -102,8 +102,8 @@ export class Server {
       env: { PATH, GAVEL_HTTP_PAGE },
       stdio: ["ignore", "pipe", openSync(log, "a")],
     }));
-    const said = await Promise.race([once(child.stdout ?? child, "data"), once(child, "exit")]);
-    const url = /http:\S+/.exec(String(said));
+    const output = await Promise.race([once(child.stdout ?? child, "data"), once(child, "exit")]);
+    const url = /http:\S+/.exec(String(output));
     if (!url) throw new Error(readFileSync(log, "utf8"));
     this.url = url[0];
   }
@@ -121,16 +121,20 @@ export class Server {
     rmSync(this.dir, { recursive: true });
   }
 
-  /** As an operator. */
+  /** Sends an API request as an operator. */
   async ask<T>(path: string, body?: object): Promise<T> {
     const headers = {
       "Content-Type": "application/json",
       Connection: "close",
       ...(this.#key && { Authorization: `Bearer ${this.#key}` }),
     };
-    const answer = await fetch(this.url + path, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) });
-    if (!answer.ok) throw new Error(await answer.text());
-    return answer.json() as T;
+    const response = await fetch(this.url + path, {
+      method: body ? "POST" : "GET",
+      headers,
+      body: JSON.stringify(body),
+    });
+    if (!response.ok) throw new Error(await response.text());
+    return response.json() as T;
   }
 
   async submit(team: string, source: string, problem = "hello", language = "python3") {

@@ -4,12 +4,12 @@ import { RIGHT, WRONG } from "./server";
 
 test("the board moves without a reload, also after a restart and a silence", async ({ page, server }) => {
   const [scripts, documents]: [Promise<Buffer>[], string[]] = [[], []];
-  page.on("response", (answer) => answer.url().endsWith(".js") && scripts.push(answer.body()));
+  page.on("response", (response) => response.url().endsWith(".js") && scripts.push(response.body()));
   page.on("load", () => documents.push(page.url()));
   await server.start();
   server.close();
-  const answer = await page.goto(`${server.url}/contests/cup`);
-  expect(answer?.headers()["content-security-policy"]).toMatch(/^default-src 'none'(?!.*(unsafe|http|\*))/);
+  const response = await page.goto(`${server.url}/contests/cup`);
+  expect(response?.headers()["content-security-policy"]).toMatch(/^default-src 'none'(?!.*(unsafe|http|\*))/);
   const teams = page.locator("tbody .team bdi");
   await expect(teams.first()).toHaveText("Badgers");
   expect((await Promise.all(scripts)).reduce((sum, one) => sum + gzipSync(one).length, 0)).toBeLessThan(100_000);
@@ -19,16 +19,16 @@ test("the board moves without a reload, also after a restart and a silence", asy
   await expect(teams).toHaveText(["Otters", "Badgers", "Newts"]);
 
   await server.kill();
-  await expect(named(page, "News")).toContainText("behind");
+  await expect(named(page, "Notifications")).toContainText("Connection lost");
   await server.start();
   await server.submit("newts", WRONG);
   await server.submit("newts", RIGHT);
   await expect(teams).toHaveText(["Otters", "Newts", "Badgers"]);
-  await expect(named(page, "News")).toBeEmpty();
+  await expect(named(page, "Notifications")).toBeEmpty();
 
-  // As for a laptop that slept: nothing closes the connection.
+  // Simulates a suspended laptop: the connection goes silent without being closed.
   server.signal("SIGSTOP");
-  await expect(named(page, "News")).toContainText("behind");
+  await expect(named(page, "Notifications")).toContainText("Connection lost");
   server.signal("SIGCONT");
   await server.submit("badgers", WRONG);
   await expect(cell(page, "Badgers")).toHaveText(/✗\s*1 try/);
@@ -50,6 +50,6 @@ test("a freeze hides from all but the jury", async ({ page, server }) => {
   await expect(cell(page, "Otters")).toContainText("0 + 1 tries");
   await expect(page.getByRole("checkbox")).toHaveCount(0);
   await signIn(page, "judge");
-  await page.getByLabel("Show what the freeze hides").check();
+  await page.getByLabel("Show unfrozen results").check();
   await expect(cell(page, "Otters")).toContainText("★");
 });

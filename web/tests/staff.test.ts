@@ -33,8 +33,8 @@ test("an administrator watches the system, and makes a tenant and a key", async 
   await named(page, "Name of a new tenant").fill("acme");
   await button(page, "Add tenant").click();
   await named(page, "Name of a new key").fill("backend");
-  await named(page, "Its tenant").selectOption("acme");
-  await button(page, "Make key").click();
+  await named(page, "Tenant of the key").selectOption("acme");
+  await button(page, "Create key").click();
   const headers = { Authorization: `Bearer ${await page.locator("pre").textContent()}` };
   const whoami = async () => (await request.get(`${server.url}/api/v1/whoami`, { headers })).json();
   expect(await whoami()).toMatchObject({ tenant: "acme" });

@@ -1,4 +1,7 @@
-<!-- The scoreboard. After a lost connection it begins with a whole board again, since a restart may have changed the contest. -->
+<!--
+  The scoreboard. It loads a full snapshot after reconnecting, because a restart may have changed
+  the contest.
+-->
 <script lang="ts">
   import Letter from "../contest/Letter.svelte";
   import { moment } from "../parts/format";
@@ -17,14 +20,14 @@
     isStaff,
     isShow,
   }: { contest: Schemas["ContestView"]; team?: string; isStaff: boolean; isShow: boolean } = $props();
-  /** Rows that are added in one frame, so that a large board does not stop the page while it appears. */
-  const AT_ONCE = 6;
+  /** Rows are rendered in batches, so that a large scoreboard does not block the UI. */
+  const ROWS_PER_FRAME = 6;
   let rows = $state.raw<Schemas["Row"][]>([]);
   let isFrozen = $state(false);
   let unfrozen = $state(false);
   let search = $state("");
   let organization = $state("");
-  let drawn = $state(AT_ONCE);
+  let drawn = $state(ROWS_PER_FRAME);
   let field = $state<HTMLInputElement>();
   const contestId = $derived(contest.id);
   const view = $derived(unfrozen && !isShow ? "jury" : "public");
@@ -50,7 +53,7 @@
   $effect(() => live.follow({ topic: { contestId, view }, hear }));
   $effect(() => (isShow ? present() : undefined));
   $effect(() => {
-    const next = Math.max(AT_ONCE, Math.min(drawn + AT_ONCE, shown.length));
+    const next = Math.max(ROWS_PER_FRAME, Math.min(drawn + ROWS_PER_FRAME, shown.length));
     if (next !== drawn) requestAnimationFrame(() => (drawn = next));
   });
 </script>
@@ -58,7 +61,7 @@
 <svelte:window {onkeydown} />
 <Title of={[own && `Rank ${own.rank}`, isFrozen && "Frozen", contest.name].filter(Boolean).join(" · ")} />
 {#if isFrozen}<p class="note warn">
-    The scoreboard is frozen since {moment(contest.freezeTime ?? "")}. Later submissions are shown as pending.
+    The scoreboard has been frozen since {moment(contest.freezeTime ?? "")}. Later submissions are shown as pending.
   </p>{/if}
 {#if !isShow}
   <div class="row">
@@ -74,7 +77,7 @@
         <option value="">All organisations</option>{#each organizations as one (one)}<option>{one}</option>{/each}
       </select>{/if}
     {#if isStaff && (isFrozen || unfrozen)}<label>
-        <input type="checkbox" bind:checked={unfrozen} /> Show what the freeze hides
+        <input type="checkbox" bind:checked={unfrozen} /> Show unfrozen results
       </label>{/if}
     <a class="push" href="?show">Projector</a>
   </div>
@@ -101,7 +104,7 @@
       />{/each}
   </tbody>
 </table>
-{#if rows.length && !shown.length}<p class="muted">No team fits.</p>{/if}
+{#if rows.length && !shown.length}<p class="muted">No matching teams.</p>{/if}
 <p class="row">
   <span class="badge first">★ first to solve</span><span class="badge good">✓ solved</span><span class="badge bad">
     ✗ tried

@@ -3,7 +3,7 @@
   import { glide, isSeen, watch } from "./motion";
   import type { Row } from "./rows";
 
-  /** `medals` is how many there are of each kind. */
+  /** `medals` is the number of medals of each colour. */
   const { row, place, medals, isOwn }: { row: Row; place: number; medals: number; isOwn: boolean } = $props();
   const cells = $derived(row.problems);
   const medal = $derived(row.numSolved > 0 && ["gold", "silver", "bronze"][Math.floor((row.rank - 1) / medals)]);

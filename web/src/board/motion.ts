@@ -1,7 +1,9 @@
-/** What moves on a board. Nothing here measures the page: that would lay out all rows for each verdict. */
+/**
+ * Scoreboard animations. They never measure the DOM, which would lay out all rows for each verdict.
+ */
 const calm = matchMedia("(prefers-reduced-motion: reduce)");
 
-/** Lets a row come from `rows` further down. */
+/** Slides a row in from `rows` positions further down. */
 export function glide(row: Element, rows: number) {
   if (!calm.matches)
     row.animate({ transform: [`translateY(${100 * rows}%)`, "none"] }, { duration: 200, easing: "ease-out" });
@@ -19,7 +21,7 @@ export function watch(row: Element) {
   return () => watcher.unobserve(row);
 }
 
-/** For a projector: large, and a screen further every few seconds, until the returned function is called. */
+/** Starts projector mode (large text, automatic scrolling). Returns a function that stops it. */
 export function present() {
   const root = document.documentElement;
   root.style.fontSize = "max(16px, 1.6vw)";

@@ -1,4 +1,6 @@
-/** The rows of a board after a change. What has not changed stays the same object, so that nothing of it is drawn again. */
+/**
+ * Merges scoreboard updates. Unchanged objects keep their identity, so they are not rendered again.
+ */
 import type { Schemas } from "../server/api";
 
 export type Row = Schemas["Row"];
@@ -18,7 +20,7 @@ function sparing(row: Row, before?: Row): Row {
 
 const byTeam = (rows: Row[]) => new Map(rows.map((row) => [row.teamId, row]));
 
-/** With `isWhole`, teams that are not among the `changed` are gone. */
+/** With `isWhole`, teams that are not in `changed` are removed. */
 export function merged(rows: Row[], changed: Row[], isWhole: boolean): Row[] {
   const before = byTeam(rows);
   const after = byTeam([...(isWhole ? [] : rows), ...changed.map((row) => sparing(row, before.get(row.teamId)))]);

@@ -7,10 +7,12 @@
   const phase = $derived(phaseOf(contest, live.now));
 </script>
 
-<span class={["badge", { good: phase === "Running", wait: phase === "Coming" }]} role="timer">
-  {#if phase === "Coming"}starts in {span(Date.parse(contest.startTime) - live.now)}{:else if phase === "Running"}{span(
-      Date.parse(contest.endTime) - live.now,
-    )} left{:else}ended {moment(contest.endTime)}{/if}
+<span class={["badge", { good: phase === "Running", wait: phase === "Upcoming" }]} role="timer">
+  {#if phase === "Upcoming"}starts in {span(
+      Date.parse(contest.startTime) - live.now,
+    )}{:else if phase === "Running"}{span(Date.parse(contest.endTime) - live.now)} left{:else}ended {moment(
+      contest.endTime,
+    )}{/if}
 </span>
 
 <style>

@@ -1,4 +1,4 @@
-<!-- The label of a problem on its colour, in black or white. -->
+<!-- A problem's label, in black or white on the problem's colour. -->
 <script lang="ts">
   import type { Schemas } from "../server/api";
 

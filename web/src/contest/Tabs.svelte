@@ -1,4 +1,4 @@
-<!-- What is around the pages of a contest. A team hears of its verdicts on all of them. -->
+<!-- The header and tabs of a contest. A team is notified of its verdicts on every tab. -->
 <script lang="ts">
   import Board from "../board/Board.svelte";
   import Absent from "../parts/Absent.svelte";
@@ -19,7 +19,7 @@
   const base = $derived(path("contests", id));
   const team = $derived(me.teamIn(contest));
   const isStaff = $derived(me.isStaffOf(contest));
-  const hasBegun = $derived(isStaff || phaseOf(contest, live.now) !== "Coming");
+  const hasBegun = $derived(isStaff || phaseOf(contest, live.now) !== "Upcoming");
   const problem = $derived(contest.problems.find((one) => one.label === label)?.id);
   const isShow = $derived(address.searchParams.has("show"));
   const start = $derived(Date.parse(contest.startTime));
@@ -28,7 +28,7 @@
     () => (team ? { contest: id, team } : undefined),
     (line) => {
       const { text, tone } = verdictOf(line);
-      news.tell(line.id, `${contest.problems.find((one) => one.id === line.problem)?.label}: ${text}`, tone);
+      news.announce(line.id, `${contest.problems.find((one) => one.id === line.problem)?.label}: ${text}`, tone);
     },
   );
 </script>

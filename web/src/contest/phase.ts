@@ -4,4 +4,4 @@ export interface Timed {
 }
 
 export const phaseOf = ({ startTime, endTime }: Timed, now: number) =>
-  now < Date.parse(startTime) ? "Coming" : now < Date.parse(endTime) ? "Running" : "Over";
+  now < Date.parse(startTime) ? "Upcoming" : now < Date.parse(endTime) ? "Running" : "Finished";

@@ -1,4 +1,4 @@
-<!-- CodeMirror on a draft. -->
+<!-- A CodeMirror editor bound to a draft. -->
 <script lang="ts">
   import { setDiagnostics } from "@codemirror/lint";
   import { Compartment, type Extension } from "@codemirror/state";
@@ -14,8 +14,8 @@
     draft,
     language,
     keys,
-    said,
-  }: { draft: Draft; language?: Schemas["LanguageView"]; keys: string; said: string } = $props();
+    diagnostics,
+  }: { draft: Draft; language?: Schemas["LanguageView"]; keys: string; diagnostics: string } = $props();
   const [keysPart, modePart] = [new Compartment(), new Compartment()];
   let parent: HTMLElement;
   let view: EditorView;
@@ -47,7 +47,7 @@
   });
   $effect(() => {
     const { doc } = view.state;
-    const marks = complaints(said).map(({ line, ...rest }) => {
+    const marks = complaints(diagnostics).map(({ line, ...rest }) => {
       const { to, text } = doc.line(Math.max(1, Math.min(line, doc.lines)));
       return { ...rest, from: to - text.trimStart().length, to };
     });

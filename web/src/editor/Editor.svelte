@@ -1,8 +1,8 @@
-<!-- The editor with its choices, files and shortcuts. -->
+<!-- The editor with its language selector, file upload and keyboard shortcuts. -->
 <script lang="ts">
   import { decode, toBase64 } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
-  import { answer, api } from "../server/api";
+  import { api, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { Kept } from "../state/kept.svelte";
   import Code from "./Code.svelte";
@@ -11,16 +11,16 @@
 
   interface Props {
     draft: Draft;
-    /** What a compiler said of it. */
-    said: string;
+    /** The compiler's output for the draft. */
+    diagnostics: string;
     takesAnswers?: boolean;
     run: () => void;
     submit?: () => void;
   }
 
-  const { draft, said, takesAnswers = false, run, submit }: Props = $props();
+  const { draft, diagnostics, takesAnswers = false, run, submit }: Props = $props();
   const keys = new Kept("keys", "Usual");
-  const offered = new Reading(() => answer(api.GET("/api/v1/languages")));
+  const offered = new Reading(() => unwrap(api.GET("/api/v1/languages")));
   const languages = $derived(
     offered.value?.languages
       .filter((one) => one.state !== "off" && one.extensions.length)
@@ -35,13 +35,13 @@
     const isText = files.length === 1 && !takesAnswers;
     if (!first) return;
     if (files.reduce((sum, file) => sum + file.size, 0) > (isText ? 1 : 12) << 20)
-      throw new Error("that is too large to hand in");
+      throw new Error("the selected files are too large to submit");
     const bytes = async (file: File) => new Uint8Array(await file.arrayBuffer());
     const fitting = [language, ...languages.filter((one) => one.detected)].find((one) =>
       one?.extensions.some((ending) => files.some(({ name }) => name.endsWith(ending.replace(/^\.?/, ".")))),
     );
     const source = isText ? decode(await bytes(first)) : draft.source.value;
-    if (source.includes("\0")) throw new Error(`that is no text: ${first.name}`);
+    if (source.includes("\0")) throw new Error(`not a text file: ${first.name}`);
     draft.write(source, fitting?.id);
     draft.files = isText
       ? []
@@ -93,7 +93,7 @@
     <button class="small" onclick={() => (draft.files = [])}>Remove</button>
   </p>
 {:else if !takesAnswers}
-  <Code {draft} {language} keys={keys.value} {said} />
+  <Code {draft} {language} keys={keys.value} {diagnostics} />
   <small id="editor-keys">
     Ctrl+Enter runs{submit ? " · Ctrl+Shift+Enter submits" : ""} · Esc, then Tab leaves the editor
   </small>

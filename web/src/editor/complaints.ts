@@ -1,4 +1,4 @@
-/** The places that compilers and interpreters name in what they write. */
+/** Extracts error and warning locations from compiler and interpreter output. */
 export interface Complaint {
   line: number;
   severity: "error" | "warning";

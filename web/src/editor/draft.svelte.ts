@@ -1,4 +1,4 @@
-/** A program that somebody is writing. Text, language and input outlast the page. */
+/** A program being edited. Its source, language and input are saved in local storage. */
 import type { Schemas } from "../server/api";
 import { Kept } from "../state/kept.svelte";
 import { me } from "../state/me.svelte";
@@ -9,7 +9,9 @@ export class Draft {
   readonly source: Kept<string>;
   readonly language: Kept<string>;
   readonly input: Kept<string>;
-  /** Several files, or answers: they are sent as they are, in place of the text. */
+  /**
+   * Multiple source files or answer files. They are sent unchanged instead of the editor's text.
+   */
   files = $state.raw<Schemas["FileBody"][]>([]);
 
   constructor(name: string) {
@@ -23,7 +25,7 @@ export class Draft {
   }
 
   program() {
-    if (!this.files.length && !this.source.value.trim()) throw new Error("there is nothing to send yet");
+    if (!this.files.length && !this.source.value.trim()) throw new Error("enter a program or choose a file first");
     return {
       language: this.language.value,
       ...(this.files.length ? { files: this.files } : { source: this.source.value }),

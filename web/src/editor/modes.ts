@@ -1,4 +1,4 @@
-/** Highlighting by the extension of a language's files, so that an operator's own languages have it too. */
+/** Selects syntax highlighting by file extension, so that custom languages get it too. */
 import { StreamLanguage, type StreamParser } from "@codemirror/language";
 import type { Extension } from "@codemirror/state";
 

@@ -1,4 +1,4 @@
-/** What every editor has: keys, helpers, and the colours of the page. */
+/** The CodeMirror configuration: key bindings, editing aids and theme. */
 import { closeBrackets, closeBracketsKeymap } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, indentWithTab } from "@codemirror/commands";
 import { bracketMatching, HighlightStyle, indentOnInput, indentUnit, syntaxHighlighting } from "@codemirror/language";
@@ -33,10 +33,13 @@ const looks = EditorView.theme({
   ".cm-selectionBackground": { background: "var(--wait-ground) !important" },
 });
 
-/** Quotes are not closed: these modes do not know enough of strings, and would double the last one of f"…". */
+/** Quotes are not auto-closed, because the legacy modes would double the closing quote of f"…". */
 const pairs = Prec.highest(EditorState.languageData.of(() => [{ closeBrackets: { brackets: ["(", "[", "{"] } }]));
 
-/** Left to itself, Chromium keeps the colour of a replaced selection in an inline style, which the policy refuses. */
+/**
+ * Handles typing over a selection. Chromium would keep the selection's colour in an inline style,
+ * which the Content Security Policy blocks.
+ */
 const replacing = EditorView.domEventHandlers({
   beforeinput({ inputType, data }, view) {
     const { from, to } = view.state.selection.main;

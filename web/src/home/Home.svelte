@@ -1,4 +1,4 @@
-<!-- Contests, and problems to practise. -->
+<!-- The home page: contests and practice problems. -->
 <script lang="ts">
   import Clock from "../contest/Clock.svelte";
   import { phaseOf } from "../contest/phase";
@@ -6,14 +6,14 @@
   import { bytes, count, millis } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import Title from "../parts/Title.svelte";
-  import { answer, api } from "../server/api";
+  import { api, unwrap } from "../server/api";
   import { live } from "../server/live.svelte";
   import { Reading } from "../server/requests.svelte";
   import { path } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
 
-  const contests = new Reading(() => answer(api.GET("/api/v1/contests")));
-  const problems = new Reading(() => answer(api.GET("/api/v1/problems")));
+  const contests = new Reading(() => unwrap(api.GET("/api/v1/contests")));
+  const problems = new Reading(() => unwrap(api.GET("/api/v1/problems")));
   const all = $derived(contests.value?.contests ?? []);
   const inUse = $derived(all.filter((one) => one.phase !== "over").flatMap((one) => one.problems.map(({ id }) => id)));
   const practice = $derived(problems.value?.problems.filter(({ id }) => me.isOpen || !inUse.includes(id)));
@@ -25,9 +25,9 @@
     <h1>Contests</h1>
     <Failure of={contests} />
     {#if contests.value && !all.length}<p class="muted">
-        There are no contests{me.name ? "" : " for the public"}.
+        There are no {me.name ? "" : "public "}contests.
       </p>{/if}
-    {#each ["Running", "Coming", "Over"] as phase (phase)}
+    {#each ["Running", "Upcoming", "Finished"] as phase (phase)}
       {const some = $derived(all.filter((one) => phaseOf(one, live.now) === phase))}
       {#if some.length}
         <h2>{phase}</h2>

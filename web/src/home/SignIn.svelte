@@ -1,8 +1,8 @@
-<!-- Signing in; without accounts, choosing a name. -->
+<!-- The sign-in form. On a server without accounts, it only asks for a name. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
-  import { answer, api } from "../server/api";
+  import { api, unwrap } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { address } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
@@ -13,11 +13,11 @@
 
   async function enter() {
     body.name = body.name.trim();
-    if (!me.isOpen) await answer(api.POST("/api/v1/session", { body }));
+    if (!me.isOpen) await unwrap(api.POST("/api/v1/session", { body }));
     else if (/^[\w.@:-]{1,64}$/.test(body.name)) me.chosenName.value = body.name;
-    else throw new Error("a name has up to 64 of the letters a to z, digits and . _ - @ :");
+    else throw new Error("enter a name of up to 64 characters, using only a to z, digits and . _ - @ :");
     const next = new URL(address.searchParams.get("next") ?? "/", location.origin);
-    // Loaded anew, for the WebSocket has the rights that it was opened with.
+    // Reload, because the WebSocket keeps the permissions that it was opened with.
     location.assign(next.origin === location.origin ? next : "/");
   }
 </script>
@@ -25,7 +25,7 @@
 <Title of={title} />
 <form class="card stack" onsubmit={(event) => action.run(enter, event)}>
   <h1>{title}</h1>
-  {#if me.isOpen}<p class="muted">This server has no accounts, so anybody here may be anybody.</p>{/if}
+  {#if me.isOpen}<p class="muted">This server has no accounts, so anyone can use any name.</p>{/if}
   <label class="above">
     Name <input
       bind:value={body.name}
@@ -39,7 +39,7 @@
       Password <input type="password" bind:value={body.password} required autocomplete="current-password" />
     </label>{/if}
   <Failure of={action} />
-  <button class="primary" aria-disabled={action.busy}>{me.isOpen ? "Go on" : "Sign in"}</button>
+  <button class="primary" aria-disabled={action.busy}>{me.isOpen ? "Continue" : "Sign in"}</button>
 </form>
 
 <style>

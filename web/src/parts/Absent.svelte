@@ -1,10 +1,10 @@
-<!-- In place of a page that is not there, or not for this person. -->
+<!-- Shown when a page does not exist or the user may not see it. -->
 <script lang="ts">
   import SignInLink from "./SignInLink.svelte";
   import Title from "./Title.svelte";
   import { me } from "../state/me.svelte";
 
-  const { why = "There is nothing at this address" }: { why?: string } = $props();
+  const { why = "Page not found" }: { why?: string } = $props();
 </script>
 
 <Title of={why} />

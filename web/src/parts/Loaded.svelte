@@ -1,4 +1,4 @@
-<!-- A page whose script is fetched when it is opened. -->
+<!-- A lazily loaded page. -->
 <script lang="ts" generics="Props extends Record<string, unknown>">
   import type { Component } from "svelte";
 
@@ -7,6 +7,6 @@
 
 {#await page() then { default: Page }}<Page {...props} />{:catch}
   <p class="note bad" role="alert">
-    This page could not be loaded. <button onclick={() => location.reload()}>Load again</button>
+    This page could not be loaded. <button onclick={() => location.reload()}>Reload</button>
   </p>
 {/await}

@@ -1,4 +1,4 @@
-<!-- Texts side by side, as far as there is room. -->
+<!-- Lays out its children side by side if there is room. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

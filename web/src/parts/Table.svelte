@@ -1,4 +1,4 @@
-<!-- A table that scrolls sideways by itself where the screen is too narrow. -->
+<!-- A table that scrolls horizontally on narrow screens. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

@@ -1,10 +1,10 @@
-<!-- What a program or a person wrote, with a button that copies all of it. -->
+<!-- Preformatted text with a button that copies all of it. -->
 <script lang="ts">
   import { copy } from "./clipboard";
 
   /** `marked` counts lines from 0. */
   const { name, text, cut, marked }: { name: string; text: string; cut?: boolean | null; marked?: number } = $props();
-  /** Laying out megabytes would stop the page. */
+  /** Maximum number of characters shown. Rendering megabytes would block the UI. */
   const SHOWN = 100_000;
   const shown = $derived(text.slice(0, SHOWN));
   const lines = $derived(shown.split(/^/m));
@@ -19,7 +19,7 @@
 
 <div role="group" aria-label={name}>
   <div class="row">
-    <small>{name}{cut || text.length > SHOWN ? " (cut)" : ""}</small><button class="small push" {onclick}>
+    <small>{name}{cut || text.length > SHOWN ? " (truncated)" : ""}</small><button class="small push" {onclick}>
       {copied ? "Copied" : "Copy"}
     </button>
   </div>

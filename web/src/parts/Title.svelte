@@ -1,4 +1,4 @@
-<!-- The title of the window, after what is new. -->
+<!-- Sets the window title, prefixed with the latest notification. -->
 <script lang="ts">
   import { live } from "../server/live.svelte";
   import { news } from "../state/news.svelte";

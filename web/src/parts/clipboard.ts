@@ -1,6 +1,6 @@
 export async function copy(text: string) {
   if (isSecureContext) return navigator.clipboard.writeText(text);
-  // Contest halls are often served over plain HTTP, where there is only this.
+  // Contests are often served over plain HTTP, where the Clipboard API is unavailable.
   document.addEventListener(
     "copy",
     (event) => {

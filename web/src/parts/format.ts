@@ -1,4 +1,4 @@
-/** Numbers, times and verdicts as people read them. */
+/** Formats numbers, times and verdicts for display. */
 export const millis = (ms?: number | null) =>
   ms == null ? "" : ms < 1000 ? `${Math.round(ms)} ms` : `${+(ms / 1000).toFixed(2)} s`;
 

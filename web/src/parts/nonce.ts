@@ -1,2 +1,2 @@
-/** What a style sheet must carry that a library makes. */
+/** The CSP nonce for style sheets that libraries create. */
 export const nonce = document.querySelector<HTMLMetaElement>("meta[property=csp-nonce]")?.nonce ?? "";

@@ -1,10 +1,10 @@
-<!-- The statement, and beside it the editor for who may submit. -->
+<!-- The problem statement, with the editor next to it if the user may submit. -->
 <script lang="ts">
   import Absent from "../parts/Absent.svelte";
   import { bytes, millis } from "../parts/format";
   import SignInLink from "../parts/SignInLink.svelte";
   import Title from "../parts/Title.svelte";
-  import { answer, api, byId } from "../server/api";
+  import { api, byId, unwrap } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import { Kept } from "../state/kept.svelte";
   import { me } from "../state/me.svelte";
@@ -15,9 +15,9 @@
   const props: { id: string; entry?: Entry } = $props();
   const { id, entry } = $derived(props);
   const language = new Kept<string | undefined>("statement", undefined);
-  const problem = new Reading(() => answer(api.GET("/api/v1/problems/{id}", byId(id))));
+  const problem = new Reading(() => unwrap(api.GET("/api/v1/problems/{id}", byId(id))));
   const statement = new Reading(() =>
-    answer(
+    unwrap(
       api.GET("/api/v1/problems/{id}/statement", { params: { path: { id }, query: { language: language.value } } }),
     ),
   );

@@ -1,4 +1,4 @@
-<!-- Writing, trying and handing in a solution. -->
+<!-- Edits, runs and submits a solution. -->
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { Draft } from "../editor/draft.svelte";
@@ -8,7 +8,7 @@
   import Title from "../parts/Title.svelte";
   import Results from "../run/Results.svelte";
   import { Trials } from "../run/trials.svelte";
-  import { answer, api, type Schemas } from "../server/api";
+  import { api, unwrap, type Schemas } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { Kept } from "../state/kept.svelte";
   import { me } from "../state/me.svelte";
@@ -39,10 +39,13 @@
   const last = $derived(sent ?? (entry ? entry.own.all.find((line) => line.problem === id)?.id : practised.value));
   const followed = new Followed(() => last);
   const view = $derived(sent || followed.view?.status ? followed.view : undefined);
-  const said = $derived(trials.all.length || !sent ? trials.said : (view?.compile?.message ?? ""));
+  const diagnostics = $derived(trials.all.length || !sent ? trials.diagnostics : (view?.compile?.message ?? ""));
   const verdict = $derived(sent && view?.id === sent ? view.verdict : undefined);
-  /** Of a request without an answer: the same program under the same key is not handed in twice. */
-  let unanswered: { text: string; key: string } | undefined;
+  /**
+   * The last request without a response. Retrying it reuses the idempotency key, which prevents a
+   * duplicate submission.
+   */
+  let unconfirmed: { text: string; key: string } | undefined;
 
   const reveal = () => tick().then(() => results?.scrollIntoView({ block: "nearest" }));
   const run = () =>
@@ -54,11 +57,11 @@
         ),
       )
       .then(reveal);
-  const submit = () => submitting.run(handIn).then(reveal);
+  const submit = () => submitting.run(createSubmission).then(reveal);
 
-  async function handIn() {
+  async function createSubmission() {
     if (entry && !entry.team)
-      throw new Error(me.isOpen ? "choose a team first, at “Play as” above" : "only teams of this contest submit here");
+      throw new Error(me.isOpen ? "choose a team under “Play as” first" : "only teams of this contest can submit");
     const body = {
       ...draft.program(),
       ...(takesAnswers && { language: undefined }),
@@ -67,23 +70,24 @@
       team: entry?.team,
     };
     const text = JSON.stringify(body);
-    if (unanswered?.text !== text) unanswered = { text, key: crypto.getRandomValues(new Uint32Array(4)).join("-") };
-    sent = (await answer(api.POST("/api/v1/submissions", { body, headers: { "Idempotency-Key": unanswered.key } }))).id;
-    [unanswered, trials.all, running.error] = [undefined, [], ""];
+    if (unconfirmed?.text !== text) unconfirmed = { text, key: crypto.getRandomValues(new Uint32Array(4)).join("-") };
+    sent = (await unwrap(api.POST("/api/v1/submissions", { body, headers: { "Idempotency-Key": unconfirmed.key } })))
+      .id;
+    [unconfirmed, trials.all, running.error] = [undefined, [], ""];
     if (!entry) practised.value = sent;
   }
 
-  // A contest tells of its verdicts by itself.
+  // In a contest, Tabs.svelte shows the verdict notifications.
   $effect(() => {
     const { text, tone } = verdictOf({ verdict });
-    if (verdict && !entry) untrack(() => news.tell(sent ?? id, text, tone));
+    if (verdict && !entry) untrack(() => news.announce(sent ?? id, text, tone));
   });
 </script>
 
 <Title of={view && !news.latest ? `${verdictOf(view).text} · ${title}` : title} />
 <div class="stack">
   <section class="card stack" aria-label="Your solution">
-    <Editor {draft} {said} {takesAnswers} {run} {submit} />
+    <Editor {draft} {diagnostics} {takesAnswers} {run} {submit} />
     {#if !takesAnswers && (hasOwnInput || !runnable.length)}<label class="above">
         Input <textarea rows="3" spellcheck="false" bind:value={draft.input.value}></textarea>
       </label>{/if}
@@ -92,7 +96,7 @@
         <button aria-disabled={running.busy} onclick={run}>
           {hasOwnInput || !runnable.length ? "Run" : "Run samples"}
         </button>
-        {#if runnable.length}<label><input type="checkbox" bind:checked={hasOwnInput} /> Own input</label>{/if}
+        {#if runnable.length}<label><input type="checkbox" bind:checked={hasOwnInput} /> Custom input</label>{/if}
       {/if}
       <button class="primary push" aria-disabled={submitting.busy} onclick={submit}>Submit</button>
     </div>

@@ -1,4 +1,7 @@
-<!-- The only HTML that the page takes from the server, which has cleaned it. Samples stand where it marks their places, else at its end. -->
+<!--
+  Renders the statement, the only HTML that the UI takes from the server, which sanitises it.
+  Samples go at the marked positions, or else at the end.
+-->
 <script lang="ts">
   import { mount, unmount } from "svelte";
   import type { Schemas } from "../server/api";

@@ -1,6 +1,6 @@
 import type { Lines } from "../submissions/lines.svelte";
 
-/** Where a problem is opened in a contest. */
+/** The contest context in which a problem is opened. */
 export interface Entry {
   contest: string;
   label?: string;

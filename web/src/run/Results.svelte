@@ -15,8 +15,8 @@
     {#if !result}<span class="badge wait">Running…</span>
     {:else if result.outcome !== "OK" || output == null}<Verdict of={{ verdict: result.outcome }} />
     {:else if firstDifference(result.stdout ?? "", output) === undefined}<span class="badge good">✓ Same output</span>
-    {:else}<span class="badge warn" title="Where several answers are right, yours may be one of them">
-        ≠ Other output
+    {:else}<span class="badge warn" title="If the problem has several correct answers, yours may still be accepted">
+        ≠ Different output
       </span>{/if}
     {#if result?.cpuMs != null}<small>
         {millis(result.cpuMs)} · {bytes(result.memoryBytes)}{result.outcome === "OK" ? "" : ` · ${result.message}`}

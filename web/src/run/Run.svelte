@@ -1,4 +1,7 @@
-<!-- A snippet with its input. A shared one is all in the address, after the #, which no server sees; it never runs by itself. -->
+<!--
+  Runs a snippet with custom input. A shared snippet is stored in the URL fragment, which is not
+  sent to the server, and never runs automatically.
+-->
 <script lang="ts">
   import { untrack } from "svelte";
   import { Draft } from "../editor/draft.svelte";
@@ -24,7 +27,7 @@
       draft.write(source ?? "", language);
       draft.input.value = input ?? "";
     } catch {
-      action.error = "This address is cut or damaged: it holds no snippet";
+      action.error = "This link is incomplete or damaged, so the snippet cannot be loaded";
     }
   }
 
@@ -37,7 +40,7 @@
     if (draft.files.length) throw new Error("only the text of the editor can be shared");
     writeAddress();
     await copy(location.href);
-    news.show("The address is copied", "good");
+    news.show("Link copied", "good");
   }
 
   function run() {
@@ -49,7 +52,7 @@
     const { hash } = address;
     if (hash) untrack(() => open(hash));
   });
-  // Loading the page again must not bring back an older text.
+  // Keep the URL up to date, so that a reload does not restore older text.
   $effect(() => {
     void [draft.language.value, draft.source.value, draft.input.value];
     const timer = setTimeout(() => location.hash && writeAddress(), 400);
@@ -61,7 +64,7 @@
 <h1>Run a program</h1>
 <div class="halves">
   <div class="card stack source">
-    {#key draft}<Editor {draft} said={trials.said} {run} />{/key}
+    {#key draft}<Editor {draft} diagnostics={trials.diagnostics} {run} />{/key}
   </div>
   <div class="card stack">
     <label class="above">Input <textarea rows="5" spellcheck="false" bind:value={draft.input.value}></textarea></label>

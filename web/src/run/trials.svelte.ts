@@ -1,6 +1,6 @@
-/** Runs of a draft on inputs, one after the other. */
+/** Runs a draft on several inputs, one after the other. */
 import type { Draft } from "../editor/draft.svelte";
-import { answer, api, isPassing, type Schemas } from "../server/api";
+import { api, isRetryable, unwrap, type Schemas } from "../server/api";
 
 export interface Trial {
   name: string;
@@ -11,12 +11,12 @@ export interface Trial {
 
 async function run(body: Schemas["RunBody"]) {
   const query = { wait: 20 };
-  let view = await answer(api.POST("/api/v1/runs", { body, params: { query } }));
+  let view = await unwrap(api.POST("/api/v1/runs", { body, params: { query } }));
   while (view.status !== "done") {
     try {
-      view = await answer(api.GET("/api/v1/runs/{id}", { params: { path: { id: view.id }, query } }));
+      view = await unwrap(api.GET("/api/v1/runs/{id}", { params: { path: { id: view.id }, query } }));
     } catch (error) {
-      if (!isPassing(error)) throw error;
+      if (!isRetryable(error)) throw error;
       await new Promise((done) => setTimeout(done, 1000));
     }
   }
@@ -25,8 +25,8 @@ async function run(body: Schemas["RunBody"]) {
 
 export class Trials {
   all = $state<Trial[]>([]);
-  /** What may name lines of the source. */
-  said = $derived(
+  /** Compiler or error output that may refer to source lines. */
+  diagnostics = $derived(
     this.all
       .map(({ result }) => (result?.outcome === "RTE" && result.stderr) || result?.compile?.message)
       .find(Boolean) ?? "",

@@ -6,8 +6,8 @@ export type Schemas = components["schemas"];
 
 export const api = createClient<paths>();
 
-/** What the server refused, in its own sentence. */
-export class Refusal extends Error {
+/** A failed request, with the server's error message. */
+export class ApiError extends Error {
   constructor(
     message: string,
     readonly status: number,
@@ -16,22 +16,25 @@ export class Refusal extends Error {
   }
 }
 
-/** The body of an answer; anything else is thrown as a `Refusal`, of status 0 where the server was not reached. */
-export async function answer<T>(
+/**
+ * Returns the body of a successful response, or throws an `ApiError`. Its status is 0 if the server
+ * was unreachable.
+ */
+export async function unwrap<T>(
   request: Promise<{ data?: T; error?: { message: string }; response: Response }>,
 ): Promise<T> {
   const { data, error, response } = await request.catch(() => {
-    throw new Refusal("the server cannot be reached", 0);
+    throw new ApiError("the server cannot be reached", 0);
   });
   if (response.ok) return data as T;
   const wait = response.headers.get("Retry-After");
-  const said = error?.message ?? `the server answered ${response.status}`;
-  throw new Refusal(wait ? `${said} (try again in ${wait} s)` : said, response.status);
+  const message = error?.message ?? `the server returned status ${response.status}`;
+  throw new ApiError(wait ? `${message} (try again in ${wait} s)` : message, response.status);
 }
 
-/** Whether the same request may pass later. */
-export const isPassing = (error: unknown) =>
-  error instanceof Refusal && (error.status === 0 || error.status === 429 || error.status > 501);
+/** Whether the same request may succeed later. */
+export const isRetryable = (error: unknown) =>
+  error instanceof ApiError && (error.status === 0 || error.status === 429 || error.status > 501);
 
 export const byId = (id: string) => ({ params: { path: { id } } });
 

@@ -1,29 +1,29 @@
-/** The one WebSocket of a page. Whatever breaks it, it comes back, and every follower catches up. */
+/** The shared WebSocket. It reconnects after any failure, and every follower then catches up. */
 import { read, type Message } from "./messages";
 
 export interface Follower {
   topic: Record<string, string | boolean>;
   hear(message: Message): void;
-  /** The last number that it has. */
+  /** Returns the last sequence number that the follower received. */
   since?(): number;
-  /** Called whenever the subscription stands: what is read from then on misses nothing. */
+  /** Called each time the subscription is confirmed. No later event will be missed. */
   subscribed?(): void;
 }
 
-/** Milliseconds between pings; after one without any sign of life the connection counts as lost. */
-const BEAT = 5000;
+/** Milliseconds between pings. An interval without any message counts as a lost connection. */
+const PING_INTERVAL = 5000;
 
 class Live {
-  /** Since when the page may be out of date. */
+  /** When the connection was lost, or undefined while it is up. */
   behind = $state<number>();
-  /** Counts the connections that came after a lost one. */
+  /** The number of reconnections. */
   returns = $state(0);
   /** The server's time, to the second. */
   now = $state(Date.now());
   #skew = 0;
   #socket?: WebSocket;
   #followers: Follower[] = [];
-  /** For each ping under way, who was subscribed before it. */
+  /** For each pending ping, the followers that subscribed just before it. */
   #pings: Follower[][] = [];
   #silent = false;
   #failures = 0;
@@ -31,7 +31,7 @@ class Live {
 
   constructor() {
     this.#connect();
-    setInterval(() => this.#beat(), BEAT);
+    setInterval(() => this.#beat(), PING_INTERVAL);
     setInterval(() => (this.now = Date.now() + this.#skew), 1000);
     addEventListener("offline", () => this.#lost());
     addEventListener("online", () => this.#connect());
@@ -91,7 +91,7 @@ class Live {
   #lost() {
     this.#drop();
     this.behind ??= Date.now();
-    // By chance, so that a hall does not come back in one moment.
+    // Add jitter, so that the clients of a contest do not all reconnect simultaneously.
     const pause = Math.min(4000, 200 * 2 ** this.#failures++) * (0.5 + Math.random());
     this.#retry = window.setTimeout(() => this.#connect(), pause);
   }

@@ -1,4 +1,4 @@
-/** What the page reads of `/ws`. */
+/** The `/ws` messages that the web UI uses. */
 import type { Schemas } from "./api";
 
 interface Payloads {
@@ -10,7 +10,7 @@ interface Payloads {
     | { kind: "delta"; contestId: string; view: Schemas["View"]; rows: Schemas["Row"][] };
   workspace: Schemas["WorkspaceView"];
   build_bell: { workspaceId: string };
-  /** A binary message. With a size it is the whole screen. */
+  /** A binary message. If it has a size, it contains the whole screen. */
   output: { workspaceId: string; cols: number; rows: number; bytes: Uint8Array };
   submission_changed: Schemas["SubmissionLine"];
   queue_position: Of<Schemas["PlaceView"]>;

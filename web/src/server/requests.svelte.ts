@@ -1,14 +1,17 @@
-/** Requests with a state that a component shows. */
-import { isPassing, sentence } from "./api";
+/** Reactive request state for components. */
+import { isRetryable, sentence } from "./api";
 import { live } from "./live.svelte";
 
-/** Something that is read: again when its arguments change, when the server is back, and after a failure that may pass. */
+/**
+ * A query that runs again when its arguments change, after a reconnection and after a retryable
+ * error.
+ */
 export class Reading<T> {
   value = $state.raw<T>();
   error = $state("");
   #asked = $state(0);
 
-  /** With `every`, also so many milliseconds after each answer. */
+  /** With `every`, also polls that many milliseconds after each response. */
   constructor(read: () => Promise<T>, every?: number) {
     $effect(() => {
       void [live.returns, this.#asked];
@@ -20,7 +23,8 @@ export class Reading<T> {
       };
       read().then(
         (value) => settle(value, "", every),
-        (error) => (isPassing(error) ? settle(this.value, sentence(error), 3000) : settle(undefined, sentence(error))),
+        (error) =>
+          isRetryable(error) ? settle(this.value, sentence(error), 3000) : settle(undefined, sentence(error)),
       );
       return () => (isWanted = false);
     });
@@ -31,7 +35,7 @@ export class Reading<T> {
   }
 }
 
-/** Something that a person does, one at a time. */
+/** A user action. Calls are ignored while a previous one is running. */
 export class Action {
   busy = $state(false);
   error = $state("");

@@ -1,10 +1,10 @@
-/** The address, and going to another one without loading the page again. */
+/** The current URL and client-side navigation. */
 import { tick } from "svelte";
 import { SvelteURL } from "svelte/reactivity";
 
 export const address = new SvelteURL(location.href);
 
-/** A path of parts that may hold any character. */
+/** Builds a URL path from unescaped segments. */
 export const path = (...parts: string[]) => `/${parts.map(encodeURIComponent).join("/")}`;
 
 export const current = (href: string) => (address.pathname === href ? "page" : undefined);

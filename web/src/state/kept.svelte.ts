@@ -1,4 +1,4 @@
-/** A value that this browser keeps. Where it keeps nothing, the value lasts as long as the page. */
+/** A value saved in local storage. If storage is unavailable, it lasts until the next reload. */
 export class Kept<T> {
   #value: T;
   #key: string;
@@ -17,7 +17,7 @@ export class Kept<T> {
     try {
       localStorage.setItem(this.#key, JSON.stringify(value));
     } catch (error) {
-      console.warn(`${this.#key} is not kept`, error);
+      console.warn(`failed to save ${this.#key}`, error);
     }
   }
 

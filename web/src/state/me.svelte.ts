@@ -1,4 +1,4 @@
-/** Who sits in front of the page. It decides what is offered; what is allowed, the server decides. */
+/** The current user. This only determines what the UI offers; the server enforces permissions. */
 import { api, type Schemas } from "../server/api";
 import { Kept } from "./kept.svelte";
 
@@ -6,12 +6,12 @@ type Contest = Schemas["ContestView"];
 
 class Me {
   identity = $state.raw<Schemas["Identity"]>();
-  /** What somebody calls themselves where there are no accounts. */
+  /** The name that the user chose on a server without accounts. */
   chosenName = new Kept("name", "");
   chosenTeam = new Kept("team", "");
   isOpen = $derived(this.identity?.open ?? false);
   name = $derived(this.isOpen ? this.chosenName.value || "guest" : (this.identity?.user ?? ""));
-  /** Drafts are kept under it, since people share machines. */
+  /** The storage prefix for drafts, because users may share a computer. */
   key = $derived(this.isOpen ? "" : `${this.identity?.tenant}/${this.name}`);
   isOperator = $derived(this.identity?.role === "operator");
 

@@ -1,4 +1,7 @@
-/** Tells of a verdict: on the page and in its title; by a notification and a sound for who asked for them. */
+/**
+ * Announces verdicts in a toast and the window title, and optionally with a browser notification
+ * and a sound.
+ */
 import { Kept } from "./kept.svelte";
 
 class News {
@@ -7,20 +10,20 @@ class News {
   sounds = new Kept("sound", false);
 
   show(text: string, tone: string) {
-    const told = (this.latest = { text, tone });
-    // It stays in the title until somebody looks.
+    const shown = (this.latest = { text, tone });
+    // Keep it in the title until the tab is visible.
     const fade = () => {
-      if (this.latest !== told) return;
+      if (this.latest !== shown) return;
       if (document.hidden) setTimeout(fade, 6000);
       else this.latest = undefined;
     };
     setTimeout(fade, 6000);
   }
 
-  tell(tag: string, text: string, tone: string) {
+  announce(tag: string, text: string, tone: string) {
     this.show(text, tone);
     if (this.sounds.value) beep(tone === "good" ? 880 : 220);
-    // Browsers of phones have the name and refuse the call.
+    // Mobile browsers define `Notification` but throw when it is constructed.
     try {
       if (this.notifies.value) new Notification(text, { tag, silent: true });
     } catch {

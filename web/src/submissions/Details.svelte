@@ -1,10 +1,10 @@
-<!-- All of one submission. -->
+<!-- The details of one submission. -->
 <script lang="ts">
   import { textOf } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
   import { bytes, millis } from "../parts/format";
   import Text from "../parts/Text.svelte";
-  import { answer, api, byId, type Schemas } from "../server/api";
+  import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { Followed } from "./followed.svelte";
   import Judgement from "./Judgement.svelte";
@@ -13,12 +13,12 @@
   const followed = new Followed(() => id);
   const view = $derived(followed.view);
   const problem = $derived(view?.problem);
-  const sources = new Reading(() => answer(api.GET("/api/v1/submissions/{id}/source", byId(id))));
+  const sources = new Reading(() => unwrap(api.GET("/api/v1/submissions/{id}/source", byId(id))));
   const statement = new Reading(async () =>
-    problem ? answer(api.GET("/api/v1/problems/{id}/statement", byId(problem))) : undefined,
+    problem ? unwrap(api.GET("/api/v1/problems/{id}/statement", byId(problem))) : undefined,
   );
   const cancelling = new Action();
-  const cancel = () => answer(api.POST("/api/v1/submissions/{id}/cancel", byId(id)));
+  const cancel = () => unwrap(api.POST("/api/v1/submissions/{id}/cancel", byId(id)));
 </script>
 
 <section class="card stack" aria-label="Submission" tabindex="-1" {@attach (section) => section.focus()}>

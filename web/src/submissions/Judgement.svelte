@@ -1,4 +1,4 @@
-<!-- A verdict as it comes: a square for each testcase, and the first that failed in full. -->
+<!-- Live judging progress: a square per testcase, and the details of the first failure. -->
 <script lang="ts">
   import { verdictOf } from "../parts/format";
   import Text from "../parts/Text.svelte";
@@ -15,7 +15,7 @@
 
 <div class="row">
   <Verdict of={view} />
-  {#if view.queue && view.status === "queued"}<small>place {view.queue.position} in the queue</small>{/if}
+  {#if view.queue && view.status === "queued"}<small>position {view.queue.position} in the queue</small>{/if}
   {#if runs.length}<small>
       {runs.filter((one) => one.verdict === "AC").length} of {view.testcaseCount} testcases passed
     </small>{:else}<small>{view.message}</small>{/if}

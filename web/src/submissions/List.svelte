@@ -1,4 +1,4 @@
-<!-- Submissions, and beside them the one that the address names. -->
+<!-- A list of submissions, next to the details of the one selected in the URL. -->
 <script lang="ts">
   import Letter from "../contest/Letter.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -43,7 +43,7 @@
           </tr>
         {/each}
       </Table>
-      {#if lines.hasMore}<button onclick={() => lines.more()}>Older ones</button>{/if}
+      {#if lines.hasMore}<button onclick={() => lines.more()}>Show older</button>{/if}
     {:else}<p class="muted">{lines.isRead ? "No submissions yet." : "Loading…"}</p>{/if}
   </div>
   {#if id}{#key id}<Details {id} {contest} {isJury} />{/key}{/if}

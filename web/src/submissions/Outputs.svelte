@@ -1,4 +1,4 @@
-<!-- What a program wrote, beside what was expected. -->
+<!-- A program's output next to the expected output. -->
 <script lang="ts">
   import { textOf } from "../parts/encoding";
   import Pair from "../parts/Pair.svelte";
@@ -22,4 +22,4 @@
   </Pair>
 {/if}
 {#if errors}<Text name="Standard error" text={errors} cut={of.stderrTruncated} />{/if}
-{#if of.outputExpired}<p class="muted">The output is no longer kept.</p>{/if}
+{#if of.outputExpired}<p class="muted">The output has expired.</p>{/if}

@@ -1,4 +1,4 @@
-<!-- One run with its evidence, as far as the server shows it to this person. -->
+<!-- One testcase run, with the details that the server shows to this user. -->
 <script lang="ts">
   import { bytes, count, millis } from "../parts/format";
   import Text from "../parts/Text.svelte";
@@ -8,9 +8,9 @@
 
   const { run, expected }: { run: Schemas["RunView"]; expected?: string | null } = $props();
   const { exitCode, signal, stopped, oomKills, outputBytes } = $derived(run.evidence);
-  const facts = $derived([
+  const details = $derived([
     `CPU ${millis(run.cpuMs)}`,
-    `clock ${millis(run.wallMs)}`,
+    `wall-clock ${millis(run.wallMs)}`,
     bytes(run.memoryBytes),
     `${count(outputBytes, "byte")} written`,
     exitCode != null && `exit code ${exitCode}`,
@@ -22,7 +22,7 @@
 
 <div class="row">
   <h3>{run.testcase}</h3>
-  <Verdict of={run} /><small>{facts.filter(Boolean).join(" · ")}</small>
+  <Verdict of={run} /><small>{details.filter(Boolean).join(" · ")}</small>
 </div>
 {#if run.message && run.verdict !== "AC"}<p>{run.message}</p>{/if}
 {#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}

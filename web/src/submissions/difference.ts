@@ -4,7 +4,7 @@ const linesOf = (text: string) =>
     .split("\n")
     .map((line) => line.trim().replace(/\s+/g, " "));
 
-/** The first line, from 0, in which two outputs differ by more than blanks. */
+/** Returns the index of the first line that differs by more than whitespace. */
 export function firstDifference(output: string, expected: string): number | undefined {
   const [ours, theirs] = [linesOf(output), linesOf(expected)];
   const at = (ours.length > theirs.length ? ours : theirs).findIndex((_, at) => ours[at] !== theirs[at]);

@@ -1,5 +1,5 @@
-/** One submission, testcase by testcase. */
-import { answer, api, byId, type Schemas } from "../server/api";
+/** Follows the progress of one submission. */
+import { api, byId, unwrap, type Schemas } from "../server/api";
 import { live } from "../server/live.svelte";
 import type { Message } from "../server/messages";
 import { Reading } from "../server/requests.svelte";
@@ -29,14 +29,14 @@ function after(view: Progress, { type, payload }: Message): Progress {
 }
 
 export class Followed {
-  /** It has more than events tell: the outputs of samples. */
+  /** The stored submission. Unlike the events, it includes the outputs of samples. */
   readonly stored: Reading<Progress | undefined>;
   #heard = $state.raw<Progress>();
 
   constructor(id: () => string | undefined) {
     this.stored = new Reading(async () => {
       const asked = id();
-      return asked ? answer(api.GET("/api/v1/submissions/{id}", byId(asked))) : undefined;
+      return asked ? unwrap(api.GET("/api/v1/submissions/{id}", byId(asked))) : undefined;
     });
     $effect(() => {
       const submissionId = id();

@@ -1,6 +1,9 @@
-/** A list of submissions that stays current: it is read whenever its subscription stands, and changed by what comes from then on. */
+/**
+ * A live list of submissions. It is fetched each time its subscription is confirmed, and then
+ * updated from events.
+ */
 import { untrack } from "svelte";
-import { answer, api, isPassing, sentence, type Schemas } from "../server/api";
+import { api, isRetryable, sentence, unwrap, type Schemas } from "../server/api";
 import { live } from "../server/live.svelte";
 
 type Line = Schemas["SubmissionLine"];
@@ -24,7 +27,7 @@ export class Lines {
   #filter?: Filter;
   #judged?: (line: Line) => void;
 
-  /** `judged` hears of each verdict that comes while the page is open, also of one that came while the server was away. */
+  /** `judged` is called for each new verdict, including those that arrived while disconnected. */
   constructor(filter: () => Filter | undefined, judged?: (line: Line) => void) {
     this.#judged = judged;
     $effect(() => {
@@ -56,7 +59,7 @@ export class Lines {
       const found: Line[] = [];
       do {
         const query = { ...filter, before, limit: Math.min(200, this.#wanted - found.length) };
-        const page = await answer(api.GET("/api/v1/submissions", { params: { query } }));
+        const page = await unwrap(api.GET("/api/v1/submissions", { params: { query } }));
         found.push(...page.submissions);
         before = page.next ? Number(page.next) : undefined;
       } while (before && found.length < this.#wanted);
@@ -66,7 +69,7 @@ export class Lines {
       [this.isRead, this.error] = [true, ""];
     } catch (error) {
       this.error = sentence(error);
-      if (isPassing(error)) setTimeout(() => filter === this.#filter && this.#read(filter), 3000);
+      if (isRetryable(error)) setTimeout(() => filter === this.#filter && this.#read(filter), 3000);
     }
   }
 
@@ -74,7 +77,7 @@ export class Lines {
     const known = Object.fromEntries(this.all.map((line) => [line.id, line]));
     for (const line of lines) {
       const before = known[line.id];
-      // An answer may be older than a message that overtook it.
+      // An HTTP response may be older than a WebSocket message that overtook it.
       if (before && STEPS.indexOf(line.status) <= STEPS.indexOf(before.status)) continue;
       known[line.id] = line;
       const isNew = this.isRead && line.receivedAt > (this.all[0]?.receivedAt ?? "");

@@ -1,51 +1,51 @@
-<!-- Keys and tenants. -->
+<!-- Manages API keys and tenants. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import { moment } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import Text from "../parts/Text.svelte";
-  import { answer, api, byId, type Schemas } from "../server/api";
+  import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { me } from "../state/me.svelte";
 
-  const keys = new Reading(() => answer(api.GET("/api/v1/admin/keys")));
-  const tenants = new Reading(() => answer(api.GET("/api/v1/admin/tenants")));
+  const keys = new Reading(() => unwrap(api.GET("/api/v1/admin/keys")));
+  const tenants = new Reading(() => unwrap(api.GET("/api/v1/admin/tenants")));
   const [onKeys, onTenants] = [new Action(), new Action()];
   const key = $state<Schemas["NewKey"]>({ name: "", tenant: me.identity?.tenant, role: "service", expires: null });
   let made = $state<Schemas["KeyView"]>();
   let name = $state("");
 
   async function addKey() {
-    made = await answer(api.POST("/api/v1/admin/keys", { body: key }));
+    made = await unwrap(api.POST("/api/v1/admin/keys", { body: key }));
     key.name = "";
     keys.again();
   }
 
   async function revoke(one: Schemas["KeyView"]) {
-    if (!confirm(`Revoke the key ${one.name}? Whoever uses it is refused from now on.`)) return;
-    await answer(api.DELETE("/api/v1/admin/keys/{id}", byId(one.id)));
+    if (!confirm(`Revoke the key ${one.name}? Requests that use it will be rejected.`)) return;
+    await unwrap(api.DELETE("/api/v1/admin/keys/{id}", byId(one.id)));
     if (made?.id === one.id) made = undefined;
     keys.again();
   }
 
   async function addTenant() {
-    await answer(api.POST("/api/v1/admin/tenants", { body: { name } }));
+    await unwrap(api.POST("/api/v1/admin/tenants", { body: { name } }));
     name = "";
     tenants.again();
   }
 
   async function remove(name: string) {
-    if (!confirm(`Remove the tenant ${name}? Its name stays taken.`)) return;
-    await answer(api.DELETE("/api/v1/admin/tenants/{name}", { params: { path: { name } } }));
+    if (!confirm(`Remove the tenant ${name}? Its name cannot be reused.`)) return;
+    await unwrap(api.DELETE("/api/v1/admin/tenants/{name}", { params: { path: { name } } }));
     tenants.again();
   }
 </script>
 
 <div class="halves">
   <section class="card stack">
-    <h2>Keys</h2>
+    <h2>API keys</h2>
     {#if keys.value?.keys.length}
-      <Table name="Keys" heads={["Name", "Tenant", "Role", "Expires", "Action"]}>
+      <Table name="API keys" heads={["Name", "Tenant", "Role", "Expires", "Action"]}>
         {#each keys.value.keys as one (one.id)}<tr>
             <td><bdi class="clip short">{one.name}</bdi></td><td>{one.tenant}</td><td>{one.role}</td><td>
               {one.expiresAt ? moment(one.expiresAt) : "never"}
@@ -55,25 +55,25 @@
     {/if}
     <form class="row" onsubmit={(event) => onKeys.run(addKey, event)}>
       <input aria-label="Name of a new key" placeholder="Name of a new key" required bind:value={key.name} />
-      <select aria-label="Its tenant" bind:value={key.tenant}>
+      <select aria-label="Tenant of the key" bind:value={key.tenant}>
         {#each tenants.value?.tenants ?? [] as { name } (name)}<option>{name}</option>{/each}
       </select>
-      <select aria-label="Its role" bind:value={key.role}>
+      <select aria-label="Role of the key" bind:value={key.role}>
         <option>service</option><option>admin</option>{#if me.isOperator}<option>operator</option>{/if}
       </select>
-      <select aria-label="Its life" bind:value={key.expires}>
-        <option value={null}>for ever</option>{#each [7, 90, 365] as days (days)}<option value="{days}d">
+      <select aria-label="Lifetime of the key" bind:value={key.expires}>
+        <option value={null}>no expiry</option>{#each [7, 90, 365] as days (days)}<option value="{days}d">
             for {days} days
           </option>{/each}
       </select>
-      <button class="primary">Make key</button>
+      <button class="primary">Create key</button>
     </form>
     <Failure of={keys} /><Failure of={onKeys} />
-    {#if made?.token}<Text name="The new key, shown only now" text={made.token} />{/if}
+    {#if made?.token}<Text name="New API key (shown only once)" text={made.token} />{/if}
   </section>
   <section class="card stack">
     <h2>Tenants</h2>
-    <Table name="Tenants" heads={["Name", "Users of the broker", "Action"]}>
+    <Table name="Tenants" heads={["Name", "Broker users", "Action"]}>
       {#each tenants.value?.tenants ?? [] as one (one.name)}<tr>
           <td>{one.name}</td><td>{one.brokerUsers?.join(", ") || "–"}</td><td>
             {#if one.name !== me.identity?.tenant}<button

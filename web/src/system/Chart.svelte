@@ -1,4 +1,4 @@
-<!-- A figure, and its last two minutes. -->
+<!-- A metric with a chart of its last two minutes. -->
 <script lang="ts">
   const { name, values }: { name: string; values: number[] } = $props();
   const top = $derived(Math.max(1, ...values));
@@ -16,7 +16,7 @@
     viewBox="0 0 60 20"
     preserveAspectRatio="none"
     role="img"
-    aria-label="{name}, lately at most {Math.round(Math.max(0, ...values))}"
+    aria-label="{name}, recent maximum {Math.round(Math.max(0, ...values))}"
   >
     <polyline {points} />
   </svg>

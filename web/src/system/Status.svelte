@@ -1,14 +1,14 @@
-<!-- The gauges of the server. They are samples and no events, so they are asked for. -->
+<!-- The server's status. It is polled, because gauges have no events. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import { bytes, millis, span } from "../parts/format";
   import Pair from "../parts/Pair.svelte";
   import Table from "../parts/Table.svelte";
-  import { answer, api } from "../server/api";
+  import { api, unwrap } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import Chart from "./Chart.svelte";
 
-  const read = () => answer(api.GET("/api/v1/system"));
+  const read = () => unwrap(api.GET("/api/v1/system"));
   let past = $state.raw<Awaited<ReturnType<typeof read>>[]>([]);
   const status = new Reading(async () => {
     const now = await read();
@@ -44,8 +44,8 @@
     </small>
   </p>
   <Pair>
-    <Chart name="Without a verdict" values={past.map((one) => one.admission.outstanding)} />
-    <Chart name="Verdicts a second" values={past.map((one) => one.admission.drainPerSecond ?? 0)} />
+    <Chart name="Awaiting a verdict" values={past.map((one) => one.admission.outstanding)} />
+    <Chart name="Verdicts per second" values={past.map((one) => one.admission.drainPerSecond ?? 0)} />
     <Chart name="Busy slots" values={past.map((one) => one.pools.reduce((sum, pool) => sum + pool.busy, 0))} />
     <Chart name="Connections" values={past.map((one) => one.sessions)} />
   </Pair>
@@ -53,7 +53,7 @@
     <div class="stack">
       {@render table(
         "Pools",
-        ["Pool", "Back end", "Busy", "Spares", "Memory", "Breaker"],
+        ["Pool", "Sandbox backend", "Busy", "Spares", "Memory", "Breaker"],
         pools.map((one) => [
           one.kind,
           one.wall,
@@ -64,7 +64,7 @@
         ]),
       )}
       {@render table("Queue", ["High", "Normal", "Low"], [[queue.high, queue.normal, queue.low]])}
-      {@render table("Breakers", ["Of", "State"], admission.breakers)}
+      {@render table("Circuit breakers", ["Name", "State"], admission.breakers)}
       {@render table(
         "Gateways and judgehosts",
         ["Name", "Role", "Slots", "Silent for", "State"],

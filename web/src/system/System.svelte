@@ -11,6 +11,6 @@
   <h1>System</h1>
   {#if me.isOperator}<Status />{/if}
   {#if me.isOpen}<p class="note wait">
-      Keys and tenants come with the first account: <code>gavel admin init</code>
+      To use API keys and tenants, create the first account: <code>gavel admin init</code>
     </p>{:else}<Access />{/if}
 {:else}<Absent why="This page is for administrators" />{/if}

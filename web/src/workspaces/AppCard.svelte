@@ -1,8 +1,11 @@
-<!-- An app from its wish to its end. It is a stranger's page, so it opens apart, and learns nothing of this one. -->
+<!--
+  One app and its state. Apps are untrusted, so they open in a new tab without an opener or
+  referrer.
+-->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import { span } from "../parts/format";
-  import { answer, api, byId, sentence, type Schemas } from "../server/api";
+  import { api, byId, sentence, unwrap, type Schemas } from "../server/api";
   import { live } from "../server/live.svelte";
   import { Action } from "../server/requests.svelte";
   import State from "./State.svelte";
@@ -40,7 +43,7 @@
       {#if view.url}<span class="badge" role="timer">{span(Date.parse(view.expiresAt ?? "") - live.now)} left</span>
         <button
           class="small"
-          onclick={() => change(() => answer(api.POST("/api/v1/workspaces/{id}/extend", { ...byId(id), body: {} })))}
+          onclick={() => change(() => unwrap(api.POST("/api/v1/workspaces/{id}/extend", { ...byId(id), body: {} })))}
         >
           Extend
         </button>{/if}
@@ -48,7 +51,7 @@
         class="small push"
         onclick={() =>
           confirm("Destroy this app and its files?") &&
-          change(() => answer(api.DELETE("/api/v1/workspaces/{id}", byId(id))))}
+          change(() => unwrap(api.DELETE("/api/v1/workspaces/{id}", byId(id))))}
       >
         Destroy
       </button>

@@ -1,21 +1,21 @@
-<!-- One field for a wish, and one's own apps. -->
+<!-- A prompt field for creating an app, and the user's apps. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
-  import { answer, api, type Schemas } from "../server/api";
+  import { api, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { me } from "../state/me.svelte";
   import AppCard from "./AppCard.svelte";
 
   const { offered }: { offered: Schemas["Profiles"] } = $props();
   const generators = $derived(offered.profiles.filter((one) => one.app && !one.unavailable));
-  const all = new Reading(() => answer(api.GET("/api/v1/workspaces")));
+  const all = new Reading(() => unwrap(api.GET("/api/v1/workspaces")));
   const own = $derived(all.value?.workspaces.filter((one) => one.app && (me.isOpen || one.user === me.name)) ?? []);
   const making = new Action();
   const body = $state({ prompt: "", profile: "static-site" });
 
   async function make() {
-    await answer(api.POST("/api/v1/workspaces", { body }));
+    await unwrap(api.POST("/api/v1/workspaces", { body }));
     body.prompt = "";
     all.again();
   }
@@ -27,14 +27,14 @@
   <form class="row" onsubmit={(event) => making.run(make, event)}>
     <input
       required
-      aria-label="Your wish"
+      aria-label="App description"
       placeholder="A page for our chess club, Tuesdays at seven"
       bind:value={body.prompt}
     />
     {#if generators.length > 1}<select aria-label="Generator" bind:value={body.profile}>
         {#each generators as { name } (name)}<option>{name}</option>{/each}
       </select>{/if}
-    <button class="primary" aria-disabled={making.busy}>Make it</button>
+    <button class="primary" aria-disabled={making.busy}>Create app</button>
   </form>
   <small>{generators.find((one) => one.name === body.profile)?.description}</small>
   <Failure of={making} /><Failure of={all} />

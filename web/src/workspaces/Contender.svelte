@@ -5,13 +5,13 @@
   import { onMount, untrack } from "svelte";
   import Failure from "../parts/Failure.svelte";
   import { span } from "../parts/format";
-  import { answer, api, byId, sentence, type Schemas } from "../server/api";
+  import { api, byId, sentence, unwrap, type Schemas } from "../server/api";
   import { live } from "../server/live.svelte";
   import { news } from "../state/news.svelte";
   import { openScreen, play, renew } from "./screen";
   import State from "./State.svelte";
 
-  /** `replays` counts how often a replay was asked for. */
+  /** `replays` counts the replay requests. */
   const { view, replays, changed }: { view: Schemas["WorkspaceView"]; replays: number; changed: () => void } = $props();
   const workspaceId = $derived(view.id);
   const hasEnded = $derived(view.state === "ended");
@@ -29,7 +29,7 @@
   onMount(() => {
     screen = openScreen(parent);
     screen.loadAddon(fit);
-    // A long paste goes in pieces that fit into a message.
+    // Split a long paste into chunks that fit in a message.
     screen.onData((keys) =>
       keys.match(/.{1,2000}/gsu)?.forEach((data) => live.send("terminal_input", { workspaceId, data })),
     );
@@ -55,7 +55,7 @@
         if (type === "workspace" && payload.id === workspaceId) changed();
         if (!("workspaceId" in payload) || payload.workspaceId !== workspaceId) return;
         if (type === "error") news.show(sentence(payload.message), "warn");
-        if (type === "build_bell") news.tell(workspaceId, `${view.profile} rang the bell`, "good");
+        if (type === "build_bell") news.announce(workspaceId, `${view.profile} rang the bell`, "good");
         if (type === "output" && payload.cols) renew(screen, payload.cols, payload.rows);
         if (type === "output") screen.write(payload.bytes);
       },
@@ -67,7 +67,7 @@
     let isWanted = true;
     const withPauses = replays > 0;
     screen.options.disableStdin = true;
-    untrack(() => answer(api.GET("/api/v1/workspaces/{id}/recording", { ...byId(workspaceId), parseAs: "text" })))
+    untrack(() => unwrap(api.GET("/api/v1/workspaces/{id}/recording", { ...byId(workspaceId), parseAs: "text" })))
       .then((cast) => (isWanted ? play(screen, cast ?? "", withPauses, () => isWanted) : undefined))
       .catch((error) => (failure.error = sentence(error)));
     return () => (isWanted = false);

@@ -5,12 +5,12 @@
   import { bytes, millis } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import Title from "../parts/Title.svelte";
-  import { answer, api, byId } from "../server/api";
+  import { api, byId, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import Contender from "./Contender.svelte";
 
   const { id }: { id: string } = $props();
-  const race = new Reading(() => answer(api.GET("/api/jobs/{id}", byId(id))));
+  const race = new Reading(() => unwrap(api.GET("/api/jobs/{id}", byId(id))));
   const job = $derived(race.value?.job);
   const cancelling = new Action();
   const seconds = (value?: number | null) => (value == null ? "–" : `${value.toFixed(2)} s`);
@@ -28,7 +28,7 @@
     {:else}<button
         class="push"
         aria-disabled={cancelling.busy}
-        onclick={() => cancelling.run(() => answer(api.POST("/api/jobs/{id}/cancel", byId(id))))}
+        onclick={() => cancelling.run(() => unwrap(api.POST("/api/jobs/{id}/cancel", byId(id))))}
       >
         Cancel
       </button>{/if}

@@ -1,21 +1,21 @@
-<!-- Starting a race, and the earlier ones. -->
+<!-- A form that starts a race, and the list of earlier races. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import { moment } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import Title from "../parts/Title.svelte";
-  import { answer, api, type Schemas } from "../server/api";
+  import { api, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { go, path } from "../state/address.svelte";
 
   const { offered }: { offered: Schemas["Profiles"] } = $props();
-  const races = new Reading(() => answer(api.GET("/api/jobs")), 5000);
+  const races = new Reading(() => unwrap(api.GET("/api/jobs")), 5000);
   const starting = new Action();
   let repositoryUrl = $state("");
   let contenders = $derived(offered.contenders);
 
   async function start() {
-    const { jobId } = await answer(api.POST("/api/jobs", { body: { repositoryUrl, contenders } }));
+    const { jobId } = await unwrap(api.POST("/api/jobs", { body: { repositoryUrl, contenders } }));
     await go(path("jobs", jobId));
   }
 </script>
@@ -24,7 +24,10 @@
 <h1>Races</h1>
 <div class="halves">
   <form class="card stack" onsubmit={(event) => starting.run(start, event)}>
-    <p class="muted">Builders get the same commit and the same limits. Who rings the bell first and succeeds, wins.</p>
+    <p class="muted">
+      Builders get the same commit and the same limits. The winner is the first to ring the terminal bell among those
+      that succeed.
+    </p>
     <label class="above">
       Repository <input required placeholder="https://…" spellcheck="false" bind:value={repositoryUrl} />
     </label>

@@ -1,9 +1,10 @@
-/** xterm.js under the page's policy. */
+/** Makes xterm.js work under the Content Security Policy. */
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
 import { nonce } from "../parts/nonce";
 
-// It has no option for a nonce, and colours cells by the attribute `style`. Its `documentOverride` does not reach all of its parts.
+// xterm.js has no nonce option and colours cells with the `style` attribute. Its `documentOverride`
+// option does not cover all of its code.
 const createElement = document.createElement.bind(document);
 document.createElement = (name: string, options?: ElementCreationOptions) => {
   const element = createElement(name, options);
@@ -29,7 +30,7 @@ export function openScreen(parent: HTMLElement): Terminal {
   return screen;
 }
 
-/** Begins anew in this size, after what was written before. */
+/** Resets and resizes the terminal after pending writes. */
 export function renew(screen: Terminal, cols: number, rows: number) {
   screen.write("", () => {
     screen.reset();
@@ -37,9 +38,11 @@ export function renew(screen: Terminal, cols: number, rows: number) {
   });
 }
 
-/** Plays an asciicast, with pauses of at most two seconds or without any, for as long as it `isWanted`. */
+/**
+ * Plays an asciicast while `isWanted` returns true. Pauses are skipped, or limited to two seconds.
+ */
 export async function play(screen: Terminal, cast: string, withPauses: boolean, isWanted: () => boolean) {
-  // The last line is empty, or was being written.
+  // The last line is empty or incomplete.
   const [head, ...events] = cast.split("\n").slice(0, -1);
   if (!head) return;
   const { term } = JSON.parse(head) as { term: { cols: number; rows: number } };
