@@ -1,11 +1,13 @@
-# A cluster on one machine: a broker, two gateways, and as many judgehosts as you like. From the checkout's top:
+# A cluster on one machine: a broker, two gateways and any number of judgehosts. From the repository
+# root:
 #
 #   sudo install -d -m 700 -o "$(id -un)" data/secrets && openssl rand -hex 32 >data/secrets/cluster.secret
 #   deploy/rabbitmq.d/users --make --passwords data/secrets --producer school --topology >data/secrets/definitions.json
 #   docker compose -f deploy/compose.yaml up -d --scale judgehost-container=4
 #
-# data/secrets is yours alone (chmod 700); definitions.json in it has salted hashes of random words only, and the broker's own user must
-# read it (chmod 644). Gateways answer on 127.0.0.1:8080 and :8081, and any of them knows everything.
+# Keep data/secrets private (chmod 700). definitions.json contains only salted hashes of random
+# passwords and must be readable by the broker's user (chmod 644). The gateways listen on
+# 127.0.0.1:8080 and :8081, and either can serve any request.
 name: gavel
 
 x-gavel: &gavel
@@ -21,7 +23,7 @@ x-gavel: &gavel
 x-gateway: &gateway
   <<: *gavel
   command: ["gateway"]
-  # Not ready, sessions closed with where they were, replica flushed.
+  # Time to report not ready, close sessions with their resume position and flush the replica.
   stop_grace_period: 30s
   secrets: [gavel-gateway.password, cluster.secret]
   healthcheck:
@@ -35,14 +37,15 @@ x-gateway-environment: &gateway-environment
   GAVEL_AMQP_PASSWORD_FILE: /run/secrets/gavel-gateway.password
   GAVEL_CLUSTER_SECRET_FILE: /run/secrets/cluster.secret
   GAVEL_CLUSTER_LISTEN: 0.0.0.0:8090
-  # Inside its container; the ports published below are this machine's own. Publish them elsewhere only behind what authenticates.
+  # The address inside the container. The ports below are published on loopback only. Publish them
+  # elsewhere only behind an authenticating proxy.
   GAVEL_HTTP_LISTEN: 0.0.0.0:8080
   GAVEL_HTTP_BEHIND_ACCESS_CONTROL: "true"
 
 services:
   rabbitmq:
     image: rabbitmq:4.2.5-management
-    # Part of the node's name, which its data belong to.
+    # The hostname is part of the node name, and the broker's data is tied to that name.
     hostname: rabbitmq
     restart: always
     stop_grace_period: 60s
@@ -58,7 +61,7 @@ services:
       timeout: 10s
       retries: 24
 
-  # Two services and not two replicas: each has a replica of the data of its own, and an address to publish.
+  # Two services instead of two replicas, because each gateway needs its own volume and address.
   gateway-1:
     <<: *gateway
     environment:
@@ -77,7 +80,8 @@ services:
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["gateway-2:/var/lib/gavel"]
 
-  # No name, no port, no volume of its own, so any number can run. Without --node it is called as its container's host.
+  # The service has no fixed name, port or volume, so it can be scaled. Without --node, a judgehost
+  # is named after its container's hostname.
   judgehost-container:
     <<: *gavel
     command: ["judgehost"]
@@ -88,14 +92,14 @@ services:
       GAVEL_CLUSTER_GATEWAYS: http://gateway-1:8090,http://gateway-2:8090
       GAVEL_POOLS_CONTAINER_WALL: native
       GAVEL_POOLS_CONTAINER_MAX_CONCURRENT: "2"
-      # How many there are is said here, by --scale.
+      # The number of judgehosts is set with --scale.
       GAVEL_POOLS_AUTOSCALE_MODE: "off"
       GAVEL_SHUTDOWN_DRAIN: 120s
-    # What runs is finished, the rest goes back to the broker: longer than the longest judgement.
+    # Longer than the longest judgement. Running jobs finish, and the others are requeued.
     stop_grace_period: 150s
     secrets: [gavel-judgehost.password, cluster.secret]
-    # The wall makes namespaces, mounts and control groups; Docker hands out writable control groups to privileged containers only. The
-    # programs that are judged have none of this: they are behind the wall.
+    # The sandbox creates namespaces, mounts and cgroups, and Docker gives writable cgroups only to
+    # privileged containers. Judged programs run inside the sandbox, without these privileges.
     privileged: true
     cgroup: private
 

@@ -1,9 +1,9 @@
-# What deploy/run and deploy/test need of a machine, and how they get it. Sourced, not run.
+# Helpers that check and install the prerequisites of deploy/run and deploy/test. Source this file.
 # shellcheck shell=bash disable=SC2154 # $program is the name of the script that sources this file
 
 RUST_NEEDED=1.95
-# How long another apt is waited for: one of ours that runs beside, or the machine's daily one.
-APT_PATIENCE_S=600
+# Maximum time to wait for another apt process, such as a parallel script or the daily update.
+APT_LOCK_TIMEOUT_S=600
 
 say() { echo "$program: $*"; }
 
@@ -20,12 +20,13 @@ as_root() {
   fi
 }
 
-# Root is needed for apt, and for the native wall: namespaces, cgroups, and a user id of its own for each slot.
+# Root is needed for apt and for the native sandbox backend (namespaces, cgroups and a user ID per
+# slot).
 require_root() {
   [ "$(id -u)" != 0 ] || return 0
   command -v sudo >/dev/null || die "$1 needs root, and there is no sudo here: run this as root"
   say "$1 needs root; sudo runs that part, everything else runs as $(id -un)"
-  sudo -v || die "sudo did not let us in"
+  sudo -v || die "sudo authentication failed"
 }
 
 require_rust() {
@@ -38,7 +39,7 @@ require_rust() {
     die "Rust $version is too old: $RUST_NEEDED or newer is needed (rustup update)"
 }
 
-# quietly COMMAND...: shows what it says only when it fails.
+# quietly COMMAND...: prints the command's output only if it fails.
 quietly() {
   local log code=0
   log=$(mktemp)
@@ -48,7 +49,7 @@ quietly() {
   return "$code"
 }
 
-# has THING: a command on the PATH, or `package:NAME` that dpkg knows, or a file.
+# has THING: whether a command is on the PATH, `package:NAME` is installed or a file exists.
 has() {
   case "$1" in
     package:*) [ "$(dpkg-query -W -f '${db:Status-Status}' "${1#package:}" 2>/dev/null)" = installed ] ;;
@@ -57,7 +58,8 @@ has() {
   esac
 }
 
-# need THING=PACKAGE...: installs the packages of the things that are not there; elsewhere than on Debian it names them and stops.
+# need THING=PACKAGE...: installs the package for each missing THING. Without Debian's apt, it lists
+# them and exits.
 need() {
   local pair missing=() packages=()
   for pair in "$@"; do
@@ -71,23 +73,24 @@ need() {
   say "installing with apt: ${packages[*]}"
   quietly apt_update
   quietly install_packages "${packages[@]}"
-  # From Debian 13 on the client is a package of its own.
+  # Since Debian 13, the Docker client is a separate package.
   if [[ " ${packages[*]} " == *" docker.io "* ]] && ! has docker; then
     quietly install_packages docker-cli
   fi
 }
 
-# What apt would remove to install these packages, with its version.
+# Prints the name and version of each package that apt would remove to install these packages.
 in_the_way() {
   apt-get -s install --no-install-recommends "$@" 2>/dev/null | sed -nE 's/^(Remv|Purg) ([^ ]+) \[([^]]*)\].*/\2 \3/p'
 }
 
-# apt_update [OPTION]...: apt has no option to wait for the lock of its lists.
+# apt_update [OPTION]...: retries while the package lists are locked, because apt cannot wait for
+# that lock.
 apt_update() {
-  local said until=$((SECONDS + APT_PATIENCE_S))
-  until said=$(as_root env LC_ALL=C apt-get "$@" update -q 2>&1); do
-    if [[ $said != *"Could not get lock"* ]] || [ "$SECONDS" -ge "$until" ]; then
-      echo "$said" >&2
+  local output until=$((SECONDS + APT_LOCK_TIMEOUT_S))
+  until output=$(as_root env LC_ALL=C apt-get "$@" update -q 2>&1); do
+    if [[ $output != *"Could not get lock"* ]] || [ "$SECONDS" -ge "$until" ]; then
+      echo "$output" >&2
       return 1
     fi
     sleep 1
@@ -95,10 +98,11 @@ apt_update() {
 }
 
 apt_install() {
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout="$APT_PATIENCE_S" install -q -y --no-install-recommends --no-remove "$@"
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout="$APT_LOCK_TIMEOUT_S" install -q -y --no-install-recommends --no-remove "$@"
 }
 
-# Installs, and removes nothing for it. What does not go with a backport that is installed comes from the backports too.
+# Installs packages without removing any. A package that conflicts with an installed backport is
+# taken from backports too.
 install_packages() {
   local package removed='' free=() blocked=()
   if [ -n "$(in_the_way "$@")" ]; then
@@ -112,8 +116,8 @@ install_packages() {
   [ ${#blocked[@]} = 0 ] || install_past "$(in_the_way "${blocked[@]}" | xargs)" "${blocked[@]}"
 }
 
-# install_past REMOVED PACKAGE...: apt would remove REMOVED for these packages. Where apt does not know Debian's backports, it learns of them
-# for this command alone.
+# install_past REMOVED PACKAGE...: installs packages for which apt would remove REMOVED. If Debian's
+# backports are not configured, they are added for this command only.
 install_past() {
   local removed=$1 release mirror sources='' options=()
   shift

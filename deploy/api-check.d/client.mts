@@ -1,4 +1,5 @@
-// Hands in programs with the client that was generated from /api/openapi.json, and holds all that /ws says against /api/asyncapi.json.
+// Submits programs with the client generated from /api/openapi.json, and validates every /ws
+// message against /api/asyncapi.json.
 import assert from 'node:assert/strict';
 import { on, once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -43,7 +44,7 @@ async function until(type: string) {
   while (checked(JSON.parse((await messages.next()).value[0])).type !== type);
 }
 
-// So many that the last has to wait.
+// Submit enough programs that the last one is queued.
 let id = '';
 for (let count = 0; count < 20; count += 1) {
   const body = { problem: 'hello', language: 'bash', source: 'sleep 0.3', contest: 'demo', team: 'otters' };

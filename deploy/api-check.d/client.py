@@ -1,4 +1,4 @@
-"""Hands in a program and reads its verdict with the client that was generated from /api/openapi.json."""
+"""Submits a program and reads its verdict with the client generated from /api/openapi.json."""
 
 import os
 import time

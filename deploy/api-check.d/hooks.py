@@ -1,4 +1,4 @@
-"""Keeps the fuzzer from having webhooks sent anywhere: no address that it makes up has a scheme."""
+"""Stops the fuzzer from triggering webhooks by removing the scheme from every generated URL."""
 
 import schemathesis
 

@@ -1,4 +1,4 @@
-"""The clients of Judge0 and SandboxFusion from PyPI, unchanged, and the library of Standard Webhooks."""
+"""Tests the unmodified Judge0, SandboxFusion and Standard Webhooks libraries from PyPI."""
 
 import asyncio
 import os
@@ -52,22 +52,22 @@ def fusion():
 
 
 def signatures():
-    told = []
+    received = []
 
     class Receiver(BaseHTTPRequestHandler):
         def do_POST(self):
-            told.append((self.rfile.read(int(self.headers["content-length"])), dict(self.headers)))
+            received.append((self.rfile.read(int(self.headers["content-length"])), dict(self.headers)))
             self.send_response_only(204)
             self.end_headers()
 
-    server, proof = HTTPServer(("127.0.0.1", 0), Receiver), {"Authorization": f"Bearer {KEY}"}
+    server, credentials = HTTPServer(("127.0.0.1", 0), Receiver), {"Authorization": f"Bearer {KEY}"}
     server.timeout = 30
-    usual = requests.get(f"{URL}/api/v1/webhooks/secret", headers=proof).json()["secret"]
+    usual = requests.get(f"{URL}/api/v1/webhooks/secret", headers=credentials).json()["secret"]
     for own in (None, "whsec_" + "abcd" * 8):
         webhook = {"url": f"http://127.0.0.1:{server.server_port}/", "secret": own}
-        requests.post(f"{URL}/api/v1/runs", headers=proof, json={"language": "bash", "source": "echo ä", "webhook": webhook})
+        requests.post(f"{URL}/api/v1/runs", headers=credentials, json={"language": "bash", "source": "echo ä", "webhook": webhook})
         server.handle_request()
-        assert Webhook(own or usual).verify(*told.pop())["data"]["stdout"] == "ä\n"
+        assert Webhook(own or usual).verify(*received.pop())["data"]["stdout"] == "ä\n"
 
 
 sdk()

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# Has a Python program judged against the problem hello and prints the verdict. Debian's amqp-tools and jq.
-# The reply queue has to be called gavel.reply.USER.*, or gavel.reply.anonymous.* without user_id: else no reply comes. These tools set neither
-# message id nor user and know no confirms: so the order is a CloudEvent, which has an id, of the tenant `anonymous`; and the reply
-# `submission.accepted.v1` is the receipt. Without it, publish the same event again: a repetition is harmless.
+# Submits a Python program for the problem hello and prints the verdict. Needs Debian's amqp-tools
+# and jq.
+#
+# The reply queue must be named gavel.reply.USER.*, or gavel.reply.anonymous.* without user_id.
+# Otherwise no reply is sent. These tools cannot set a message ID or user and do not support
+# publisher confirms. The request is therefore a CloudEvent, which has its own ID, for the tenant
+# `anonymous`. The reply `submission.accepted.v1` confirms it. If that reply does not arrive,
+# publish the same event again: duplicates are harmless.
 set -euo pipefail
 url=${AMQP_URL:-amqp://guest:guest@localhost:5672/%2f}
 id=$(cat /proc/sys/kernel/random/uuid)

@@ -1,5 +1,6 @@
-// Has a Python program judged against the problem hello and prints the verdict. amqplib, publisher confirms, direct reply-to.
-// A reply queue of your own has to be called gavel.reply.USER.*, with USER as userId: else no reply comes.
+// Submits a Python program for the problem hello and prints the verdict. Uses amqplib with
+// publisher confirms and direct reply-to. If you use your own reply queue, name it
+// gavel.reply.USER.* and set userId to USER. Otherwise no reply is sent.
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import amqp from 'amqplib';
@@ -11,7 +12,7 @@ const end = (code, text) => { (code ? console.error : console.log)(text); proces
 
 const connection = await amqp.connect(url);
 const channel = await connection.createConfirmChannel();
-channel.on('return', () => end(1, 'nobody reads the intake'));
+channel.on('return', () => end(1, 'no queue is bound to the intake exchange'));
 channel.on('error', (error) => end(1, error.message));
 await channel.consume('amq.rabbitmq.reply-to', ({ properties, content }) => {
   const reply = JSON.parse(content);
@@ -20,7 +21,7 @@ await channel.consume('amq.rabbitmq.reply-to', ({ properties, content }) => {
 }, { noAck: true });
 channel.publish(exchange, 'submit.amqplib', Buffer.from(JSON.stringify(order)), {
   contentType: 'application/json', persistent: true, mandatory: true, type: 'submission.create.v1',
-  messageId: randomUUID(), // keep it, and send again with the same one whenever in doubt
+  messageId: randomUUID(), // idempotency key: reuse it when you retry
   userId: decodeURIComponent(new URL(url).username), replyTo: 'amq.rabbitmq.reply-to',
 });
 await channel.waitForConfirms(); // throws when the intake is full

@@ -1,4 +1,4 @@
-"""Has a Python program judged against the problem hello and prints the verdict: a task of Celery like any other."""
+"""Submits a Python program for the problem hello as a Celery task and prints the verdict."""
 import os, sys
 from urllib.parse import unquote, urlsplit
 from celery import Celery

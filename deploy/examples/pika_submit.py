@@ -1,6 +1,8 @@
-"""Has a Python program judged against the problem hello and prints the verdict. pika, publisher confirms, direct reply-to.
+"""Submits a Python program for the problem hello and prints the verdict.
 
-A reply queue of your own has to be called gavel.reply.USER.*, with USER as user_id: else no reply comes."""
+Uses pika with publisher confirms and direct reply-to. If you use your own reply queue, name
+it gavel.reply.USER.* and set user_id to USER. Otherwise no reply is sent.
+"""
 import json, os, sys, uuid
 import pika
 
@@ -10,14 +12,14 @@ with open(sys.argv[1]) as program:
     order = {"problem": "hello", "language": "python3", "source": program.read()}
 
 channel = pika.BlockingConnection(url).channel()
-channel.confirm_delivery()  # basic_publish raises NackError when the intake is full, UnroutableError when nobody reads it
+channel.confirm_delivery()  # basic_publish raises NackError when the intake is full, UnroutableError when no queue is bound
 replies = channel.consume("amq.rabbitmq.reply-to", auto_ack=True, inactivity_timeout=60)
-next(channel.consume("amq.rabbitmq.reply-to", auto_ack=True, inactivity_timeout=0))  # the consumer comes before the message
+next(channel.consume("amq.rabbitmq.reply-to", auto_ack=True, inactivity_timeout=0))  # start consuming before publishing
 channel.basic_publish(
     exchange, "submit.pika", json.dumps(order), mandatory=True,
     properties=pika.BasicProperties(
         content_type="application/json", delivery_mode=2, type="submission.create.v1",
-        message_id=str(uuid.uuid4()),  # keep it, and send again with the same one whenever in doubt
+        message_id=str(uuid.uuid4()),  # idempotency key: reuse it when you retry
         user_id=url.credentials.username, reply_to="amq.rabbitmq.reply-to"))
 
 for method, properties, body in replies:

@@ -1,4 +1,5 @@
-# One image for all roles: the program, and what its native wall runs programs with. From the checkout's top:
+# One image for all roles, with the gavel binary and the toolchains for the native sandbox backend.
+# From the repository root:
 #   docker build -f deploy/images/gavel.Dockerfile -t gavel .
 FROM rust:1.95-bookworm AS build
 WORKDIR /src

@@ -1,5 +1,6 @@
-# How many judgehosts each pool has: KEDA asks the broker's management for jobs that wait or run, and Prometheus how long they wait.
-# Several triggers: the largest answer counts.
+# Autoscaling of each pool's judgehosts. KEDA reads the number of queued and running jobs from the
+# RabbitMQ management API, and the queue wait from Prometheus. The trigger that asks for the most
+# replicas wins.
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:
@@ -34,23 +35,25 @@ spec:
   triggers:
     - type: rabbitmq
       metadata:
-        # Not amqp: that counts waiting jobs only, and takes pods away whose jobs are all running.
+        # The amqp protocol counts only queued jobs, so it would remove pods whose jobs are all
+        # running.
         protocol: http
         mode: QueueLength
         queueName: '^gavel\.v1\.job\.container\.(run\.)?(high|normal|low)$'
         useRegex: "true"
         operation: sum
         excludeUnacknowledged: "false"
-        # For each pod: its two slots, half as much again.
+        # Target per pod: 1.5 times its two slots.
         value: "3"
         activationValue: "0"
       authenticationRef: {name: gavel-rabbitmq-http}
-    # Submissions that wait long, however few they are.
+    # Also scale up when submissions wait long, even if there are few.
     - type: prometheus
       metricType: Value
       metadata:
         serverAddress: http://prometheus.monitoring:9090
-        # Without submissions the quantile is NaN, which KEDA before 2.20 takes for very many.
+        # Without submissions the quantile is NaN, which KEDA before 2.20 treats as a very high
+        # value.
         query: histogram_quantile(0.95, sum(rate(gavel_wait_seconds_bucket{pool="container"}[2m])) by (le)) > 0 or vector(0)
         threshold: "10"
 ---
@@ -78,22 +81,24 @@ spec:
   triggers:
     - type: rabbitmq
       metadata:
-        # Not amqp: that counts waiting jobs only, and takes pods away whose jobs are all running.
+        # The amqp protocol counts only queued jobs, so it would remove pods whose jobs are all
+        # running.
         protocol: http
         mode: QueueLength
         queueName: '^gavel\.v1\.job\.microvm\.(run\.)?(high|normal|low)$'
         useRegex: "true"
         operation: sum
         excludeUnacknowledged: "false"
-        # For each pod: its two slots, half as much again.
+        # Target per pod: 1.5 times its two slots.
         value: "3"
         activationValue: "0"
       authenticationRef: {name: gavel-rabbitmq-http}
-    # Submissions that wait long, however few they are.
+    # Also scale up when submissions wait long, even if there are few.
     - type: prometheus
       metricType: Value
       metadata:
         serverAddress: http://prometheus.monitoring:9090
-        # Without submissions the quantile is NaN, which KEDA before 2.20 takes for very many.
+        # Without submissions the quantile is NaN, which KEDA before 2.20 treats as a very high
+        # value.
         query: histogram_quantile(0.95, sum(rate(gavel_wait_seconds_bucket{pool="microvm"}[2m])) by (le)) > 0 or vector(0)
         threshold: "10"

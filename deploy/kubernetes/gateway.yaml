@@ -1,5 +1,5 @@
-# Gateways: each keeps a replica of everything. A StatefulSet and not a Deployment, because replicas heal the stream after a power cut
-# and so must outlive their pods. Any of them answers any request.
+# Gateways. Each keeps a full replica and can serve any request. They are a StatefulSet because
+# replicas repair the stream after a power failure, so they must outlive their pods.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,10 +19,11 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
     spec:
-      # Kubernetes would set GAVEL_..._SERVICE_HOST otherwise, and a variable GAVEL_... that is no key is refused as a mistake.
+      # Otherwise Kubernetes sets GAVEL_..._SERVICE_HOST, and gavel rejects unknown GAVEL_*
+      # variables.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # Sessions are closed with where they were, the replica is flushed.
+      # Time to close sessions with their resume position and flush the replica.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -46,7 +47,7 @@ spec:
             - {name: GAVEL_CLUSTER_LISTEN, value: "0.0.0.0:8090"}
             - {name: GAVEL_CLUSTER_ADVERTISE, value: "http://$(POD_NAME).gateway-peers:8090"}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
-            # Only what authenticates reaches it: network.yaml.
+            # network.yaml restricts access to an authenticating ingress.
             - {name: GAVEL_HTTP_LISTEN, value: "0.0.0.0:8080"}
             - {name: GAVEL_HTTP_BEHIND_ACCESS_CONTROL, value: "true"}
             - {name: GAVEL_AMQP_PASSWORD_FILE, value: /run/secrets/gavel/amqp-password}
@@ -55,17 +56,17 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: peers, containerPort: 8090}
-          # A first start reads the stream, or a peer's snapshot.
+          # On its first start, a gateway reads the stream or a peer's snapshot.
           startupProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 5
             failureThreshold: 120
-          # Also true while the broker is away: then everything can be read.
+          # A gateway stays ready while the broker is down, because reads still work.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 2
-          # A gateway without its broker still answers reads, so only the process itself is asked about.
+          # A gateway serves reads without the broker, so this checks only the process itself.
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10
@@ -107,7 +108,8 @@ spec:
   ports:
     - {name: http, port: 80, targetPort: http}
 ---
-# Where judgehosts fetch packages and gateways fetch snapshots. Also from one that is not ready: it has packages, and is asked by name.
+# Serves packages to judgehosts and snapshots to gateways. Gateways that are not ready are included,
+# because they still have packages and are addressed by name.
 apiVersion: v1
 kind: Service
 metadata:

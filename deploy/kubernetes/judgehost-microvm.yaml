@@ -1,4 +1,5 @@
-# Judgehosts of the pool `microvm`. Its image is Gavel's with QEMU and what deploy/microvm/build made in /usr/local/share/gavel/microvm.
+# Judgehosts of the pool `microvm`. The image is Gavel's, plus QEMU and the output of
+# deploy/microvm/build in /usr/local/share/gavel/microvm.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -6,7 +7,7 @@ metadata:
   namespace: gavel
   labels: {app: gavel, role: judgehost, pool: microvm}
 spec:
-  # How many there are KEDA says (autoscaling.yaml); a number here would be set again at every apply.
+  # KEDA sets the replica count (autoscaling.yaml). A value here would reset it on every apply.
   selector:
     matchLabels: {app: gavel, role: judgehost, pool: microvm}
   strategy:
@@ -18,10 +19,12 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8091"
     spec:
-      # Kubernetes would set GAVEL_..._SERVICE_HOST otherwise, and a variable GAVEL_... that is no key is refused as a mistake.
+      # Otherwise Kubernetes sets GAVEL_..._SERVICE_HOST, and gavel rejects unknown GAVEL_*
+      # variables.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # At SIGTERM what runs is finished and the rest goes back to the broker: the longest judgement (120 s) and 30 s more.
+      # On SIGTERM, running jobs finish and the others are requeued. This allows for the longest
+      # judgement (120 s) plus 30 s.
       terminationGracePeriodSeconds: 150
       containers:
         - name: judgehost
@@ -36,7 +39,7 @@ spec:
             - {name: GAVEL_AMQP_PASSWORD_FILE, value: /run/secrets/gavel/amqp-password}
             - {name: GAVEL_AMQP_CA_FILE, value: /run/secrets/gavel/ca.pem}
             - {name: GAVEL_AMQP_URLS, valueFrom: {configMapKeyRef: {name: gavel-broker, key: judgehost-urls}}}
-            # Pods are added and taken away from outside; both at once would fight.
+            # KEDA scales the pods. The built-in autoscaler would conflict with it.
             - {name: GAVEL_POOLS_AUTOSCALE_MODE, value: external}
             - {name: GAVEL_POOLS_CONTAINER_WALL, value: "off"}
             - {name: GAVEL_POOLS_COMPILE_IN, value: "microvm"}
@@ -49,7 +52,7 @@ spec:
             - {name: GAVEL_POOLS_MICROVM_MAX_CONCURRENT, value: "2"}
           ports:
             - {name: health, containerPort: 8091}
-          # Self-tests of languages come first.
+          # Language self-tests run at startup.
           startupProbe:
             httpGet: {path: /healthz, port: health}
             periodSeconds: 5
@@ -64,15 +67,16 @@ spec:
           resources:
             requests: {cpu: "2", memory: 8Gi}
             limits: {cpu: "2", memory: 8Gi}
-          # Kubernetes hands out writable control groups and devices to privileged containers only; what is judged is behind the wall.
+          # Kubernetes gives writable cgroups and devices only to privileged containers. Judged
+          # programs run inside the sandbox.
           securityContext: {privileged: true}
           volumeMounts:
             - {name: data, mountPath: /var/lib/gavel}
             - {name: secrets, mountPath: /run/secrets/gavel, readOnly: true}
             - {name: kvm, mountPath: /dev/kvm}
       volumes:
-        # Fetched packages, compiled programs, verdicts on their way out: a job is settled only after its verdict is confirmed, so
-        # losing this loses nothing.
+        # Downloaded packages, compiled programs and unpublished verdicts. Losing this volume is
+        # safe, because a job is acknowledged only after its verdict is confirmed.
         - name: data
           emptyDir: {sizeLimit: 40Gi}
         - name: secrets

@@ -1,4 +1,5 @@
-# Judgehosts make namespaces, mounts and control groups, so this namespace allows privileged pods. Nothing else should live in it.
+# Judgehosts create namespaces, mounts and cgroups, so this namespace allows privileged pods. Do not
+# run other workloads in it.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,4 +1,5 @@
-# Nobody talks to anybody, except as said below. Probes of the nodes' kubelets are not held by policies.
+# Denies all traffic except what the policies below allow. Kubelet probes are exempt from network
+# policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: nothing, namespace: gavel}
@@ -14,7 +15,7 @@ spec:
     matchLabels: {app: gavel}
   policyTypes: [Ingress, Egress]
   ingress:
-    # Metrics. On gateways they come by the port of everything else, so nobody but Prometheus belongs into that namespace.
+    # Metrics. Gateways serve them on the API port, so run only Prometheus in that namespace.
     - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
       ports: [{protocol: TCP, port: 8080}, {protocol: TCP, port: 8091}]
   egress:
@@ -33,12 +34,13 @@ spec:
     matchLabels: {app: gavel, role: gateway}
   policyTypes: [Ingress, Egress]
   egress:
-    # The stream in chunks, for those who are new or far behind.
+    # The RabbitMQ stream protocol, which new or lagging gateways use to catch up in chunks.
     - to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: rabbitmq}}}]
       ports: [{protocol: TCP, port: 5551}]
   ingress:
-    # The API has no access control of its own: whoever reaches this port may run programs and read everything. So only the namespace of
-    # the ingress controller may, whose Ingress has to authenticate; name yours.
+    # The API has no access control in this setup: anyone who reaches this port can run programs and
+    # read everything. Only the ingress controller's namespace is allowed, and its Ingress must
+    # authenticate requests. Replace the name with that of your controller's namespace.
     - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}}]
       ports: [{protocol: TCP, port: 8080}]
     - from: [{podSelector: {matchLabels: {app: gavel}}}]

@@ -1,5 +1,6 @@
-// Proves that a machine offers what the native wall builds on under cgroup v2: the controllers, clone3(CLONE_INTO_CGROUP), a memory
-// limit whose OOM kill is counted, memory.peak, cgroup.kill, and a root that pivot_root(2) accepts. Exit code 0 when all hold.
+// Checks the cgroup v2 features that the native sandbox backend needs: the controllers,
+// clone3(CLONE_INTO_CGROUP), a memory limit with counted OOM kills, memory.peak, cgroup.kill and a
+// root that pivot_root(2) accepts. Exits with 0 if all checks pass.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -39,7 +40,8 @@ static int write_file(const char *path, const char *text) {
     return done;
 }
 
-// Starts `child` directly inside the group and returns its wait status, after `between` ran in the parent.
+// Starts `child` directly inside the group and returns its wait status, after `between` ran in the
+// parent.
 static int run_in_group(void (*child)(void), void (*between)(void)) {
     int group = open(GROUP, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct clone_args args = {.flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD, .cgroup = (unsigned long)group};
@@ -88,8 +90,8 @@ int main(void) {
     check(strcmp(text, "0::/\n") == 0, "cgroup v2 is the only hierarchy");
     read_file("/sys/fs/cgroup/cgroup.controllers", text, sizeof text);
     check(strstr(text, "cpu") && strstr(text, "memory") && strstr(text, "pids"), "controllers cpu, memory, pids");
-    check(write_file("/sys/fs/cgroup/cgroup.subtree_control", "+cpu +memory +pids"), "controllers can be handed down");
-    check(mkdir(GROUP, 0755) == 0, "a group can be made");
+    check(write_file("/sys/fs/cgroup/cgroup.subtree_control", "+cpu +memory +pids"), "controllers can be delegated");
+    check(mkdir(GROUP, 0755) == 0, "a group can be created");
     check(run_in_group(see_own_group, NULL) == 0, "clone3(CLONE_INTO_CGROUP) starts a child inside the group");
     check(write_file(GROUP "/memory.max", "33554432"), "memory.max accepts a limit");
     int status = run_in_group(eat_memory, NULL);
@@ -99,7 +101,8 @@ int main(void) {
     read_file(GROUP "/memory.peak", text, sizeof text);
     check(atol(text) > 30 << 20 && atol(text) <= 32 << 20, "memory.peak is the limit");
     check(run_in_group(pivot, NULL) == 0, "pivot_root works");
-    // Last: some kernels (6.1.176, 6.18.44; not 6.1.192) kill every later CLONE_INTO_CGROUP child of a group that was killed once.
+    // Last: some kernels (6.1.176, 6.18.44; not 6.1.192) kill every later CLONE_INTO_CGROUP child
+    // of a group that was killed once.
     status = run_in_group(sleep_for_ever, kill_group);
     check(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL, "cgroup.kill ends what is inside");
     check(rmdir(GROUP) == 0, "the empty group can be removed");
