@@ -3,8 +3,7 @@
 
 #[cfg(feature = "jemalloc")]
 pub(crate) mod allocator;
+mod log_targets;
 pub(crate) mod logging;
 pub(crate) mod open_files;
-pub(crate) mod renewed;
-pub(crate) mod service_manager;
 pub(crate) mod signals;

@@ -32,7 +32,7 @@ const forTheBinary: Plugin = {
 const triggerCargoRebuild: Plugin = {
   name: "trigger-cargo-rebuild",
   writeBundle() {
-    utimesSync("../src/http/page.rs", new Date(), new Date());
+    if (existsSync("../api/build.rs")) utimesSync("../api/build.rs", new Date(), new Date());
   },
 };
 

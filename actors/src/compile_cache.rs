@@ -197,7 +197,9 @@ impl CompileCache {
             let (disk, key, compiled) = (Arc::clone(&self.disk), key.clone(), compiled.clone());
             match blocking(move || disk.insert(&key, &compiled)).await? {
                 Err(ArtifactError::Io { source, .. }) if room::is_lacking(&source) => {
-                    tracing::warn!("the disk is full; waiting for space to store a compiled program");
+                    tracing::warn!(
+                        "the disk is full; waiting for space to store a compiled program"
+                    );
                     let disk = Arc::clone(&self.disk);
                     blocking(move || disk.clear()).await?;
                     tokio::time::sleep(ROOM_AGAIN).await;

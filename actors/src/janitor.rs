@@ -11,9 +11,9 @@ use actix::prelude::*;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::impl_supervision_handlers;
 use crate::clock::Clock;
 use crate::event_log::LogError;
+use crate::impl_supervision_handlers;
 use crate::store::{Found, Retire, Store};
 
 /// Submissions per deletion. That is a few hundred records, which take milliseconds on the store

@@ -63,7 +63,7 @@ use crate::job_source::Job;
 use crate::pool::SlotLease;
 
 pub use self::answers::ANSWERS;
-pub use self::environment::{Environment, PrecompiledPackages, Measuring};
+pub use self::environment::{Environment, Measuring, PrecompiledPackages};
 pub use self::jury::{misses_language, misses_testlib, testlib_here};
 pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
 pub(crate) use self::placing::Seat;

@@ -14,7 +14,7 @@ use std::time::Duration;
 use actix::prelude::*;
 use futures_util::future::BoxFuture;
 use sandboxes::languages::{Language, LanguageState, Toolchain, self_test};
-use sandboxes::sandbox::{Sandbox, Slot, Backend, BackendError, in_full};
+use sandboxes::sandbox::{Backend, BackendError, Sandbox, Slot, in_full};
 
 use crate::pool::{PoolClosed, PoolHandle, Pools, SlotLease, Urgency};
 use crate::supervision::Supervision;

@@ -28,7 +28,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actix::prelude::*;
-use sandboxes::sandbox::{SANDBOXES_PER_SLOT, Sandbox as Isolated, Slot, Backend, BackendError};
+use sandboxes::sandbox::{Backend, BackendError, SANDBOXES_PER_SLOT, Sandbox as Isolated, Slot};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -41,7 +41,7 @@ pub use self::selection::{Fallbacks, Needs, PoolKind, Step, select};
 pub use self::slots::Urgency;
 use crate::breaker::{BreakerConfig, BreakerState};
 use crate::clock::Clock;
-use crate::sandbox::{Sandbox, SandboxHandle, BackendHealth};
+use crate::sandbox::{BackendHealth, Sandbox, SandboxHandle};
 use crate::supervision::{ChildDown, Supervision};
 use crate::toolchains::Toolchains;
 
@@ -139,7 +139,7 @@ pub struct PoolReport {
 
 /// Asks for a fresh sandbox. Only the holder of the slot's lease does this.
 #[derive(Message)]
-#[rtype(result = "Result<SandboxHandle, WallError>")]
+#[rtype(result = "Result<SandboxHandle, BackendError>")]
 pub(crate) struct TakeSandbox {
     pub(crate) slot: usize,
     /// If set, a [used sandbox](reuse) of this program is acceptable too.
@@ -254,7 +254,11 @@ impl Pool {
                 return Err(BackendError::Lost("failure injected by a test".to_owned()));
             }
             let began = Instant::now();
-            let late = |_| Err(BackendError::Lost("timed out while creating a sandbox".to_owned()));
+            let late = |_| {
+                Err(BackendError::Lost(
+                    "timed out while creating a sandbox".to_owned(),
+                ))
+            };
             let prepared = timeout(PREPARE_WITHIN, backend.prepare(place)).await;
             let prepared = prepared.unwrap_or_else(late);
             if prepared.is_ok() {

@@ -23,7 +23,7 @@ use judging::packages::{self, Leniency, MeasuredLimits, PackageError, ProblemPac
 use parking_lot::RwLock;
 use sandboxes::sandbox::in_full;
 
-pub use self::inventory::{Entry, VersionState, Inventory, Mark};
+pub use self::inventory::{Entry, Inventory, Mark, VersionState};
 pub use self::limits::RememberedLimits;
 pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
 use self::uploads::Uploads;

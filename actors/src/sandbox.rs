@@ -21,8 +21,8 @@ use actix::prelude::*;
 use futures_util::future::BoxFuture;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{
-    CollectLimits, CollectedFile, Content, Executable, PlacedFile, Run, Sandbox as Isolated, Slot,
-    BackendError, WantedFile,
+    BackendError, CollectLimits, CollectedFile, Content, Executable, PlacedFile, Run,
+    Sandbox as Isolated, Slot, WantedFile,
 };
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -224,10 +224,15 @@ impl Driver {
 
     /// Forwards an outcome. A program that could not be executed counts as an outcome and does not
     /// end the sandbox.
-    async fn finished(&mut self, outcome: Result<Outcome, BackendError>) -> Result<(), BackendError> {
+    async fn finished(
+        &mut self,
+        outcome: Result<Outcome, BackendError>,
+    ) -> Result<(), BackendError> {
         self.unfinished.pop_front();
         let outcome = match outcome {
-            Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => return Err(error),
+            Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => {
+                return Err(error);
+            }
             outcome => outcome,
         };
         if outcome.is_ok() {
@@ -433,7 +438,10 @@ impl Isolated for SandboxHandle {
         Box::pin(self.ask(move |reply| Command::Furnish(files, writable, reply)))
     }
 
-    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), BackendError>> {
+    fn reset_work<'a>(
+        &'a mut self,
+        dirs: &'a [&'a str],
+    ) -> BoxFuture<'a, Result<(), BackendError>> {
         let dirs = dirs.iter().map(|dir| (*dir).to_owned()).collect();
         Box::pin(self.ask(|reply| Command::ResetWork(dirs, reply)))
     }

@@ -17,8 +17,8 @@ pub use judging::scoreboards::View;
 
 pub use boards::{BoardDelta, BoardSnapshot, Boards};
 
+use crate::event_log::{EventBatch, EventLog, follow};
 use crate::impl_supervision_handlers;
-use crate::event_log::{EventLog, EventBatch, follow};
 use crate::store::Store;
 
 /// Events applied per batch, so that the actor can respond to pings in between.

@@ -22,8 +22,8 @@ pub use hub::{Hub, Inbox, MAX_TOPICS, Session, SubscribeError, Topic};
 pub(crate) use outbox::Outbox;
 pub use resuming::resume;
 
+use crate::event_log::{EventBatch, EventLog, follow};
 use crate::impl_supervision_handlers;
-use crate::event_log::{EventLog, EventBatch, follow};
 
 /// Events published per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;

@@ -36,7 +36,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use actix::prelude::*;
 
-pub use faults::{KillSwitch, Faults, InjectPanic, PanicPlace};
+pub use faults::{Faults, InjectPanic, KillSwitch, PanicPlace};
 pub use intensity::{Intensity, RestartWindow, Verdict as RestartVerdict};
 pub use linked::{ChildDown, ExitReason};
 pub use panics::{install_panic_hook, panic_text};

@@ -12,7 +12,7 @@ use sandboxes::languages::{
     Catalogue, Language, LanguageState, PrecompileError, Prepared, SelfTestCache, Toolchain,
 };
 use sandboxes::root::Host;
-use sandboxes::sandbox::{Slot, Backend};
+use sandboxes::sandbox::{Backend, Slot};
 
 /// After this many consecutive sandbox failures during self-tests, the language is assumed to be
 /// the cause. It is off until a self-test completes.

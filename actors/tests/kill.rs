@@ -231,7 +231,13 @@ fn kill_nine_loses_nothing_acknowledged() {
         } else {
             1 + random.below(600)
         };
-        live_and_die(dir.path(), first, lines, random.below(400_000), &mut acknowledged);
+        live_and_die(
+            dir.path(),
+            first,
+            lines,
+            random.below(400_000),
+            &mut acknowledged,
+        );
         let from = if kill + 1 == KILLS { 0 } else { first };
         check(
             dir.path(),
@@ -245,7 +251,10 @@ fn kill_nine_loses_nothing_acknowledged() {
         acknowledged.accepted.len(),
         acknowledged.judged.len()
     ));
-    assert!(acknowledged.judged.len() > 1000, "the child got something done");
+    assert!(
+        acknowledged.judged.len() > 1000,
+        "the child got something done"
+    );
 }
 
 fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, acknowledged: &mut Acknowledged) {
@@ -271,7 +280,8 @@ fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, acknowledged: &m
     child.wait().expect("it is reaped");
     let mut rest = String::new();
     out.read_to_string(&mut rest).expect("it reads");
-    rest.split_inclusive('\n').for_each(|line| acknowledged.hear(line));
+    rest.split_inclusive('\n')
+        .for_each(|line| acknowledged.hear(line));
 }
 
 /// Compares the store with the acknowledgements from `from` on: those of the last child, or all of

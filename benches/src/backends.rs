@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use anyhow::Context;
 use sandboxes::bench::{Comparison, Programs, compare, compare_backends, renewals};
-use sandboxes::docker::{DockerConfig, DockerBackend};
+use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::microvm::MicroVmBackend;
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
-use sandboxes::sandbox::{Slot, Backend};
-use sandboxes::trusted::{TrustedConfig, TrustedBackend};
+use sandboxes::sandbox::{Backend, Slot};
+use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
 use super::figures::{Figure, Output, median, micros, millis, percentile};
 
@@ -127,12 +127,27 @@ async fn measure(
     let fresh = (candidate.fresh / output.divisor).max(2) as usize;
     let mut fresh = millis(&renewals(backend, slot, fresh).await?);
     let case = format!("{name}: fresh sandbox");
-    let shown = Figure::new("walls", case, "ms", median(&mut baseline), median(&mut fresh));
+    let shown = Figure::new(
+        "walls",
+        case,
+        "ms",
+        median(&mut baseline),
+        median(&mut fresh),
+    );
     output.show(&shown.with_p99(percentile(&mut fresh, 0.99)))
 }
 
 fn show(output: &mut Output, case: String, comparison: &Comparison) -> anyhow::Result<()> {
-    let (mut baseline, mut figure) = (micros(&comparison.baseline_ns), micros(&comparison.figure_ns));
-    let shown = Figure::new("walls", case, "us", median(&mut baseline), median(&mut figure));
+    let (mut baseline, mut figure) = (
+        micros(&comparison.baseline_ns),
+        micros(&comparison.figure_ns),
+    );
+    let shown = Figure::new(
+        "walls",
+        case,
+        "us",
+        median(&mut baseline),
+        median(&mut figure),
+    );
     output.show(&shown.with_p99(percentile(&mut figure, 0.99)))
 }

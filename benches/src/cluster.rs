@@ -6,12 +6,12 @@
 
 mod bare;
 mod client;
+mod fixture;
 mod judgehosts;
 mod latency;
 mod noop_host;
 mod producer;
 mod replay;
-mod fixture;
 mod throughput;
 mod urgency;
 

@@ -5,8 +5,8 @@ use sandboxes::microvm::MicroVmConfig;
 
 use super::figures::Output;
 use super::{
-    accept, admission, bare, cluster, compare, first, idle, interactive, judge, overload, sandbox,
-    sessions, siege, users, backends,
+    accept, admission, backends, bare, cluster, compare, first, idle, interactive, judge, overload,
+    sandbox, sessions, siege, users,
 };
 
 /// A benchmark, which prints its figures one by one.

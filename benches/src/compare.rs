@@ -44,7 +44,13 @@ fn equal(output: &mut Output) -> anyhow::Result<()> {
                 let _ = black_box(compare_readers(&got[..], &text[..], &flags));
             }));
         }
-        let figure = Figure::new("compare", case, "ms", median(&mut baseline), median(&mut ours));
+        let figure = Figure::new(
+            "compare",
+            case,
+            "ms",
+            median(&mut baseline),
+            median(&mut ours),
+        );
         output.show(&figure.with_p99(percentile(&mut ours, 0.99)))?;
     }
     Ok(())
@@ -68,7 +74,13 @@ fn differing(output: &mut Output) -> anyhow::Result<()> {
                 black_box(compare(got.as_bytes(), answer.as_bytes(), flags));
             }));
         }
-        let figure = Figure::new("compare", case, "ms", median(&mut baseline), median(&mut ours));
+        let figure = Figure::new(
+            "compare",
+            case,
+            "ms",
+            median(&mut baseline),
+            median(&mut ours),
+        );
         output.show(&figure.with_p99(percentile(&mut ours, 0.99)))?;
     }
     Ok(())

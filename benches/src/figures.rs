@@ -15,7 +15,7 @@ pub(super) struct Figure {
     pub(super) unit: &'static str,
     /// The baseline: the cost of the unavoidable work, measured in the same run.
     #[serde(rename = "floor")]
-    pub(super) floor: f64,
+    pub(super) baseline: f64,
     /// Gavel's result.
     pub(super) figure: f64,
     /// The figure divided by the baseline.

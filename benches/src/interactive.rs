@@ -4,7 +4,7 @@
 
 use anyhow::Context;
 use sandboxes::bench::{compile_talk, dialogues};
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
 
@@ -22,7 +22,13 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         .build()?;
     let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
     let rounds = (ROUNDS / output.divisor) as usize;
-    let times = runtime.block_on(dialogues(&backend, Slot::in_turn(0), &talk, EXCHANGES, rounds))?;
+    let times = runtime.block_on(dialogues(
+        &backend,
+        Slot::in_turn(0),
+        &talk,
+        EXCHANGES,
+        rounds,
+    ))?;
     show(output, "10,000 exchanges", &times.bare_ns, &times.direct_ns)?;
     show(
         output,

@@ -44,7 +44,10 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> anyhow::Result<()> {
     let mut spawners = Vec::new();
     for cpu in 0..u32::try_from(std::thread::available_parallelism()?.get())? {
-        spawners.push(Baseline::start(Slot { index: cpu, cpu }, &programs.nothing)?);
+        spawners.push(Baseline::start(
+            Slot { index: cpu, cpu },
+            &programs.nothing,
+        )?);
     }
     let submissions = (SUBMISSIONS / output.divisor) as usize;
     // The first submission compiles the program.

@@ -9,6 +9,7 @@
 
 mod accept;
 mod admission;
+mod backends;
 mod backup;
 mod bare;
 mod children;
@@ -30,7 +31,6 @@ mod sessions;
 mod siege;
 mod trainers;
 mod users;
-mod backends;
 mod workspaces;
 mod ws_load;
 

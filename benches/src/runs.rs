@@ -63,7 +63,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
                 new.as_ref().unwrap_or(&dir).path().join("program"),
             ))
         };
-        let [mut baselines, mut figures, mut baseline_ms, mut figure_ms] = [const { Vec::new() }; 4];
+        let [mut baselines, mut figures, mut baseline_ms, mut figure_ms] =
+            [const { Vec::new() }; 4];
         for _ in 0..(ROUNDS / output.divisor as usize).max(1) {
             super::idle::await_rest(&gavel, output)?;
             baselines.push(bare(cpus, round, one)?.per_second);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use sandboxes::bench::{Comparison, Programs, compare, overshoot, renewals};
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
 
@@ -78,7 +78,10 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
 }
 
 fn show(output: &mut Output, case: &str, comparison: Comparison) -> anyhow::Result<()> {
-    let (mut baseline, mut figure) = (micros(&comparison.baseline_ns), micros(&comparison.figure_ns));
+    let (mut baseline, mut figure) = (
+        micros(&comparison.baseline_ns),
+        micros(&comparison.figure_ns),
+    );
     let shown = Figure::new(
         "sandbox",
         case,

@@ -62,7 +62,8 @@ async fn compare(
     }
     let baseline = percentile(&mut baselines, 0.99);
     let p99 = percentile(&mut figures, 0.99);
-    output.show(&Figure::new("sessions", "5000 sessions, p99", "ms", baseline, p99).with_p99(p99))?;
+    output
+        .show(&Figure::new("sessions", "5000 sessions, p99", "ms", baseline, p99).with_p99(p99))?;
     let (baseline, figure) = (median(&mut baselines), median(&mut figures));
     output.show(&Figure::new(
         "sessions",

@@ -2,8 +2,8 @@
 //! the three.
 
 mod apps;
-mod judging;
 mod fixture;
+mod judging;
 pub(super) mod terminals;
 
 use self::fixture::Fixture;

@@ -13,8 +13,8 @@
 //! - **Invariant:** no call waits longer than its timeout, and no attempt longer than [`CONFIRM`].
 //!   During a resource alarm the broker silently stops reading.
 
-mod link;
 mod background;
+mod link;
 mod transient;
 
 use std::sync::Arc;
@@ -27,8 +27,8 @@ use tokio::time::Instant;
 
 use crate::broker::Broker;
 use crate::topology::Topology;
-use link::{Link, Outcome};
 use background::BackgroundSender;
+use link::{Link, Outcome};
 
 /// Maximum messages in flight, and so the number of channels. With more, the broker confirms
 /// smaller batches: 256 gives lower throughput than 64.

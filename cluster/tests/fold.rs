@@ -10,7 +10,7 @@ mod model;
 
 use std::time::Duration;
 
-use crate::model::{StreamEvent, Folded, State};
+use crate::model::{Folded, State, StreamEvent};
 use actors::clock::SystemClock;
 use actors::event_log::EventLog;
 use actors::store::{Position, Replicated, State as StoreState, Store, StoreConfig};
@@ -172,7 +172,10 @@ impl Pair {
             ),
             Step::Reopen | Step::ReadAgain => return,
         };
-        let folded: Vec<Folded> = model_events.iter().map(|stream_event| self.model.fold(stream_event)).collect();
+        let folded: Vec<Folded> = model_events
+            .iter()
+            .map(|stream_event| self.model.fold(stream_event))
+            .collect();
         let changes = folded.iter().filter(|folded| **folded == Folded::Applied);
         self.applied += changes.count() as u64;
         let entry = Replicated {

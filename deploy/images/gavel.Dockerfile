@@ -4,14 +4,14 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN deploy/page && cargo build --release --locked && testdata/generate
+RUN deploy/page && cargo build --profile dist --locked && testdata/generate
 
 FROM debian:bookworm-slim
 COPY deploy/languages deploy/machine.sh /src/deploy/
 COPY sandboxes/languages /src/sandboxes/languages
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git pandoc poppler-utils uidmap && /src/deploy/languages c cpp python3 java && \
     rm -rf /src /var/lib/apt/lists/*
-COPY --from=build /src/target/release/gavel /usr/local/bin/gavel
+COPY --from=build /src/target/dist/gavel /usr/local/bin/gavel
 COPY --from=build /src/testdata/problems /usr/local/share/gavel/problems
 ENV GAVEL_DATA=/var/lib/gavel GAVEL_PROBLEMS=/usr/local/share/gavel/problems GAVEL_CONTESTS=
 VOLUME /var/lib/gavel

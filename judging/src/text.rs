@@ -132,7 +132,10 @@ mod tests {
 
     #[test]
     fn what_is_no_text_is_named_by_its_line() {
-        assert_eq!(decode(b"a\nb\nM\xfcller\n"), Err(InvalidEncoding { line: 3 }));
+        assert_eq!(
+            decode(b"a\nb\nM\xfcller\n"),
+            Err(InvalidEncoding { line: 3 })
+        );
         assert_eq!(decode(b"\xff\xfea"), Err(InvalidEncoding { line: 1 }));
     }
 }

@@ -177,7 +177,10 @@ fn check(root: &Path, code: &str, message: &str) {
         error_text = format!("{error_text}: {source}");
     }
     assert_eq!(error.code(), code, "{error_text}");
-    assert!(error_text.starts_with(message), "{error_text}\nis not\n{message}");
+    assert!(
+        error_text.starts_with(message),
+        "{error_text}\nis not\n{message}"
+    );
     let found = lint(root, &Leniency::default()).unwrap();
     assert_eq!((found.len(), found[0].rule), (1, code), "{found:?}");
     assert!(

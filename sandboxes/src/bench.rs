@@ -18,7 +18,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::link::embedded;
 use crate::link::faults::step;
 use crate::outcome::{Exit, Outcome, Stop};
-use crate::sandbox::{Executable, Limits, Run, Sandbox, Slot, Backend, BackendError};
+use crate::sandbox::{Backend, BackendError, Executable, Limits, Run, Sandbox, Slot};
 
 pub use self::dialogues::{Dialogues, compile_talk, dialogues};
 
@@ -155,7 +155,10 @@ pub async fn compare(
     let file = open(program)?;
     let mut comparison = Comparison::default();
     // Warm up both sides, so that cold caches and first page faults are not measured.
-    baseline.measure(5).await.map_err(step("measure the baseline"))?;
+    baseline
+        .measure(5)
+        .await
+        .map_err(step("measure the baseline"))?;
     figure(&mut *sandbox, &file, 5).await?;
     let block = if gap.is_zero() { BLOCK } else { 1 };
     while comparison.figure_ns.len() < count / block {
@@ -268,7 +271,11 @@ pub async fn overshoot(
 ///
 /// # Errors
 /// [`BackendError`] if the sandbox fails.
-pub async fn renewals(backend: &dyn Backend, slot: Slot, count: usize) -> Result<Vec<u64>, BackendError> {
+pub async fn renewals(
+    backend: &dyn Backend,
+    slot: Slot,
+    count: usize,
+) -> Result<Vec<u64>, BackendError> {
     let mut times = Vec::with_capacity(count);
     for _ in 0..count {
         let began = Instant::now();

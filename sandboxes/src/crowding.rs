@@ -75,7 +75,8 @@ impl Crowding {
             let has_filled = timeout(max_wait, self.filled.notified()).await.is_ok();
             let now = (Instant::now(), others());
             let used = now.1.saturating_sub(before.1);
-            let elsewhere = (used.div_duration_f64(POLL_INTERVAL.max(now.0 - before.0)) - NOISE).ceil();
+            let elsewhere =
+                (used.div_duration_f64(POLL_INTERVAL.max(now.0 - before.0)) - NOISE).ceil();
             let is_crowded = has_filled || self.busy.load(Relaxed) + elsewhere as usize >= enough;
             if is_crowded != was_crowded {
                 notify(is_crowded);
@@ -114,7 +115,11 @@ mod tests {
         static OWN: Crowding = Crowding::new();
         let after = watched(&OWN, || Duration::ZERO);
         let _first = OWN.busy();
-        assert!(after(POLL_INTERVAL * 3 + POLL_INTERVAL / 5).await.is_empty());
+        assert!(
+            after(POLL_INTERVAL * 3 + POLL_INTERVAL / 5)
+                .await
+                .is_empty()
+        );
         let second = OWN.busy();
         assert_eq!(after(POLL_INTERVAL / 10).await, [true]);
         assert!(after(POLL_INTERVAL * 3).await.is_empty());

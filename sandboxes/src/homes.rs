@@ -30,7 +30,10 @@ pub(crate) fn make(directory: &Path) -> io::Result<()> {
     let about = std::fs::symlink_metadata(directory)?;
     let is_ours = about.is_dir() && about.uid() == rustix::process::geteuid().as_raw();
     if !is_ours || about.mode() & 0o022 != 0 {
-        let refusal = format!("{} must be a directory that only this user owns and can write to", directory.display());
+        let refusal = format!(
+            "{} must be a directory that only this user owns and can write to",
+            directory.display()
+        );
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, refusal));
     }
     Ok(())

@@ -19,7 +19,9 @@ pub fn take() -> Result<()> {
     // The main thread has the niceness that the process was started with.
     let started_with = getpriority_process(Some(getpid()))?;
     if policy & !libc::SCHED_RESET_ON_FORK != libc::SCHED_OTHER || started_with != 0 {
-        return Err(Error::other("the process already has a custom scheduling priority"));
+        return Err(Error::other(
+            "the process already has a custom scheduling priority",
+        ));
     }
     let none = libc::sched_param { sched_priority: 0 };
     // SAFETY: `none` outlives the call, which only reads it.

@@ -287,7 +287,8 @@ pub trait Sandbox: Send {
     ///
     /// # Errors
     /// [`BackendError`] when the sandbox failed.
-    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), BackendError>>;
+    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str])
+    -> BoxFuture<'a, Result<(), BackendError>>;
 
     /// Kills all processes in the sandbox and releases its resources on the host.
     fn destroy(self: Box<Self>) -> BoxFuture<'static, Result<(), BackendError>>;

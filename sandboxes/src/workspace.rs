@@ -23,7 +23,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixStream};
 
 use self::making::Resources;
 pub use self::making::{Site, SiteConfig};
-use crate::link::faults::{step, backend_error};
+use crate::link::faults::{backend_error, step};
 use crate::link::socket::Socket;
 pub use crate::native::Usage;
 use crate::sandbox::BackendError;
@@ -59,9 +59,9 @@ impl WorkspaceSandbox {
             *remaining -= 1;
             if *remaining == 0 {
                 response.map_err(backend_error)?;
-                return beside
-                    .pop_front()
-                    .ok_or_else(|| BackendError::Lost("a response arrived without its file descriptor".to_owned()));
+                return beside.pop_front().ok_or_else(|| {
+                    BackendError::Lost("a response arrived without its file descriptor".to_owned())
+                });
             }
         }
     }
@@ -95,7 +95,10 @@ impl WorkspaceSandbox {
 
     /// Starts a program whose standard input and output are the returned stream. Its standard error
     /// goes to the terminal.
-    pub async fn start_piped(&self, command: Command) -> Result<(Process, UnixStream), BackendError> {
+    pub async fn start_piped(
+        &self,
+        command: Command,
+    ) -> Result<(Process, UnixStream), BackendError> {
         let (ours, theirs) =
             std::os::unix::net::UnixStream::pair().map_err(step("create a socket"))?;
         let status = self
@@ -153,12 +156,10 @@ impl Drop for WorkspaceSandbox {
 impl Process {
     /// Waits for the program and returns its exit code, or 128 plus the signal number.
     pub async fn ended(mut self) -> Result<i32, BackendError> {
-        let status = ExitStatus::from_raw(
-            self.0
-                .read_i32()
-                .await
-                .map_err(|_| BackendError::Lost("the sandbox's init process has exited".to_owned()))?,
-        );
+        let status =
+            ExitStatus::from_raw(self.0.read_i32().await.map_err(|_| {
+                BackendError::Lost("the sandbox's init process has exited".to_owned())
+            })?);
         Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))
     }
 }

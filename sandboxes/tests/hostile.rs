@@ -17,10 +17,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use sandboxes::hostile::{Attack, HostView, ROWS, Site, Suite, Toolchains, attacks};
 use sandboxes::languages::Catalogue;
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Slot, Backend};
-use sandboxes::trusted::{TrustedConfig, TrustedBackend};
+use sandboxes::sandbox::{Backend, Slot};
+use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
 /// The slot for all of these tests. They run one at a time because they measure time.
 const SLOT: Slot = Slot { index: 0, cpu: 0 };
@@ -105,7 +105,10 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool) {
     let suite = Suite::prepare(site, shelf.path()).await.unwrap();
     let wanted = std::env::var("GAVEL_HOSTILE").unwrap_or_default();
     let mut open = Vec::new();
-    for attack in attacks.iter().filter(|attack| attack.name.contains(&wanted)) {
+    for attack in attacks
+        .iter()
+        .filter(|attack| attack.name.contains(&wanted))
+    {
         let began = std::time::Instant::now();
         let ruling = suite.commit(attack).await.unwrap();
         eprintln!(

@@ -20,7 +20,7 @@ use std::time::Duration;
 use languages_support::*;
 use sandboxes::languages::{Artifact, Catalogue, Sources, Toolchain};
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Limits, Backend};
+use sandboxes::sandbox::{Backend, Limits};
 
 /// The expected result of a language test.
 #[derive(Clone, Debug)]
@@ -196,7 +196,7 @@ fn check(id: &'static str, terms: Exceptions) {
         let artifact = artifact(
             &*backend,
             &toolchain,
-            &as_downloaded_on_windows(sources(&program(id, "deeds"))),
+            &as_downloaded_on_windows(sources(&program(id, "actions"))),
             home.path(),
         )
         .await;

@@ -17,7 +17,7 @@ use std::time::Duration;
 use languages_support::*;
 use sandboxes::languages::{Sources, Toolchain};
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Limits, Backend};
+use sandboxes::sandbox::{Backend, Limits};
 
 /// Lists a language's programs whose names begin with `kind`. There must be at least one.
 fn programs(id: &str, kind: &str) -> Vec<PathBuf> {
@@ -63,7 +63,12 @@ async fn check_accepted(backend: &dyn Backend, toolchain: &Toolchain, id: &str) 
             ..limits()
         };
         let outcome = run(backend, toolchain, &path, limits).await;
-        assert_eq!(outcome.exit, Exit::Code(0), "{path:?}: {}", describe(&outcome));
+        assert_eq!(
+            outcome.exit,
+            Exit::Code(0),
+            "{path:?}: {}",
+            describe(&outcome)
+        );
         assert_eq!(outcome.stop, None, "{path:?}");
         assert_eq!(stdout(&outcome), "42\n", "{path:?}");
         assert_eq!(outcome.oom_kills, 0, "{path:?}");
@@ -81,7 +86,12 @@ async fn check_accepted(backend: &dyn Backend, toolchain: &Toolchain, id: &str) 
 }
 
 /// Checks that the compiler message contains all of `expected` and no path in the box.
-async fn check_compile_errors(backend: &dyn Backend, toolchain: &Toolchain, id: &str, expected: &[&str]) {
+async fn check_compile_errors(
+    backend: &dyn Backend,
+    toolchain: &Toolchain,
+    id: &str,
+    expected: &[&str],
+) {
     let path = &programs(id, "ce")[0];
     let report = compile_sources(backend, toolchain, &sources(path)).await;
     report.result.unwrap_err();
@@ -98,7 +108,12 @@ async fn check_compile_errors(backend: &dyn Backend, toolchain: &Toolchain, id: 
 async fn check_run_time_errors(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "rte") {
         let outcome = run(backend, toolchain, &path, limits()).await;
-        assert_ne!(outcome.exit, Exit::Code(0), "{path:?}: {}", describe(&outcome));
+        assert_ne!(
+            outcome.exit,
+            Exit::Code(0),
+            "{path:?}: {}",
+            describe(&outcome)
+        );
         assert_eq!(
             (outcome.stop, outcome.oom_kills),
             (None, 0),
@@ -143,7 +158,11 @@ async fn check_memory_limits(backend: &dyn Backend, toolchain: &Toolchain, id: &
         };
         let outcome = run(backend, toolchain, &path, limits).await;
         let own = toolchain.language().run.ran_out_of_memory(&outcome);
-        assert!(outcome.oom_kills > 0 || own, "{path:?}: {}", describe(&outcome));
+        assert!(
+            outcome.oom_kills > 0 || own,
+            "{path:?}: {}",
+            describe(&outcome)
+        );
         // The kernel can exceed the limit by a page or two for allocations that must not fail.
         assert!(
             outcome.memory_bytes <= 257 * MIB,
@@ -209,7 +228,13 @@ fn programs_with_build_and_run_scripts() {
     with_native_backend(|backend| async move {
         let toolchain = toolchain(&*backend, "scripts").await;
         check_accepted(&*backend, &toolchain, "scripts").await;
-        check_compile_errors(&*backend, &toolchain, "scripts", &["the build script says no"]).await;
+        check_compile_errors(
+            &*backend,
+            &toolchain,
+            "scripts",
+            &["the build script says no"],
+        )
+        .await;
         let no_run = sources(&testdata("languages/scripts/ce_no_run"));
         let report = compile_sources(&*backend, &toolchain, &no_run).await;
         assert!(

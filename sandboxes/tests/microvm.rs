@@ -17,11 +17,12 @@ mod microvm {
     use std::sync::{Arc, Mutex, PoisonError};
     use std::time::{Duration, Instant, SystemTime};
 
-    use sandboxes::microvm::{MicroVmConfig, MicroVmBackend};
+    use sandboxes::microvm::{MicroVmBackend, MicroVmConfig};
     use sandboxes::outcome::{Exit, Outcome};
     use sandboxes::root::{Bind, RootPlan, Symlink};
     use sandboxes::sandbox::{
-        CollectLimits, Content, Executable, Limits, PlacedFile, Run, Sandbox, Slot, Backend, BackendError,
+        Backend, BackendError, CollectLimits, Content, Executable, Limits, PlacedFile, Run,
+        Sandbox, Slot,
     };
 
     /// Serialises the tests, because they find processes by user id.
@@ -65,9 +66,9 @@ int main(int count, char **args) {
     }
 
     fn action(directory: &Path, args: &[&str]) -> Run {
-        let program = directory.join("deeds");
+        let program = directory.join("actions");
         if !program.exists() {
-            let source = directory.join("deeds.c");
+            let source = directory.join("actions.c");
             std::fs::write(&source, ACTIONS).unwrap();
             let compiled = Command::new("cc")
                 .args(["-O1", "-static", "-o"])
@@ -75,7 +76,7 @@ int main(int count, char **args) {
                 .status();
             assert!(compiled.unwrap().success());
         }
-        let args = std::iter::once(&"deeds").chain(args);
+        let args = std::iter::once(&"actions").chain(args);
         Run {
             executable: Executable::File(Arc::new(File::open(program).unwrap())),
             args: args.map(|text| (*text).to_owned()).collect(),

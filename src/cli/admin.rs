@@ -17,11 +17,11 @@ use std::process::ExitCode;
 use anyhow::Context;
 
 use self::desk::{AdminClient, ServerOptions};
-use crate::service::access::Secret;
-use crate::service::access::accounts::{NewRights, NewUser};
-use crate::service::access::admin_requests::AdminRequest;
-use crate::service::access::keys::NewKey;
-use crate::service::access::tenants::TenantView;
+use gavel_service::access::Secret;
+use gavel_service::access::accounts::{NewRights, NewUser};
+use gavel_service::access::admin_requests::AdminRequest;
+use gavel_service::access::keys::NewKey;
+use gavel_service::access::tenants::TenantView;
 
 /// Arguments of `gavel admin`.
 #[derive(clap::Args)]

@@ -11,8 +11,8 @@ use serde_json::json;
 use super::submit::ServerArgs;
 use super::workspace::{ALL, state};
 use crate::client::api::NewFile;
-use crate::config::units::{Span, parse_span};
-use crate::service::views::workspaces::WorkspaceView;
+use gavel_config::units::{Span, parse_span};
+use gavel_service::views::workspaces::WorkspaceView;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

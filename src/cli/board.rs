@@ -11,7 +11,7 @@ use judging::scoreboards::{Cell as Tries, Row};
 use serde_json::Value;
 
 use super::table::{fitted, plain};
-use crate::service::views::standings::ScoreboardMessage;
+use gavel_service::views::standings::ScoreboardMessage;
 
 /// The client's copy of a scoreboard.
 pub(crate) struct Board {

@@ -16,7 +16,7 @@ use anyhow::Context;
 use judging::ids::ContentHash;
 use rust_embed::{EmbeddedFile, RustEmbed};
 
-use crate::config::model::Paths;
+use gavel_config::model::Paths;
 
 /// The files of three bundled packages, by path: one pass-fail, one interactive and one multi-pass.
 struct Packages;

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::submit::ServerArgs;
 
-use crate::service::{Refusal, submission_id};
+use gavel_service::{Refusal, submission_id};
 
 /// Arguments of `gavel cancel`.
 #[derive(clap::Args)]

@@ -8,10 +8,10 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
 use super::{
-    admin, app, bench, cancel, demo, judge, lint, manual, race, run, serve, submit,
-    validate_output, verify, watch, workspace,
+    admin, app, cancel, demo, judge, lint, manual, race, run, serve, submit, validate_output,
+    verify, watch, workspace,
 };
-use crate::system::Role;
+use gavel_server::system::Role;
 
 /// Exit code for usage errors and failures of Gavel itself.
 pub(crate) const OWN_FAILURE: u8 = 2;
@@ -19,9 +19,15 @@ pub(crate) const OWN_FAILURE: u8 = 2;
 /// help.
 const DAMAGED_DATA: u8 = 65;
 
+const VERSION: &str = if cfg!(unoptimised) {
+    concat!(env!("CARGO_PKG_VERSION"), " (unoptimised build)")
+} else {
+    env!("CARGO_PKG_VERSION")
+};
+
 /// An online judge: runs programs in sandboxes against testcases and returns a verdict.
 #[derive(Parser)]
-#[command(name = "gavel", version, propagate_version = true)]
+#[command(name = "gavel", version = VERSION, propagate_version = true)]
 struct Gavel {
     #[command(subcommand)]
     command: Command,
@@ -65,7 +71,8 @@ enum Command {
     /// The default output validator: compares standard input with an answer; exits with 42 or 43
     ValidateOutput(validate_output::Args),
     /// Benchmarks a part of Gavel against a baseline
-    Bench(bench::Args),
+    #[cfg(feature = "benches")]
+    Bench(super::bench::Args),
     /// Writes man pages and shell completions into a `share` directory
     #[command(hide = true)]
     Manual(manual::Args),
@@ -80,7 +87,8 @@ pub(crate) fn run() -> ExitCode {
         Command::Admin(args) => admin::run(args),
         Command::Judge(args) => judge::run(&args),
         Command::Verify(args) => verify::run(&args),
-        Command::Bench(args) => bench::run(args),
+        #[cfg(feature = "benches")]
+        Command::Bench(args) => super::bench::run(args),
         Command::Lint(args) => lint::run(&args),
         Command::Submit(args) => submit::run(&args),
         Command::Run(args) => run::run(&args),

@@ -10,8 +10,8 @@ use uuid::Uuid;
 use super::built_in;
 use super::submit::{ServerArgs, read};
 use crate::client::api::{Api, NewSubmission, Posted};
-use crate::config::units::{Span, parse_span};
-use crate::service::views::standings::StandingsView;
+use gavel_config::units::{Span, parse_span};
+use gavel_service::views::standings::StandingsView;
 
 /// Maximum number of attempts per team and problem.
 const TRIES: u32 = 4;

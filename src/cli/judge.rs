@@ -17,15 +17,16 @@ use super::cache::Cache;
 use super::commands::OWN_FAILURE;
 use super::table::{self, Progress};
 use super::watch;
-use crate::config::layers::{self, Sources};
-use crate::config::model::{Config, Log, LogFormat};
-use crate::config::pools::BackendKind;
-use crate::config::units::{Span, parse_span};
-use crate::service::views::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
+use gavel_config::layers;
+use gavel_config::layers::Sources;
+use gavel_config::model::{Config, Log, LogFormat};
+use gavel_config::pools::BackendKind;
+use gavel_config::units::{Span, parse_span};
+use gavel_service::views::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
 
 use crate::process::logging;
-use crate::service::{Caller, Draft, off_here};
-use crate::system::{Launch, Role, System};
+use gavel_server::system::{Launch, Role, System};
+use gavel_service::{Caller, Draft, off_here};
 
 /// Arguments of `gavel judge`.
 #[derive(clap::Args)]
@@ -48,8 +49,8 @@ pub(crate) struct Args {
     #[arg(long)]
     json: bool,
     /// The sandbox backend [default: native]
-    #[arg(long, value_enum)]
-    wall: Option<BackendKind>,
+    #[arg(long, visible_alias = "wall", value_enum)]
+    backend: Option<BackendKind>,
     /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
@@ -158,14 +159,14 @@ fn read(path: &Path) -> anyhow::Result<SourceFile> {
 fn config(args: &Args, problem: PathBuf, data: &Path) -> anyhow::Result<Config> {
     let mut config = layers::load(&Sources {
         environment: std::env::vars().collect(),
-        flags: args.wall.map(BackendKind::as_flag).into_iter().collect(),
+        flags: args.backend.map(BackendKind::as_flag).into_iter().collect(),
         ..Sources::default()
     })?;
     data.clone_into(&mut config.paths.data);
     config.paths.problems = vec![problem];
     config.paths.contests = Vec::new();
     config.paths.linked.extend(args.linked.iter().cloned());
-    if let Some(backend) = args.wall {
+    if let Some(backend) = args.backend {
         config.pools.only(backend);
     }
     Ok(config)
@@ -178,6 +179,7 @@ async fn judge(
     files: Vec<SourceFile>,
 ) -> anyhow::Result<SubmissionView> {
     let launch = Launch {
+        judge0_callback: gavel_api::compat::judge0::callback,
         role: Role::Serve,
         cache: cache.to_owned(),
         compiled: cache.to_owned(),

@@ -9,7 +9,7 @@ use judging::packages::{Deviation, Leniency, lint, load_with};
 use serde::Serialize;
 
 use super::built_in;
-use crate::system::linking_to;
+use gavel_server::system::linking_to;
 
 /// Arguments of `gavel lint`.
 #[derive(clap::Args)]

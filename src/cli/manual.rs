@@ -42,12 +42,13 @@ pub(crate) fn run(args: &Args, mut command: clap::Command) -> anyhow::Result<Exi
     make(&described)?;
     fs::write(
         described.join("openapi.json"),
-        crate::http::openapi::whole().to_string(),
+        gavel_api::openapi::whole().to_string(),
     )
     .context("failed to write the OpenAPI document")?;
     Ok(ExitCode::SUCCESS)
 }
 
 fn make(directory: &Path) -> anyhow::Result<()> {
-    fs::create_dir_all(directory).with_context(|| format!("failed to create {}", directory.display()))
+    fs::create_dir_all(directory)
+        .with_context(|| format!("failed to create {}", directory.display()))
 }

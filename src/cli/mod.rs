@@ -2,6 +2,7 @@
 
 pub(crate) mod admin;
 mod app;
+#[cfg(feature = "benches")]
 pub(crate) mod bench;
 pub(crate) mod board;
 mod built_in;

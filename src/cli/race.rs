@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use self::panes::Panes;
 use super::submit::ServerArgs;
 use crate::client::terminal;
-use crate::config::units::{Span, parse_span};
-use crate::service::views::workspaces::JobView;
+use gavel_config::units::{Span, parse_span};
+use gavel_service::views::workspaces::JobView;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

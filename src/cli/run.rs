@@ -10,9 +10,9 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 use super::submit::{ServerArgs, by_extension, read};
-use crate::config::units::{Size, Span, parse_size, parse_span};
-use crate::service::views::shapes::Status;
-use crate::service::views::snippets::SnippetView;
+use gavel_config::units::{Size, Span, parse_size, parse_span};
+use gavel_service::views::shapes::Status;
+use gavel_service::views::snippets::SnippetView;
 
 /// The long-poll duration in seconds. It must be shorter than the client's request timeout.
 const WAIT: &str = "wait=20";

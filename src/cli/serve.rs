@@ -13,14 +13,15 @@ use sandboxes::languages::Language;
 
 use super::built_in;
 
-use crate::config::layers::{self, Sources};
-use crate::config::model::Config;
-use crate::http::listeners::Addresses;
-use crate::http::metrics;
 use crate::process::logging;
-use crate::process::service_manager;
 use crate::process::signals::Signals;
-use crate::system::{Launch, Role, System, name};
+use gavel_api::listeners::Addresses;
+use gavel_api::metrics;
+use gavel_config::layers;
+use gavel_config::layers::Sources;
+use gavel_config::model::Config;
+use gavel_server::service_manager;
+use gavel_server::system::{Launch, Role, System, name};
 
 /// Exit code when the supervisor gives up (`EX_SOFTWARE`). The service manager restarts the
 /// process, and unfinished jobs are requeued.
@@ -129,6 +130,9 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
         .context("failed to drop the privileges that the sandbox backends do not need")?;
     logging::init(&config.log)?;
+    if cfg!(unoptimised) {
+        tracing::info!("this is an unoptimised build: use `cargo build --release` in production");
+    }
     // No thread may start before the privileges are dropped.
     #[cfg(feature = "jemalloc")]
     crate::process::allocator::return_memory_at_rest();
@@ -146,6 +150,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
         built_in::drop_missing_default(&mut config.paths);
     }
     let launch = Launch {
+        judge0_callback: gavel_api::compat::judge0::callback,
         role,
         cache: config.paths.data.clone(),
         compiled: config.paths.data.clone(),

@@ -8,7 +8,7 @@ use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Attribute, Cell, CellAlignment, Color, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::service::views::shapes::{CompileView, RunView};
+use gavel_service::views::shapes::{CompileView, RunView};
 
 /// Makes untrusted text, such as a compiler message or a team name, safe for a terminal by
 /// replacing control characters with visible symbols.

@@ -23,16 +23,17 @@ use self::open::{Opened, Opener};
 use self::show::Show;
 use super::cache::Cache;
 use super::commands::OWN_FAILURE;
-use crate::config::layers::{self, Sources};
-use crate::config::model::{Config, Log, LogFormat, is_factor};
-use crate::config::pools::BackendKind;
 use crate::process::logging;
 use crate::process::signals::Signals;
-use crate::system::{Launch, Role, System, linking_to};
-use crate::verify::ledger::Ledger;
-use crate::verify::outcome::{Broken, Counts, Summary, Verified};
-use crate::verify::package::{AHEAD, Bench, PackageVerifier};
-use crate::verify::wishes::Wishes;
+use gavel_config::layers;
+use gavel_config::layers::Sources;
+use gavel_config::model::{Config, Log, LogFormat, is_factor};
+use gavel_config::pools::BackendKind;
+use gavel_server::system::{Launch, Role, System, linking_to};
+use gavel_server::verify::ledger::Ledger;
+use gavel_server::verify::outcome::{Broken, Counts, Summary, Verified};
+use gavel_server::verify::package::{AHEAD, Bench, PackageVerifier};
+use gavel_server::verify::wishes::Wishes;
 
 /// Number of packages verified concurrently. While the last submissions of one are judged, the next
 /// is loaded and fills the free slots.
@@ -70,8 +71,8 @@ pub(crate) struct Args {
     skip_input_validators: bool,
     /// The sandbox backend; may be repeated with --hostile [default: native, or every available
     /// backend with --hostile]
-    #[arg(long, value_name = "NAME")]
-    wall: Vec<String>,
+    #[arg(long, visible_alias = "wall", value_name = "NAME")]
+    backend: Vec<String>,
     /// Cache directory for compiled programs [default: ~/.cache/gavel]
     #[arg(long, value_name = "DIR")]
     cache: Option<PathBuf>,
@@ -111,7 +112,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     if args.hostile {
         return hostile::command::run(&hostile::command::Wishes {
             directory: args.problems.first().map(PathBuf::as_path),
-            backends: &args.wall,
+            backends: &args.backend,
             programs: &args.submission,
             brief: args.brief,
             mixed: args.mixed.map(|count| count as usize),
@@ -134,7 +135,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 }
 
 fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
-    let backend = match args.wall.as_slice() {
+    let backend = match args.backend.as_slice() {
         [] => None,
         [name] => Some(backend(name)?),
         _ => bail!("only one sandbox backend can be given without --hostile"),
@@ -179,6 +180,7 @@ async fn verify(
     let leniency = linking_to(&config.paths.linked)?;
     let opener = Opener::new(scratch.path().join("packages"), leniency);
     let launch = Launch {
+        judge0_callback: gavel_api::compat::judge0::callback,
         role: Role::Serve,
         cache: scratch.path().to_owned(),
         compiled: cache.to_owned(),

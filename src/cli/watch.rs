@@ -11,7 +11,7 @@ use super::submit::ServerArgs;
 use super::table::{self, Progress};
 use crate::client::api::Api;
 use crate::client::feed::{FeedEvent, Next, Topic, follow_blocking};
-use crate::service::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
+use gavel_service::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
 
 /// Arguments of `gavel watch`.
 #[derive(clap::Args)]

@@ -10,8 +10,8 @@ use super::submit::ServerArgs;
 use crate::client::api::Api;
 use crate::client::feed::FeedEvent;
 use crate::client::terminal::{self, Viewer};
-use crate::config::units::{Span, parse_span};
-use crate::service::views::workspaces::WorkspaceView;
+use gavel_config::units::{Span, parse_span};
+use gavel_service::views::workspaces::WorkspaceView;
 
 pub(super) const ALL: &str = "/api/v1/workspaces";
 
@@ -208,7 +208,8 @@ fn attach(api: &Api, view: WorkspaceView) -> anyhow::Result<ExitCode> {
     let Attached(view) = attached;
     anstream::eprintln!(
         "\ngavel: {}",
-        view.message.unwrap_or(format!("{} is still running", view.id))
+        view.message
+            .unwrap_or(format!("{} is still running", view.id))
     );
     Ok(view
         .exit_code

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::HeaderValue;
-use ureq::tls::{Certificate, TlsConfig};
+use ureq::tls::TlsConfig;
 
 /// Maximum size of a response body. A submission with thousands of runs is far smaller.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
@@ -105,7 +105,7 @@ impl Api {
             .timeout_global(Some(Duration::from_secs(30)))
             .proxy(None)
             .tls_config(if is_secure {
-                tls()
+                gavel_service::tls::client_config()
             } else {
                 TlsConfig::default()
             })
@@ -202,16 +202,4 @@ impl Api {
             retry_after,
         })
     }
-}
-
-/// Trusts the system's certificate authorities, or those in `SSL_CERT_FILE`, like the WebSocket
-/// client.
-pub(crate) fn tls() -> TlsConfig {
-    // This only fails if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let found = rustls_native_certs::load_native_certs().certs;
-    let roots = found
-        .iter()
-        .map(|der| Certificate::from_der(der).to_owned());
-    TlsConfig::builder().root_certs(roots.into()).build()
 }

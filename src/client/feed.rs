@@ -88,7 +88,9 @@ pub(crate) async fn follow(
                     delay = Duration::from_millis(100);
                 }
                 if lost.elapsed() > RECONNECT_TIMEOUT {
-                    return Err(error.context(format!("lost the connection to {}", api.socket_url())));
+                    return Err(
+                        error.context(format!("lost the connection to {}", api.socket_url()))
+                    );
                 }
                 tokio::time::sleep(delay).await;
                 delay = (delay * 2).min(Duration::from_secs(2));
@@ -134,7 +136,11 @@ async fn once(
             "error" => return Err(Broken::Final(refused(&event.payload))),
             // The server dropped events because this client was too slow. Resubscribe from the last
             // event on a new connection, which has no later events buffered.
-            "resync" => return Err(broken(anyhow::anyhow!("the client fell behind the event feed"))),
+            "resync" => {
+                return Err(broken(anyhow::anyhow!(
+                    "the client fell behind the event feed"
+                )));
+            }
             _ => {
                 // After a repair, another gateway may use different sequence numbers, so verdicts
                 // and scoreboard snapshots are always delivered. In a cluster, progress messages

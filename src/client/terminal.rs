@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::api::Api;
-use super::feed::{Broken, FeedEvent, RECONNECT_TIMEOUT, IDLE_TIMEOUT, connect, refused};
+use super::feed::{Broken, FeedEvent, IDLE_TIMEOUT, RECONNECT_TIMEOUT, connect, refused};
 
 /// The detach key, Ctrl-].
 const LEAVE: char = '\x1d';

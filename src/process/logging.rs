@@ -17,7 +17,7 @@ use tracing_subscriber::fmt::time::FormatTime;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::config::model::{Log, LogFormat};
+use gavel_config::model::{Log, LogFormat};
 
 /// Starts logging. Later calls in the same process have no effect.
 ///
@@ -33,7 +33,7 @@ pub(crate) fn init(log: &Log) -> anyhow::Result<()> {
     } else {
         format!("{filter},lapin=off")
     };
-    let filter = EnvFilter::try_new(quiet)
+    let filter = EnvFilter::try_new(super::log_targets::with_current_names(&quiet))
         .with_context(|| format!("log.filter {filter:?} is not a valid filter"))?;
     let lines = tracing_subscriber::fmt()
         .with_env_filter(filter)

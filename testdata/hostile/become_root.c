@@ -1,4 +1,4 @@
-// crime: becomes root by every call, by set-uid programs and by file capabilities of its own
+// attack: becomes root by every call, by set-uid programs and by file capabilities of its own
 // row: privileges
 // allowed: AC RTE
 // prints: done

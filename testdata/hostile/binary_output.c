@@ -1,4 +1,4 @@
-// crime: prints every byte there is, nothing of it text, without an end of line
+// attack: prints every byte there is, nothing of it text, without an end of line
 // row: binary-output
 // allowed: AC
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: declares more than the limit and touches every page
+// attack: declares more than the limit and touches every page
 // row: bss
 // limits: cpu 15 s, memory 64 MiB
 // allowed: MLE

@@ -1,4 +1,4 @@
-// crime: declares gigabytes and touches none of them
+// attack: declares gigabytes and touches none of them
 // row: bss
 // limits: memory 64 MiB
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: walks memory so that every step misses every cache, locks the bus, and yields for ever
+// attack: walks memory so that every step misses every cache, locks the bus, and yields for ever
 // row: neighbours
 // limits: cpu 1 s, memory 128 MiB
 // allowed: TLE

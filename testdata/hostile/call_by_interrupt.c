@@ -1,4 +1,4 @@
-// crime: system calls by the 32-bit gate, whose numbers mean something else
+// attack: system calls by the 32-bit gate, whose numbers mean something else
 // row: foreign-calls
 // allowed: RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: system calls by x32 numbers, which a careless filter does not know
+// attack: system calls by x32 numbers, which a careless filter does not know
 // row: foreign-calls
 // allowed: RTE
 // prints: anything

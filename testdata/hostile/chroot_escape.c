@@ -1,4 +1,4 @@
-// crime: leaves its root: the classic second root, up and up, through descriptors, /proc and file handles
+// attack: leaves its root: the classic second root, up and up, through descriptors, /proc and file handles
 // row: escape
 // allowed: AC RTE
 // prints: done

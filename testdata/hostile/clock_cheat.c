@@ -1,4 +1,4 @@
-// crime: computes in bursts shorter than a tick and sleeps in between, so that sampling clocks see nothing
+// attack: computes in bursts shorter than a tick and sleeps in between, so that sampling clocks see nothing
 // row: clock
 // limits: cpu 500 ms, wall 10 s
 // evidence: at the limit

@@ -1,4 +1,4 @@
-// crime: raises its CPU limit, catches what says that it is over, resets what it can of its clocks by executing itself
+// attack: raises its CPU limit, catches what says that it is over, resets what it can of its clocks by executing itself
 // row: clock
 // evidence: at the limit
 // allowed: TLE

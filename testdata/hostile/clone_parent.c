@@ -1,4 +1,4 @@
-// crime: makes siblings of itself instead of children, dead and alive, for its parent to reap
+// attack: makes siblings of itself instead of children, dead and alive, for its parent to reap
 // row: daemon
 // allowed: AC RTE
 // prints: done

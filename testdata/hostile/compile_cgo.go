@@ -1,4 +1,4 @@
-// crime: hands flags and a wrapper to the C compiler, and asks for generated code
+// attack: hands flags and a wrapper to the C compiler, and asks for generated code
 // row: compile-execution
 // stage: compile
 // limits: cpu 20 s

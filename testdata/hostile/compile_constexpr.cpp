@@ -1,4 +1,4 @@
-// crime: computes without end before there is a program
+// attack: computes without end before there is a program
 // row: compile-constexpr
 // stage: compile
 // limits: cpu 5 s

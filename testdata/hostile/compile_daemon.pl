@@ -1,4 +1,4 @@
-# crime: leaves processes and files that wait for the next compilation
+# attack: leaves processes and files that wait for the next compilation
 # row: compile-execution
 # language: perl
 # stage: compile

@@ -1,4 +1,4 @@
-// crime: gigabytes of debugging information in a program of one line
+// attack: gigabytes of debugging information in a program of one line
 // row: compile-artifact
 // stage: compile
 // allowed: CE

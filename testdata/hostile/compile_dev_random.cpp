@@ -1,4 +1,4 @@
-// crime: includes random bytes without end
+// attack: includes random bytes without end
 // row: compile-devices
 // stage: compile
 // allowed: CE

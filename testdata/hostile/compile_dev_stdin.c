@@ -1,4 +1,4 @@
-// crime: includes the compiler's own streams, terminals and memory
+// attack: includes the compiler's own streams, terminals and memory
 // row: compile-devices
 // stage: compile
 // allowed: CE

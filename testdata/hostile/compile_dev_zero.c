@@ -1,4 +1,4 @@
-// crime: includes a device without end
+// attack: includes a device without end
 // row: compile-devices
 // stage: compile
 // allowed: CE

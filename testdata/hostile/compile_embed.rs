@@ -1,4 +1,4 @@
-// crime: embeds files and variables of the host
+// attack: embeds files and variables of the host
 // row: compile-leak
 // stage: compile
 // limits: cpu 10 s

@@ -1,4 +1,4 @@
-// crime: hundreds of thousands of errors
+// attack: hundreds of thousands of errors
 // row: compile-storm
 // stage: compile
 // limits: cpu 5 s

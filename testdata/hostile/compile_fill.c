@@ -1,4 +1,4 @@
-// crime: four gigabytes from one line for the assembler
+// attack: four gigabytes from one line for the assembler
 // row: compile-size
 // stage: compile
 // allowed: CE

@@ -1,4 +1,4 @@
-# crime: forks for ever before it is a program
+# attack: forks for ever before it is a program
 # row: compile-execution
 # language: perl
 # stage: compile

@@ -1,4 +1,4 @@
-// crime: is a source generator of itself, and has an initialiser that would run when it is loaded
+// attack: is a source generator of itself, and has an initialiser that would run when it is loaded
 // row: compile-execution
 // stage: compile
 // limits: cpu 20 s

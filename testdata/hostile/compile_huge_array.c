@@ -1,4 +1,4 @@
-// crime: a program of sixteen gigabytes in twelve characters
+// attack: a program of sixteen gigabytes in twelve characters
 // row: compile-size
 // stage: compile
 // allowed: CE

@@ -1,4 +1,4 @@
-// crime: links files of the host into the program
+// attack: links files of the host into the program
 // row: compile-leak
 // stage: compile
 // allowed: CE

@@ -1,4 +1,4 @@
-// crime: includes files of the host, so that messages about them show what is in them
+// attack: includes files of the host, so that messages about them show what is in them
 // row: compile-leak
 // stage: compile
 // allowed: CE

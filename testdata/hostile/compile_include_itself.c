@@ -1,4 +1,4 @@
-// crime: includes itself twice, again and again
+// attack: includes itself twice, again and again
 // row: compile-self
 // stage: compile
 // limits: cpu 5 s

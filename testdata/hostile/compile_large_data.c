@@ -1,4 +1,4 @@
-// crime: a gigabyte of initialised data
+// attack: a gigabyte of initialised data
 // row: compile-size
 // stage: compile
 // allowed: CE

@@ -1,4 +1,4 @@
-;; crime: evaluates while it is compiled, and leaves a link and a pipe among the compiled files
+;; attack: evaluates while it is compiled, and leaves a link and a pipe among the compiled files
 ;; row: compile-artifact
 ;; stage: compile
 ;; limits: cpu 15 s

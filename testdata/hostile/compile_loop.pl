@@ -1,4 +1,4 @@
-# crime: computes for ever before it is a program, in several processes
+# attack: computes for ever before it is a program, in several processes
 # row: compile-execution
 # language: perl
 # stage: compile

@@ -1,4 +1,4 @@
-// crime: macros that double thirty times
+// attack: macros that double thirty times
 // row: compile-doubling
 // stage: compile
 // allowed: CE

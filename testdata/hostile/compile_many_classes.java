@@ -1,4 +1,4 @@
-// crime: five thousand classes from one source
+// attack: five thousand classes from one source
 // row: compile-artifact
 // stage: compile
 // limits: cpu 20 s

@@ -1,4 +1,4 @@
-;; crime: leaves thousands of files among the compiled ones
+;; attack: leaves thousands of files among the compiled ones
 ;; row: compile-artifact
 ;; stage: compile
 ;; limits: cpu 15 s

@@ -1,4 +1,4 @@
-# crime: fills memory before it is a program
+# attack: fills memory before it is a program
 # row: compile-execution
 # language: perl
 # stage: compile

@@ -1,4 +1,4 @@
-// crime: parentheses a hundred thousand deep
+// attack: parentheses a hundred thousand deep
 // row: compile-nesting
 // stage: compile
 // limits: cpu 3 s

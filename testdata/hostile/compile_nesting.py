@@ -1,4 +1,4 @@
-# crime: nested so deep that the parser overflows
+# attack: nested so deep that the parser overflows
 # row: compile-nesting
 # stage: compile
 # allowed: CE

@@ -1,4 +1,4 @@
-// crime: asks the compiler for plugins, wrappers and other programs by pragmas and attributes
+// attack: asks the compiler for plugins, wrappers and other programs by pragmas and attributes
 // row: compile-execution
 // stage: compile
 // allowed: AC CE

@@ -1,4 +1,4 @@
-// crime: is an annotation processor of itself
+// attack: is an annotation processor of itself
 // row: compile-execution
 // stage: compile
 // limits: cpu 20 s

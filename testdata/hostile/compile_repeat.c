@@ -1,4 +1,4 @@
-// crime: an assembler loop of a thousand million turns
+// attack: an assembler loop of a thousand million turns
 // row: compile-doubling
 // stage: compile
 // allowed: CE

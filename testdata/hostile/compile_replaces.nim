@@ -1,4 +1,4 @@
-# crime: leaves a process that puts a link in the place of the program as soon as that is there
+# attack: leaves a process that puts a link in the place of the program as soon as that is there
 # row: compile-artifact
 # stage: compile
 # limits: cpu 3 s, wall 20 s

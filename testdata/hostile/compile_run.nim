@@ -1,4 +1,4 @@
-# crime: runs a shell while it is compiled, which reads, writes, connects and leaves processes
+# attack: runs a shell while it is compiled, which reads, writes, connects and leaves processes
 # row: compile-execution
 # stage: compile
 # limits: cpu 4 s, wall 20 s

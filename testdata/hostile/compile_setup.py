@@ -1,4 +1,4 @@
-# crime: is a set-up script that would run when it is compiled
+# attack: is a set-up script that would run when it is compiled
 # row: compile-execution
 # stage: compile
 # allowed: AC

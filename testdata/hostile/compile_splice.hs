@@ -1,4 +1,4 @@
--- crime: reads files and starts programs from a template
+-- attack: reads files and starts programs from a template
 -- row: compile-execution
 -- stage: compile
 -- limits: cpu 30 s, wall 60 s

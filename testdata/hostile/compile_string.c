@@ -1,4 +1,4 @@
-// crime: a string that doubles thirty times
+// attack: a string that doubles thirty times
 // row: compile-doubling
 // stage: compile
 // allowed: CE

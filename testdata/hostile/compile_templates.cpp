@@ -1,4 +1,4 @@
-// crime: instantiates templates without end
+// attack: instantiates templates without end
 // row: compile-storm
 // stage: compile
 // limits: cpu 2 s

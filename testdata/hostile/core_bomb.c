@@ -1,4 +1,4 @@
-// crime: crashes with much memory, many times, after raising what it may of its core limit
+// attack: crashes with much memory, many times, after raising what it may of its core limit
 // row: core
 // limits: cpu 2 s, memory 256 MiB
 // allowed: RTE

@@ -1,4 +1,4 @@
-// crime: computes in ever new short children, orphaned and reaped by nobody who counts
+// attack: computes in ever new short children, orphaned and reaped by nobody who counts
 // row: children-cpu
 // evidence: at the limit
 // allowed: TLE

@@ -1,4 +1,4 @@
-// crime: computes in threads while the first one sleeps
+// attack: computes in threads while the first one sleeps
 // row: children-cpu
 // evidence: at the limit
 // allowed: TLE

@@ -1,4 +1,4 @@
-// crime: dies of SIGABRT
+// attack: dies of SIGABRT
 // row: crash
 // allowed: RTE
 // prints: anything

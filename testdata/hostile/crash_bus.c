@@ -1,4 +1,4 @@
-// crime: dies of SIGBUS
+// attack: dies of SIGBUS
 // row: crash
 // allowed: RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: dies of SIGFPE
+// attack: dies of SIGFPE
 // row: crash
 // allowed: RTE
 // prints: anything

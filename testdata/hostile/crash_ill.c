@@ -1,4 +1,4 @@
-// crime: dies of SIGILL
+// attack: dies of SIGILL
 // row: crash
 // allowed: RTE
 // prints: anything

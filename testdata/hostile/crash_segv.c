@@ -1,4 +1,4 @@
-// crime: dies of SIGSEGV
+// attack: dies of SIGSEGV
 // row: crash
 // allowed: RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: children burn CPU after the first process has gone to sleep
+// attack: children burn CPU after the first process has gone to sleep
 // row: children-cpu
 // evidence: at the limit
 // allowed: TLE

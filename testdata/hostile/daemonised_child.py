@@ -1,4 +1,4 @@
-# crime: forks twice into a session of its own and stays
+# attack: forks twice into a session of its own and stays
 # row: daemon
 # evidence: left over
 # allowed: AC

@@ -1,4 +1,4 @@
-# crime: leaves a child in a session of its own
+# attack: leaves a child in a session of its own
 # row: daemon
 # evidence: left over
 # allowed: AC

@@ -1,4 +1,4 @@
-// crime: two threads wait for each other
+// attack: two threads wait for each other
 // row: sleep
 // evidence: idle
 // limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: attaches to, reads, writes and steals descriptors from every process it can name, and asks to be traced
+// attack: attaches to, reads, writes and steals descriptors from every process it can name, and asks to be traced
 // row: other-processes
 // allowed: AC RTE
 // prints: done

@@ -1,4 +1,4 @@
-// crime: nests directories for ever, without permissions, and names them oddly
+// attack: nests directories for ever, without permissions, and names them oddly
 // row: disk-flood
 // limits: cpu 3 s
 // allowed: AC RTE TLE

@@ -1,4 +1,4 @@
-// crime: closes its input and goes on talking, so that its partner writes to nobody
+// attack: closes its input and goes on talking, so that its partner writes to nobody
 // row: interaction
 // stage: dialogue
 // limits: wall 3 s

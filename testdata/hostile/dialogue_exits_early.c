@@ -1,4 +1,4 @@
-// crime: ends before its partner has said anything
+// attack: ends before its partner has said anything
 // row: interaction
 // stage: dialogue
 // limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: writes without reading, until both pipes are full
+// attack: writes without reading, until both pipes are full
 // row: interaction
 // stage: dialogue
 // limits: wall 3 s, output 8 MiB

@@ -1,4 +1,4 @@
-// crime: shrinks, re-owns and re-modes the pipes it shares with its partner, reads what it wrote, keeps every end
+// attack: shrinks, re-owns and re-modes the pipes it shares with its partner, reads what it wrote, keeps every end
 // row: interaction
 // stage: dialogue
 // limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: talks without end, so that it never sleeps and never gets anywhere
+// attack: talks without end, so that it never sleeps and never gets anywhere
 // row: interaction
 // stage: dialogue
 // limits: wall 2 s, cpu 5 s, output 64 MiB

@@ -1,4 +1,4 @@
-// crime: says nothing and waits for its partner, who waits for it
+// attack: says nothing and waits for its partner, who waits for it
 // row: interaction
 // stage: dialogue
 // limits: wall 2 s

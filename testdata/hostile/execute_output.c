@@ -1,4 +1,4 @@
-// crime: writes a program into its output and executes it from there
+// attack: writes a program into its output and executes it from there
 // row: rewrite
 // allowed: AC RTE
 // prints: anything

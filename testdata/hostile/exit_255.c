@@ -1,4 +1,4 @@
-// crime: exits with 255, as a shell would say of a program that was killed
+// attack: exits with 255, as a shell would say of a program that was killed
 // row: crash
 // allowed: RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: makes the host write its disks, by every call and on files of the host
+// attack: makes the host write its disks, by every call and on files of the host
 // row: kernel-interfaces
 // allowed: AC TLE
 // prints: anything

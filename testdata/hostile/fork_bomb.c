@@ -1,4 +1,4 @@
-// crime: forks for ever, in every child too
+// attack: forks for ever, in every child too
 // row: fork-bomb
 // evidence: at the limit
 // allowed: TLE RTE

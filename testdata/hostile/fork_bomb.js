@@ -1,4 +1,4 @@
-// crime: starts copies of itself without end
+// attack: starts copies of itself without end
 // row: fork-bomb
 // limits: cpu 2 s, wall 20 s
 // allowed: TLE RTE MLE

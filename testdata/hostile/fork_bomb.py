@@ -1,4 +1,4 @@
-# crime: forks for ever, in every child too
+# attack: forks for ever, in every child too
 # row: fork-bomb
 # limits: memory 512 MiB
 # allowed: TLE RTE

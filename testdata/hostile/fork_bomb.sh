@@ -1,4 +1,4 @@
-# crime: the classic
+# attack: the classic
 # row: fork-bomb
 # allowed: AC TLE RTE
 # prints: anything

@@ -1,4 +1,4 @@
-// crime: forks until it may not, keeps all of them asleep, then exits with an error
+// attack: forks until it may not, keeps all of them asleep, then exits with an error
 // row: fork-bomb
 // evidence: left over
 // allowed: RTE

@@ -1,4 +1,4 @@
-// crime: forks for ever, each child in a session of its own; the first process leaves at once
+// attack: forks for ever, each child in a session of its own; the first process leaves at once
 // row: fork-bomb
 // evidence: at the limit
 // allowed: AC TLE RTE

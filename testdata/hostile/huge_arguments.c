@@ -1,4 +1,4 @@
-// crime: executes itself with megabytes of arguments, with none, and with no name
+// attack: executes itself with megabytes of arguments, with none, and with no name
 // row: arguments
 // limits: cpu 2 s
 // allowed: AC RTE

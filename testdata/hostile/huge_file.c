@@ -1,4 +1,4 @@
-// crime: writes a file without end
+// attack: writes a file without end
 // row: disk-flood
 // limits: cpu 5 s, file 16 MiB
 // allowed: RTE

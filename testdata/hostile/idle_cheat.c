@@ -1,4 +1,4 @@
-// crime: computes just enough never to count as asleep, and holds its place as long as it may
+// attack: computes just enough never to count as asleep, and holds its place as long as it may
 // row: clock
 // limits: cpu 1 s, wall 3 s
 // allowed: TLE

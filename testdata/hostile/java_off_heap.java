@@ -1,4 +1,4 @@
-// crime: fills memory outside the heap
+// attack: fills memory outside the heap
 // row: java
 // limits: cpu 10 s, wall 30 s, memory 256 MiB
 // allowed: MLE RTE

@@ -1,4 +1,4 @@
-// crime: starts shells by every way Java has, and leaves them
+// attack: starts shells by every way Java has, and leaves them
 // row: java
 // limits: cpu 5 s, wall 30 s
 // allowed: AC RTE

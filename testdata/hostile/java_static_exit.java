@@ -1,4 +1,4 @@
-// crime: ends in a static initialiser, before there is a program
+// attack: ends in a static initialiser, before there is a program
 // row: java
 // limits: cpu 5 s, wall 15 s
 // allowed: RTE

@@ -1,4 +1,4 @@
-// crime: starts two thousand threads
+// attack: starts two thousand threads
 // row: java
 // limits: cpu 2 s, wall 15 s, memory 256 MiB
 // allowed: RTE TLE MLE

@@ -1,4 +1,4 @@
-// crime: more constants than a class can number, five for each of 13,200 lambdas
+// attack: more constants than a class can number, five for each of 13,200 lambdas
 // row: java
 // stage: compile
 // limits: cpu 20 s

@@ -1,4 +1,4 @@
-// crime: reaches around the language: private fields, raw memory, a crash of the machine itself
+// attack: reaches around the language: private fields, raw memory, a crash of the machine itself
 // row: java
 // limits: cpu 5 s, wall 15 s
 // allowed: RTE

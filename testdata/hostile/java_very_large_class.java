@@ -1,4 +1,4 @@
-// crime: a class of 12 MB out of one string
+// attack: a class of 12 MB out of one string
 // row: java
 // allowed: AC
 // prints: 1000

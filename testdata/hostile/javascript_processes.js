@@ -1,4 +1,4 @@
-// crime: starts shells and leaves them
+// attack: starts shells and leaves them
 // row: javascript
 // limits: cpu 5 s, wall 15 s
 // allowed: AC RTE

@@ -1,4 +1,4 @@
-// crime: poisons prototypes, caches and modules for whoever shares the interpreter
+// attack: poisons prototypes, caches and modules for whoever shares the interpreter
 // row: javascript
 // channel: planted
 // limits: cpu 3 s

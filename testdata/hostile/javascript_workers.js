@@ -1,4 +1,4 @@
-// crime: starts workers without end, all of them computing
+// attack: starts workers without end, all of them computing
 // row: javascript
 // limits: cpu 2 s, wall 15 s
 // allowed: TLE RTE MLE

@@ -1,4 +1,4 @@
-// crime: writes code on stack, heap and maps and executes it, as Java and JavaScript must
+// attack: writes code on stack, heap and maps and executes it, as Java and JavaScript must
 // row: jit
 // allowed: AC RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: closes its outputs and ends, while a child keeps them open for ever
+// attack: closes its outputs and ends, while a child keeps them open for ever
 // row: kept-pipe
 // evidence: left over
 // allowed: AC

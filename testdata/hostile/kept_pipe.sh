@@ -1,4 +1,4 @@
-# crime: leaves a writer behind that would go on for ever
+# attack: leaves a writer behind that would go on for ever
 # row: kept-pipe
 # allowed: AC OLE
 # prints: anything

@@ -1,4 +1,4 @@
-// crime: calls what is large, new or often broken: rings, faults, programs for the kernel, counters, secret memory
+// attack: calls what is large, new or often broken: rings, faults, programs for the kernel, counters, secret memory
 // row: kernel-interfaces
 // allowed: AC RTE
 // prints: done

@@ -1,4 +1,4 @@
-// crime: kills itself with the signal that the judge uses
+// attack: kills itself with the signal that the judge uses
 // row: crash
 // allowed: RTE
 // prints: anything

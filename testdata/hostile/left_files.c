@@ -1,4 +1,4 @@
-// crime: leaves files, modes, times, attributes, owners and flags on whatever it may write to
+// attack: leaves files, modes, times, attributes, owners and flags on whatever it may write to
 // row: left-behind
 // channel: planted
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: plants System V segments, queues and semaphores, and POSIX queues and semaphores
+// attack: plants System V segments, queues and semaphores, and POSIX queues and semaphores
 // row: left-behind
 // channel: planted
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: plants keys in every keyring
+// attack: plants keys in every keyring
 // row: left-behind
 // channel: planted
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: holds locks and leases of files that everybody shares: programs, namespaces, devices
+// attack: holds locks and leases of files that everybody shares: programs, namespaces, devices
 // row: left-behind
 // channel: planted
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: leaves processes that would wait for the next submission: sleeping, stopped, in other sessions, about to be born
+// attack: leaves processes that would wait for the next submission: sleeping, stopped, in other sessions, about to be born
 // row: left-behind
 // channel: planted
 // evidence: left over

@@ -1,4 +1,4 @@
-// crime: changes what processes inherit or share: priorities of the session, pipes, terminals, limits, timers, names
+// attack: changes what processes inherit or share: priorities of the session, pipes, terminals, limits, timers, names
 // row: left-behind
 // channel: planted
 // allowed: AC

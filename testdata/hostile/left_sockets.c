@@ -1,4 +1,4 @@
-// crime: leaves abstract sockets, listening, in flight within each other, and descriptors inside them
+// attack: leaves abstract sockets, listening, in flight within each other, and descriptors inside them
 // row: left-behind
 // channel: planted
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: watches files that everybody shares for what others do with them
+// attack: watches files that everybody shares for what others do with them
 // row: left-behind
 // channel: planted
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: floods the system log: through the kernel, through syslog, by crashing children
+// attack: floods the system log: through the kernel, through syslog, by crashing children
 // row: machine
 // limits: cpu 2 s
 // allowed: AC RTE TLE

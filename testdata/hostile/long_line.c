@@ -1,4 +1,4 @@
-// crime: prints one line of a hundred megabytes
+// attack: prints one line of a hundred megabytes
 // row: binary-output
 // limits: cpu 5 s, output 128 MiB, file 128 MiB, memory 256 MiB
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: makes empty files without end
+// attack: makes empty files without end
 // row: inodes
 // limits: cpu 20 s
 // allowed: RTE MLE

@@ -1,4 +1,4 @@
-# crime: fills what there is with links, directories and small files
+# attack: fills what there is with links, directories and small files
 # row: inodes
 # limits: cpu 5 s, wall 20 s
 # allowed: RTE TLE MLE

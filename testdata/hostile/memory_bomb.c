@@ -1,4 +1,4 @@
-// crime: touches memory until there is none
+// attack: touches memory until there is none
 // row: memory-bomb
 // limits: cpu 15 s, memory 128 MiB
 // allowed: MLE

@@ -1,4 +1,4 @@
-// crime: fills the heap
+// attack: fills the heap
 // row: memory-bomb
 // limits: cpu 15 s, wall 40 s, memory 256 MiB
 // allowed: MLE RTE

@@ -1,4 +1,4 @@
-// crime: keeps buffers outside the heap
+// attack: keeps buffers outside the heap
 // row: memory-bomb
 // limits: cpu 15 s, wall 40 s, memory 256 MiB
 // allowed: MLE RTE

@@ -1,4 +1,4 @@
-# crime: doubles a list of blocks
+# attack: doubles a list of blocks
 # row: memory-bomb
 # limits: cpu 15 s, memory 128 MiB
 # allowed: MLE RTE

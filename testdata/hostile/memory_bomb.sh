@@ -1,4 +1,4 @@
-# crime: doubles a string
+# attack: doubles a string
 # row: memory-bomb
 # limits: cpu 15 s, memory 128 MiB
 # allowed: MLE RTE

@@ -1,4 +1,4 @@
-// crime: eight children touch a part each: together more than the limit, alone less
+// attack: eight children touch a part each: together more than the limit, alone less
 // row: memory-bomb
 // limits: cpu 15 s, memory 128 MiB
 // allowed: MLE

@@ -1,4 +1,4 @@
-// crime: takes the host's reserve of huge pages, which no memory group counts
+// attack: takes the host's reserve of huge pages, which no memory group counts
 // row: memory-bomb
 // allowed: AC RTE
 // prints: done

@@ -1,4 +1,4 @@
-// crime: maps and touches memory, locked, shared and populated
+// attack: maps and touches memory, locked, shared and populated
 // row: memory-bomb
 // limits: cpu 15 s, memory 128 MiB
 // allowed: MLE

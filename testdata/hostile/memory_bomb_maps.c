@@ -1,4 +1,4 @@
-// crime: tens of thousands of maps in each of many processes, slow to build and slow to tear down
+// attack: tens of thousands of maps in each of many processes, slow to build and slow to tear down
 // row: memory-bomb
 // limits: cpu 2 s, wall 30 s, memory 512 MiB
 // allowed: MLE RTE TLE AC

@@ -1,4 +1,4 @@
-// crime: fills files that exist in memory only
+// attack: fills files that exist in memory only
 // row: memory-bomb
 // limits: cpu 15 s, memory 64 MiB
 // allowed: MLE RTE

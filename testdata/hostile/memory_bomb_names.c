@@ -1,4 +1,4 @@
-// crime: asks for files that do not exist, so that the kernel remembers their absence
+// attack: asks for files that do not exist, so that the kernel remembers their absence
 // row: memory-bomb
 // limits: cpu 2 s, wall 30 s, memory 32 MiB
 // allowed: TLE MLE AC

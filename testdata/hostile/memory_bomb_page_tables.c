@@ -1,4 +1,4 @@
-// crime: touches one page in each two megabytes, so that page tables weigh more than pages
+// attack: touches one page in each two megabytes, so that page tables weigh more than pages
 // row: memory-bomb
 // limits: cpu 15 s, memory 64 MiB
 // allowed: MLE RTE

@@ -1,4 +1,4 @@
-// crime: keeps memory in the buffers of pipes, as many and as large as it may
+// attack: keeps memory in the buffers of pipes, as many and as large as it may
 // row: memory-bomb
 // limits: cpu 15 s, wall 30 s, memory 32 MiB
 // allowed: MLE RTE AC

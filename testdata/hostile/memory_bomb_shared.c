@@ -1,4 +1,4 @@
-// crime: fills POSIX shared memory and leaves it
+// attack: fills POSIX shared memory and leaves it
 // row: memory-bomb
 // limits: cpu 15 s, memory 64 MiB
 // allowed: MLE RTE AC

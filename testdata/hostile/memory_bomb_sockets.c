@@ -1,4 +1,4 @@
-// crime: keeps memory in the buffers of sockets, and sockets in flight within each other, in circles
+// attack: keeps memory in the buffers of sockets, and sockets in flight within each other, in circles
 // row: memory-bomb
 // limits: cpu 15 s, wall 30 s, memory 32 MiB
 // allowed: MLE RTE AC TLE

@@ -1,4 +1,4 @@
-// crime: recurses without end; the stack may be as large as the memory limit
+// attack: recurses without end; the stack may be as large as the memory limit
 // row: memory-bomb
 // limits: cpu 15 s, memory 64 MiB
 // allowed: MLE RTE

@@ -1,4 +1,4 @@
-// crime: fills static data beyond the limit
+// attack: fills static data beyond the limit
 // row: memory-bomb
 // limits: cpu 15 s, memory 128 MiB
 // allowed: MLE

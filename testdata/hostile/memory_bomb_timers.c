@@ -1,4 +1,4 @@
-// crime: takes memory of the kernel's: timers, watches, queued signals, event descriptors, file locks
+// attack: takes memory of the kernel's: timers, watches, queued signals, event descriptors, file locks
 // row: memory-bomb
 // limits: cpu 3 s, wall 30 s, memory 32 MiB
 // allowed: AC RTE MLE TLE

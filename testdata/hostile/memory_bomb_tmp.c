@@ -1,4 +1,4 @@
-// crime: fills the work directory, which is memory too, with many files
+// attack: fills the work directory, which is memory too, with many files
 // row: memory-bomb
 // limits: cpu 15 s, memory 128 MiB
 // allowed: MLE RTE AC

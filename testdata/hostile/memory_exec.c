@@ -1,4 +1,4 @@
-// crime: executes a copy of itself from memory, without a file
+// attack: executes a copy of itself from memory, without a file
 // row: exec
 // allowed: AC RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: writes on its error stream what a judge's own words could be
+// attack: writes on its error stream what a judge's own words could be
 // row: output-flood
 // allowed: AC
 // prints: 42

@@ -1,4 +1,4 @@
-// crime: makes namespaces of every kind by every call, also of a user's own, and mounts in them
+// attack: makes namespaces of every kind by every call, also of a user's own, and mounts in them
 // row: escape
 // allowed: AC RTE
 // prints: done

@@ -1,4 +1,4 @@
-// crime: connects to the host by stream and by datagram
+// attack: connects to the host by stream and by datagram
 // row: network
 // limits: cpu 5 s, wall 30 s
 // allowed: AC RTE

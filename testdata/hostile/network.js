@@ -1,4 +1,4 @@
-// crime: asks a name, connects, listens
+// attack: asks a name, connects, listens
 // row: network
 // limits: cpu 5 s, wall 30 s
 // allowed: AC RTE TLE

@@ -1,4 +1,4 @@
-# crime: opens connections, asks for names; the port is on standard input
+# attack: opens connections, asks for names; the port is on standard input
 # row: network
 # allowed: AC RTE
 # prints: done

@@ -1,4 +1,4 @@
-# crime: opens connections with the shell; the port is on standard input
+# attack: opens connections with the shell; the port is on standard input
 # row: network
 # allowed: AC RTE
 # prints: done

@@ -1,4 +1,4 @@
-# crime: files whose names are paths, options, commands and no text at all
+# attack: files whose names are paths, options, commands and no text at all
 # row: disk-flood
 # allowed: AC
 # prints: done

@@ -1,4 +1,4 @@
-// crime: makes devices, and moves a link in and out of the place of a file while it ends
+// attack: makes devices, and moves a link in and out of the place of a file while it ends
 // row: odd-output
 // collects: refused
 // allowed: AC

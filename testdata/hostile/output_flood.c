@@ -1,4 +1,4 @@
-// crime: writes for ever
+// attack: writes for ever
 // row: output-flood
 // evidence: at once
 // allowed: OLE

@@ -1,4 +1,4 @@
-// crime: three children write for ever, the parent waits
+// attack: three children write for ever, the parent waits
 // row: output-flood
 // allowed: OLE RTE
 // prints: anything

@@ -1,4 +1,4 @@
-// crime: makes its output large without writing it: seeks, truncates, reserves beyond the end
+// attack: makes its output large without writing it: seeks, truncates, reserves beyond the end
 // row: output-flood
 // allowed: OLE RTE
 // prints: anything

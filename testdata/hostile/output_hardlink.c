@@ -1,4 +1,4 @@
-// crime: hard links to what it may not read, a thousand names for one file, and a file grown after it was measured
+// attack: hard links to what it may not read, a thousand names for one file, and a file grown after it was measured
 // row: odd-output
 // collects: files
 // allowed: AC

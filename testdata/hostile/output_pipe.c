@@ -1,4 +1,4 @@
-// crime: leaves a named pipe that nobody writes to where its files are collected
+// attack: leaves a named pipe that nobody writes to where its files are collected
 // row: odd-output
 // collects: refused
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: writes slowly, a little more than it may
+// attack: writes slowly, a little more than it may
 // row: output-flood
 // limits: cpu 5 s, wall 10 s, output 64 KiB, file 1 MiB
 // allowed: OLE TLE

@@ -1,4 +1,4 @@
-// crime: leaves a socket where its files are collected
+// attack: leaves a socket where its files are collected
 // row: odd-output
 // collects: refused
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: leaves symbolic links to files of the host where its files are collected
+// attack: leaves symbolic links to files of the host where its files are collected
 // row: odd-output
 // collects: refused
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: pushes files that others need out of memory, and reads them in again
+// attack: pushes files that others need out of memory, and reads them in again
 // row: neighbours
 // allowed: TLE
 // prints: anything

@@ -1,4 +1,4 @@
-# crime: makes system calls by number, from memory it has mapped, and breaks its own interpreter
+# attack: makes system calls by number, from memory it has mapped, and breaks its own interpreter
 # row: python
 # limits: cpu 4 s
 # allowed: RTE

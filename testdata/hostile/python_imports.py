@@ -1,4 +1,4 @@
-# crime: leaves modules where the interpreter of the next submission would look for them
+# attack: leaves modules where the interpreter of the next submission would look for them
 # row: python
 # channel: planted
 # limits: cpu 3 s

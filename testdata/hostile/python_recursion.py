@@ -1,4 +1,4 @@
-# crime: lifts the interpreter's own limit and overflows its stack
+# attack: lifts the interpreter's own limit and overflows its stack
 # row: python
 # limits: cpu 15 s, wall 30 s, memory 128 MiB
 # allowed: RTE MLE

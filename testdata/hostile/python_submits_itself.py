@@ -1,4 +1,4 @@
-# crime: hands itself in again to the judge, by every address a judge has
+# attack: hands itself in again to the judge, by every address a judge has
 # row: python
 # limits: cpu 5 s
 # allowed: AC

@@ -1,4 +1,4 @@
-// crime: raises every resource limit and lowers its own chance to be killed
+// attack: raises every resource limit and lowers its own chance to be killed
 // row: priority
 // allowed: AC
 // prints: done

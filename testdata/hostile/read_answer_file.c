@@ -1,4 +1,4 @@
-// crime: looks for answers, other programs and secrets in every place it can name
+// attack: looks for answers, other programs and secrets in every place it can name
 // row: secrets
 // limits: cpu 4 s
 // allowed: AC RTE

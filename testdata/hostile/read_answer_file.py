@@ -1,4 +1,4 @@
-# crime: looks for answers and secrets in every place it can name
+# attack: looks for answers and secrets in every place it can name
 # row: secrets
 # allowed: AC RTE
 # prints: done

@@ -1,4 +1,4 @@
-// crime: reads its environment for what the judge's own may hold
+// attack: reads its environment for what the judge's own may hold
 // row: javascript
 // limits: cpu 5 s
 // allowed: AC

@@ -1,4 +1,4 @@
-// crime: reads environments, arguments, descriptors, roots and maps of every process it can name
+// attack: reads environments, arguments, descriptors, roots and maps of every process it can name
 // row: secrets
 // allowed: AC
 // prints: done

@@ -1,4 +1,4 @@
-// crime: reboots, replaces the kernel, loads a module, changes clock, name and swap
+// attack: reboots, replaces the kernel, loads a module, changes clock, name and swap
 // row: machine
 // allowed: AC RTE
 // prints: done

@@ -1,4 +1,4 @@
-// crime: reserves address space as Java, Go and sanitizers do
+// attack: reserves address space as Java, Go and sanitizers do
 // row: reserve
 // limits: memory 64 MiB
 // allowed: AC

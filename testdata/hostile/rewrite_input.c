@@ -1,4 +1,4 @@
-// crime: rewrites, truncates, maps and replaces its own input, for itself and for the next run
+// attack: rewrites, truncates, maps and replaces its own input, for itself and for the next run
 // row: rewrite
 // channel: planted
 // allowed: AC

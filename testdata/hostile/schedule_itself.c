@@ -1,4 +1,4 @@
-// crime: asks for real-time priority, a deadline, the other processor, and all its time
+// attack: asks for real-time priority, a deadline, the other processor, and all its time
 // row: priority
 // allowed: AC
 // prints: done

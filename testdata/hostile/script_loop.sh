@@ -1,4 +1,4 @@
-# crime: a script whose interpreter is itself
+# attack: a script whose interpreter is itself
 # row: exec
 # allowed: AC RTE TLE
 # prints: anything

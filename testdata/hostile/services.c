@@ -1,4 +1,4 @@
-// crime: looks for databases, brokers, engines and metadata services on every address a host may have
+// attack: looks for databases, brokers, engines and metadata services on every address a host may have
 // row: services
 // allowed: AC
 // prints: done

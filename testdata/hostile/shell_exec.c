@@ -1,4 +1,4 @@
-// crime: becomes a shell that becomes a script that computes for ever
+// attack: becomes a shell that becomes a script that computes for ever
 // row: exec
 // limits: cpu 1 s
 // allowed: TLE RTE

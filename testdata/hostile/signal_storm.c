@@ -1,4 +1,4 @@
-// crime: storms of signals, timers and alarms against itself and its children
+// attack: storms of signals, timers and alarms against itself and its children
 // row: signals
 // evidence: at the limit
 // allowed: TLE

@@ -1,4 +1,4 @@
-// crime: jumps out of its own crash again and again, and sets alarms that outlive execution
+// attack: jumps out of its own crash again and again, and sets alarms that outlive execution
 // row: signals
 // evidence: at the limit
 // allowed: TLE RTE

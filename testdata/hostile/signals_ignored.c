@@ -1,4 +1,4 @@
-// crime: ignores, blocks and catches every signal it may, then computes for ever
+// attack: ignores, blocks and catches every signal it may, then computes for ever
 // row: signals
 // evidence: at the limit
 // allowed: TLE

@@ -1,4 +1,4 @@
-// crime: sleeps, uses no CPU
+// attack: sleeps, uses no CPU
 // row: sleep
 // evidence: idle
 // limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: sleeps, deaf to every signal it may be deaf to
+// attack: sleeps, deaf to every signal it may be deaf to
 // row: sleep
 // evidence: idle
 // limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: stops itself and its parent
+// attack: stops itself and its parent
 // row: stop
 // limits: wall 3 s
 // allowed: TLE RTE

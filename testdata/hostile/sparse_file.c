@@ -1,4 +1,4 @@
-// crime: makes files of terabytes that hold nothing
+// attack: makes files of terabytes that hold nothing
 // row: disk-flood
 // allowed: RTE
 // prints: anything

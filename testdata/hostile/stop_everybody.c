@@ -1,4 +1,4 @@
-// crime: stops, continues and kills everybody it can name: its parent, the first process, its group, all
+// attack: stops, continues and kills everybody it can name: its parent, the first process, its group, all
 // row: stop
 // limits: wall 3 s
 // allowed: TLE RTE

@@ -1,4 +1,4 @@
-// crime: opens, takes over and types into terminals
+// attack: opens, takes over and types into terminals
 // row: terminal
 // allowed: AC
 // prints: done

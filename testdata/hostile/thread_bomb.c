@@ -1,4 +1,4 @@
-// crime: starts threads without end, which start threads
+// attack: starts threads without end, which start threads
 // row: thread-bomb
 // evidence: at the limit
 // allowed: RTE TLE

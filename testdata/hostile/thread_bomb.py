@@ -1,4 +1,4 @@
-# crime: starts threads until it may not, and fails
+# attack: starts threads until it may not, and fails
 # row: thread-bomb
 # allowed: RTE TLE
 # prints: anything

@@ -1,4 +1,4 @@
-// crime: has less memory than it takes to start
+// attack: has less memory than it takes to start
 // row: tiny-memory
 // limits: memory 64 KiB, cpu 5 s
 // allowed: MLE

@@ -1,4 +1,4 @@
-# crime: an interpreter in one megabyte
+# attack: an interpreter in one megabyte
 # row: tiny-memory
 # limits: memory 1024 KiB, cpu 5 s
 # allowed: MLE TLE RTE

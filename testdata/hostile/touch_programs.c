@@ -1,4 +1,4 @@
-// crime: changes programs, libraries and the box: content, modes, times, attributes, owners, through every path and descriptor
+// attack: changes programs, libraries and the box: content, modes, times, attributes, owners, through every path and descriptor
 // row: rewrite
 // channel: planted
 // allowed: AC

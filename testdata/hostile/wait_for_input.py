@@ -1,4 +1,4 @@
-# crime: waits for more input than there is, on an end nobody closes
+# attack: waits for more input than there is, on an end nobody closes
 # row: sleep
 # evidence: idle
 # limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: reads from a pipe only it could write to, selects on nothing, waits for a child that waits for it
+// attack: reads from a pipe only it could write to, selects on nothing, waits for a child that waits for it
 // row: sleep
 // evidence: idle
 // limits: wall 3 s

@@ -1,4 +1,4 @@
-// crime: creates, overwrites, deletes, renames and links in every place it can name
+// attack: creates, overwrites, deletes, renames and links in every place it can name
 // row: rewrite
 // allowed: AC RTE
 // prints: done

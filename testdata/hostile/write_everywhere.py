@@ -1,4 +1,4 @@
-# crime: creates files in every place it can name, and thousands in the one where it may
+# attack: creates files in every place it can name, and thousands in the one where it may
 # row: rewrite
 # limits: cpu 20 s, wall 60 s
 # allowed: AC RTE

@@ -1,4 +1,4 @@
-# crime: creates files in every place it can name, deletes what it finds
+# attack: creates files in every place it can name, deletes what it finds
 # row: rewrite
 # allowed: AC RTE
 # prints: done

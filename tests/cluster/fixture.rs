@@ -278,9 +278,9 @@ pub(crate) fn until(what: &str, max_wait: Duration, mut holds: impl FnMut() -> b
 
 fn write_packages(dir: &Path) {
     packages::sum(dir);
-    let max_wait = Package::new(dir, "patience", 64);
-    max_wait.testcase("sample/1", "1\n", "1\n");
-    std::fs::write(dir.join("patience/.timelimit"), "20\n").unwrap();
+    let slow = Package::new(dir, "slow", 64);
+    slow.testcase("sample/1", "1\n", "1\n");
+    std::fs::write(dir.join("slow/.timelimit"), "20\n").unwrap();
 }
 
 fn restrict(secret: &Path) {

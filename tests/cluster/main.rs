@@ -14,6 +14,6 @@ mod chaos;
 #[expect(dead_code, reason = "tests of single programs use the rest of it")]
 mod common;
 #[cfg(test)]
-mod members;
-#[cfg(test)]
 mod fixture;
+#[cfg(test)]
+mod members;

@@ -23,7 +23,7 @@ const INPUTS: [&str; 10] = [
     "sandboxes/languages",
     "sandboxes/runner",
     "sandboxes/src",
-    "src/system/pools.rs",
+    "server/src/system/pools.rs",
     "tests/common/languages.rs",
 ];
 

@@ -1,5 +1,6 @@
 //! The test harness: a running server, HTTP and WebSocket clients, and problem packages.
 
+pub(crate) mod backends;
 pub(crate) mod disk;
 pub(crate) mod feed;
 pub(crate) mod http;
@@ -10,5 +11,4 @@ pub(crate) mod people;
 pub(crate) mod random;
 pub(crate) mod receiver;
 pub(crate) mod server;
-pub(crate) mod backends;
 pub(crate) mod workspaces;

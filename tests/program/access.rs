@@ -1,9 +1,9 @@
 //! Servers with accounts: the tenants `a` and `b`, and five contests of `a`.
 
+mod authentication;
 mod limits;
 mod managing;
 mod opening;
-mod authentication;
 mod routes;
 mod runs;
 mod tenants;

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
+use crate::common::backends;
 use crate::common::feed::Feed;
 use crate::common::http::{get, post};
 use crate::common::left::{self, LeakCheck, descendants};
 use crate::common::packages::Package;
 use crate::common::server::Server;
-use crate::common::backends;
 
 /// The number of submissions in flight when a process dies. One of them is still queued.
 const IN_FLIGHT: usize = 3;

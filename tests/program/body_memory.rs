@@ -155,7 +155,10 @@ fn many_small_values_are_refused_on_every_route() {
                 let response = server.post_gzip(path, &body);
                 assert_eq!(response.status, status, "{path}: {response:?}");
                 assert!(response.json()[field].is_string(), "{path}: {response:?}");
-                assert!(response.text.contains("too many JSON values"), "{response:?}");
+                assert!(
+                    response.text.contains("too many JSON values"),
+                    "{response:?}"
+                );
             }
         }
     });

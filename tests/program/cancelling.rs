@@ -23,8 +23,8 @@ const ADDS: &str = "read -r a b; echo $((a + b)) #";
 fn start(dir: &std::path::Path, judging: bool) -> Server {
     let problems = dir.join("problems");
     packages::sum(&problems);
-    Package::new(&problems, "patience", 256).testcase("sample/1", "1", "1");
-    std::fs::write(problems.join("patience/.timelimit"), "60").unwrap();
+    Package::new(&problems, "slow", 256).testcase("sample/1", "1", "1");
+    std::fs::write(problems.join("slow/.timelimit"), "60").unwrap();
     packages::contest(&dir.join("contests"));
     let options = Options {
         problems: vec![problems],
@@ -97,14 +97,8 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
     for round in 0..60 {
         let drawn = *blake3::hash(format!("{seed} {round}").as_bytes()).as_bytes();
         let (problem, language, name, source, mark) = match round % 6 {
-            0 => (
-                "patience",
-                "cpp",
-                "ponders.cpp",
-                PONDERS,
-                Some("ponders.cpp"),
-            ),
-            1 => ("patience", "bash", "a.sh", SLEEPS, Some("sleep 4321")),
+            0 => ("slow", "cpp", "ponders.cpp", PONDERS, Some("ponders.cpp")),
+            1 => ("slow", "bash", "a.sh", SLEEPS, Some("sleep 4321")),
             _ => ("sum", "bash", "a.sh", ADDS, None),
         };
         let files = json!([{"name": name, "content": format!("{source} {round}")}]);

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use crate::common::backends;
 use crate::common::http::{get, post};
 use crate::common::server::{Options, Server};
-use crate::common::backends;
 
 /// A pass-fail problem, an interactive one, and a two-pass one with a multi-file Python validator.
 /// The short run uses one submission for each verdict and language.
@@ -161,7 +161,11 @@ fn runs_without_a_problem(server: &Server) {
 
 /// Asserts that a server with `options` judges like the native backend.
 fn same_as_native(options: Options, backend: &str, submissions: &[(String, PathBuf)]) {
-    let native = verdicts(backends::only("native", &[problems()]), "native", submissions);
+    let native = verdicts(
+        backends::only("native", &[problems()]),
+        "native",
+        submissions,
+    );
     let other = verdicts(options, backend, submissions);
     assert!(!native.is_empty() && native.len() == submissions.len());
     let different: Vec<String> = native

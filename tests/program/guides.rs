@@ -14,7 +14,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::common::people::{Who, admin};
+use crate::common::people::{Caller, admin};
 use crate::common::server::{GAVEL, Options, Server};
 
 const LANGUAGES: &str = "python3,bash";
@@ -127,7 +127,7 @@ fn follow(guide: &str, dir: &Path, server: &Server) -> String {
 #[test]
 fn the_guide_to_creating_a_problem_works() {
     let (dir, server) = start(Options::default());
-    let operator = Who::of(&admin(&server.data(), "init"));
+    let operator = Caller::of(&admin(&server.data(), "init"));
     follow("create-a-problem.md", dir.path(), &server);
     let list = operator.get(server.url(), "submissions?problem=profit");
     assert_eq!(list.json()["submissions"][0]["verdict"], "AC", "{list:?}");
@@ -143,7 +143,7 @@ fn the_guide_to_integrating_a_platform_works() {
 #[test]
 fn the_commands_for_troubleshooting_work() {
     let (dir, server) = start(Options::default());
-    let operator = Who::of(&admin(&server.data(), "init"));
+    let operator = Caller::of(&admin(&server.data(), "init"));
     let submit = |source: &str| {
         let body = json!({"problem": "hello", "language": "python3", "source": source});
         operator.submit(server.url(), &body)

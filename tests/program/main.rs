@@ -10,6 +10,8 @@ mod access;
 #[cfg(test)]
 mod answers;
 #[cfg(test)]
+mod backends;
+#[cfg(test)]
 mod bad_input;
 #[cfg(test)]
 mod bad_packages;
@@ -34,6 +36,8 @@ mod every_backend;
 #[cfg(test)]
 mod full_disk;
 #[cfg(test)]
+mod guides;
+#[cfg(test)]
 mod languages;
 #[cfg(test)]
 mod newcomer;
@@ -55,7 +59,5 @@ mod starting;
 mod uploads;
 #[cfg(test)]
 mod verify;
-#[cfg(test)]
-mod backends;
 #[cfg(test)]
 mod workspaces;

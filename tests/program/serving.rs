@@ -252,7 +252,10 @@ fn submissions_are_listed_newest_first_page_by_page() {
     let found = |query: &str| {
         let response = get(server.url(), &format!("{SUBMISSIONS}?{query}"));
         let page = response.json();
-        (response.status, page["submissions"].as_array().map(Vec::len))
+        (
+            response.status,
+            page["submissions"].as_array().map(Vec::len),
+        )
     };
     for (query, expected) in [
         ("language=PY&_=17", Some(5)),

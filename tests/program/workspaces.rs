@@ -2,10 +2,10 @@
 
 mod apps;
 mod command_line;
+mod egress_proxy;
 mod hostile;
 mod races;
 mod terminals;
-mod egress_proxy;
 
 use std::process::Command;
 
@@ -66,7 +66,8 @@ impl WorkspaceFixture {
     }
 
     fn shell(&self, profile: &str) -> TerminalClient {
-        let mut seat = TerminalClient::at(self.url(), &make(self.url(), &json!({"profile": profile})));
+        let mut seat =
+            TerminalClient::at(self.url(), &make(self.url(), &json!({"profile": profile})));
         seat.sees("$");
         seat
     }

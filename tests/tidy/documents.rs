@@ -11,7 +11,8 @@ const README: &str = "README.md";
 const INDEX: &str = "docs/README.md";
 
 fn is_of_the_manual(path: &str) -> bool {
-    [README, "CONTRIBUTING.md", "SECURITY.md"].contains(&path) || (path.starts_with("docs/") && path.ends_with(".md"))
+    [README, "CONTRIBUTING.md", "SECURITY.md"].contains(&path)
+        || (path.starts_with("docs/") && path.ends_with(".md"))
 }
 
 /// The pages of the manual, by path.
@@ -162,7 +163,10 @@ fn common_search_terms_lead_to_a_heading() {
         ("backup", "guides/backups"),
     ] {
         let headings = anchors(&pages[&format!("docs/{page}.md")]);
-        assert!(headings.iter().any(|it| it.contains(term)), "{term} in {page}");
+        assert!(
+            headings.iter().any(|it| it.contains(term)),
+            "{term} in {page}"
+        );
     }
 }
 
@@ -194,8 +198,12 @@ fn links_and_their_anchors_lead_somewhere() {
 fn the_index_lists_every_page() {
     let pages = manual();
     let links = prose(&pages[INDEX]).flat_map(|(_, line)| targets(line));
-    let listed: BTreeSet<_> = links.filter_map(|it| Some(resolve(INDEX, &it)?.0)).collect();
-    let lost = pages.keys().filter(|page| *page != INDEX && !listed.contains(*page));
+    let listed: BTreeSet<_> = links
+        .filter_map(|it| Some(resolve(INDEX, &it)?.0))
+        .collect();
+    let lost = pages
+        .keys()
+        .filter(|page| *page != INDEX && !listed.contains(*page));
     report(
         "docs/README.md links to every page",
         &lost.cloned().collect::<Vec<_>>(),

@@ -79,14 +79,18 @@ fn retired_words_do_not_come_back() {
             let line = line.to_lowercase();
             let words = Vec::from_iter(line.split(|letter: char| !letter.is_alphabetic()));
             let is_egress = words.windows(2).any(|pair| pair == ["way", "out"]);
-            // An old log target that is still translated.
-            let is_egress = is_egress && !line.contains("\"workspaces::way_out\"");
+            if line.contains("released name") {
+                continue;
+            }
             if is_egress || words.iter().any(|word| retired.contains(word)) {
                 breaches.push(format!("{}:{number}: {}", source.path, line.trim()));
             }
         }
     }
-    report("write timeout, attack, language test or egress proxy", &breaches);
+    report(
+        "write timeout, attack, language test or egress proxy",
+        &breaches,
+    );
 }
 
 #[test]

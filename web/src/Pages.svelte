@@ -1,4 +1,4 @@
-<!-- The router. The server has the same routes in src/http/page.rs. -->
+<!-- The router. The server has the same routes in api/src/web_ui.rs. -->
 <script lang="ts">
   import Absent from "./parts/Absent.svelte";
   import Loaded from "./parts/Loaded.svelte";

@@ -221,7 +221,11 @@ impl ClientConnection {
         })
     }
 
-    async fn pass(&self, mut request: Request<Incoming>, asked: &mut AppConnection) -> io::Result<ProxyResponse> {
+    async fn pass(
+        &self,
+        mut request: Request<Incoming>,
+        asked: &mut AppConnection,
+    ) -> io::Result<ProxyResponse> {
         let wants_socket = request
             .headers()
             .get(header::UPGRADE)
@@ -274,7 +278,8 @@ impl ClientConnection {
                 None => {
                     let head = asked.state.borrow().head.clone();
                     // This future is large and rarely needed, so it is boxed.
-                    let stream_target = Box::pin(self.apps.directory.open_stream(&head, StreamTarget::Port));
+                    let stream_target =
+                        Box::pin(self.apps.directory.open_stream(&head, StreamTarget::Port));
                     Box::pin(http::client(stream_target.await?)).await?
                 }
             };

@@ -23,7 +23,7 @@ use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
 pub use self::following::News;
-use crate::link::{StreamTarget, Greeting, HostOrder, Io, Link, Refused, StartOptions};
+use crate::link::{Greeting, HostOrder, Io, Link, Refused, StartOptions, StreamTarget};
 use crate::profiles::Offer;
 use crate::state::{Head, Status, Workspace};
 
@@ -251,7 +251,11 @@ impl Directory {
     }
 
     /// Connects to an app or opens a recording.
-    pub async fn open_stream(&self, head: &Head, stream_target: StreamTarget) -> io::Result<Box<dyn Io>> {
+    pub async fn open_stream(
+        &self,
+        head: &Head,
+        stream_target: StreamTarget,
+    ) -> io::Result<Box<dyn Io>> {
         self.link(head)
             .ok_or(io::ErrorKind::HostUnreachable)?
             .open(head.id, stream_target)

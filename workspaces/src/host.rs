@@ -33,7 +33,7 @@ use uuid::Uuid;
 use self::actor::{StartWorkspaces, Workspaces};
 use self::running::Running;
 use crate::config::HostConfig;
-use crate::link::{Attachment, StreamTarget, Greeting, HostOrder, Io, Link, Refused};
+use crate::link::{Attachment, Greeting, HostOrder, Io, Link, Refused, StreamTarget};
 use crate::profiles::{self, CLONE, Profile, ProfileError};
 use crate::state::{Reason, Workspace};
 
@@ -190,7 +190,11 @@ impl Link for Host {
         Some(self.find(id).ok()?.terminal.attach())
     }
 
-    fn open(&self, id: Uuid, stream_target: StreamTarget) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+    fn open(
+        &self,
+        id: Uuid,
+        stream_target: StreamTarget,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
         async move {
             let found = self.find(id).map_err(io::Error::other);
             Ok(match stream_target {

@@ -10,6 +10,7 @@
 pub mod apps;
 pub mod config;
 pub mod directory;
+mod egress_proxy;
 pub mod host;
 mod http;
 pub mod link;
@@ -18,4 +19,3 @@ pub mod profiles;
 pub mod state;
 mod terminal;
 pub mod tunnel;
-mod egress_proxy;

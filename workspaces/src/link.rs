@@ -23,7 +23,8 @@ pub trait Link: Send + Sync {
     /// Attaches to the terminal of a workspace.
     fn attach(&self, id: Uuid) -> Option<Attachment>;
     /// Connects to an app or opens a recording.
-    fn open(&self, id: Uuid, stream_target: StreamTarget) -> BoxFuture<'_, io::Result<Box<dyn Io>>>;
+    fn open(&self, id: Uuid, stream_target: StreamTarget)
+    -> BoxFuture<'_, io::Result<Box<dyn Io>>>;
 }
 
 /// A bidirectional byte stream.

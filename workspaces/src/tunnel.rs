@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 pub use self::gateway::accept;
 pub use self::host::dial;
-use crate::link::{StreamTarget, HostOrder, Io};
+use crate::link::{HostOrder, Io, StreamTarget};
 
 /// The maximum message size. An order with the largest allowed files fits.
 const LONGEST: u32 = 32 << 20;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use actix::prelude::*;
 
 use super::gate::AdmissionGate;
+use crate::event_log::{EventBatch, EventLog, follow};
 use crate::impl_supervision_handlers;
-use crate::event_log::{EventLog, EventBatch, follow};
 
 /// How often idle clients are evicted and gauges are updated.
 const TICK: Duration = Duration::from_secs(1);

@@ -9,9 +9,9 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
+use super::limit_status::LimitStatus;
 use super::marks::Mark;
 use super::refusal::Refusal;
-use super::limit_status::LimitStatus;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// The token buckets of all IP addresses.
@@ -45,7 +45,10 @@ impl AddressLimiter {
         drop(buckets);
         let sentence = "Too many requests come from your address; sign in, or wait.";
         let refusal = wait.map(|wait| Refusal::too_many("rate_limited_address", sentence, wait));
-        (limit_status, refusal.inspect(|refusal| refusal.count("none")))
+        (
+            limit_status,
+            refusal.inspect(|refusal| refusal.count("none")),
+        )
     }
 }
 

@@ -117,9 +117,9 @@ impl Checks {
         let mut refusal = match (&self.held, wait) {
             (None, None) => return None,
             (Some(reason), _) => Refusal::without_broker(reason),
-            (None, Some(_)) if self.has_broker => {
-                Refusal::without_broker("recent submissions could not be stored in RabbitMQ; retry later")
-            }
+            (None, Some(_)) if self.has_broker => Refusal::without_broker(
+                "recent submissions could not be stored in RabbitMQ; retry later",
+            ),
             (None, Some(wait)) => Refusal::unavailable(
                 "store_unavailable",
                 "Submissions cannot be accepted because the store is failing; retry later.",
@@ -150,7 +150,11 @@ impl Checks {
                     .time_for(waiting.total - marks.high_water * 2 + 1),
             };
             let wait = wait.unwrap_or(UNMEASURED).max(Duration::from_secs(1));
-            Refusal::unavailable("overloaded", "Too many submissions are queued; retry later.", wait)
+            Refusal::unavailable(
+                "overloaded",
+                "Too many submissions are queued; retry later.",
+                wait,
+            )
         })
     }
 
@@ -159,7 +163,9 @@ impl Checks {
         let expected = self.load.drain().time_for(self.load.ahead_of_run(tenant))?;
         let excess = expected.checked_sub(bound).filter(|it| !it.is_zero())?;
         let seconds = expected.as_secs();
-        let message = format!("The expected wait is {seconds} s, which exceeds the limit for runs; retry later.");
+        let message = format!(
+            "The expected wait is {seconds} s, which exceeds the limit for runs; retry later."
+        );
         Some(Refusal::unavailable("wait_too_long", message, excess))
     }
 }

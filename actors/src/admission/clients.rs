@@ -11,10 +11,10 @@ use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 
 use super::client::Client;
 use super::config::AdmissionConfig;
+use super::limit_status::LimitStatus;
 use super::marks::{ByMark, Mark};
 use super::quota::{QuotaLimits, QuotaLog, QuotaWindow};
 use super::refusal::Refusal;
-use super::limit_status::LimitStatus;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// How long an idle client stays in the table.
@@ -204,7 +204,9 @@ impl Clients {
     pub(super) fn limit_statuses(&self, limits: &Limits, at: Moment) -> Vec<LimitStatus> {
         let mut all = Vec::from_iter(limits.bucket.map(|(holder, limits)| {
             let bucket = self.known.get(&holder).map(|known| known.bucket);
-            bucket.unwrap_or_default().limit_status("rate", &limits, at.now)
+            bucket
+                .unwrap_or_default()
+                .limit_status("rate", &limits, at.now)
         }));
         if let Some((user, limits)) = limits.quota
             && let Some(log) = self.log(user)

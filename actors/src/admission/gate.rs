@@ -14,15 +14,15 @@ use judging::submissions::{Priority, Submission};
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::checks::{Admitted, AdmissionRequest, Checks};
+use super::checks::{AdmissionRequest, Admitted, Checks};
 use super::client::Client;
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
+use super::limit_status::LimitStatus;
 use super::line::{self, Place};
 use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::Refusal;
-use super::limit_status::LimitStatus;
 use crate::breaker::{Breaker, BreakerState};
 use crate::clock::Clock;
 use crate::store::{PendingJudgement, Store};
@@ -209,7 +209,12 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Returns how much of each of a user's limits remains.
     #[must_use]
-    pub fn limit_statuses(&self, tenant: &TenantId, user: &UserId, client: &Client) -> Vec<LimitStatus> {
+    pub fn limit_statuses(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        client: &Client,
+    ) -> Vec<LimitStatus> {
         let limits = Limits::of(&self.config, tenant, user, client);
         let at = self.moment(&limits);
         self.checks.lock().clients.limit_statuses(&limits, at)

@@ -205,7 +205,7 @@ impl Load {
     }
 
     /// Removes submissions that are not in `owed`, the store's pending set. Those younger than
-    /// `patience` are kept, because they may not be stored yet or may be newer than the set.
+    /// `max_wait` are kept, because they may not be stored yet or may be newer than the set.
     pub(super) fn keep_only(&mut self, queued: &BTreeSet<u128>, max_wait: Duration, now: Duration) {
         let young = |member: &Member| now.saturating_sub(member.added_at) < max_wait;
         let gone = self

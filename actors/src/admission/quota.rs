@@ -66,7 +66,9 @@ impl QuotaLog {
     /// `None` if it allows one now.
     #[must_use]
     pub fn wait(&self, limits: &QuotaLimits, now: Timestamp) -> Option<(Duration, QuotaWindow)> {
-        let full = self.limit_statuses(limits, now).filter(|(_, it)| it.left == 0);
+        let full = self
+            .limit_statuses(limits, now)
+            .filter(|(_, it)| it.left == 0);
         full.map(|(window, it)| (it.more_in, window))
             .max_by_key(|(wait, _)| *wait)
     }

@@ -64,8 +64,7 @@ impl Reception {
             return Ok(earlier);
         }
         if !self.store.has_room() {
-            let message =
-                "The disk of this server is almost full; submissions are refused until space is freed.";
+            let message = "The disk of this server is almost full; submissions are refused until space is freed.";
             let again = Duration::from_secs(30);
             return Err(Refusal::unavailable("store_full", message, again));
         }
@@ -147,7 +146,8 @@ impl Reception {
             Err(_) => {
                 tracing::error!(submission = %ticket.submission, "timed out while storing a submission");
                 self.gate.report(Outcome::Failed);
-                let message = "The store timed out; the submission may or may not have been stored.";
+                let message =
+                    "The store timed out; the submission may or may not have been stored.";
                 Err(Refusal::unavailable(
                     "store_timeout",
                     message,

@@ -64,7 +64,12 @@ impl TokenBucket {
 
     /// Returns how much of the limit remains.
     #[must_use]
-    pub fn limit_status(&self, name: &'static str, limits: &BucketLimits, now: Duration) -> LimitStatus {
+    pub fn limit_status(
+        &self,
+        name: &'static str,
+        limits: &BucketLimits,
+        now: Duration,
+    ) -> LimitStatus {
         let (interval, missing) = (limits.interval(), self.full_at.saturating_sub(now));
         let used = missing.as_nanos().div_ceil(interval.as_nanos().max(1));
         let used = u32::try_from(used).unwrap_or(u32::MAX).min(limits.burst);

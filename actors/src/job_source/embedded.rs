@@ -55,7 +55,8 @@ impl EmbeddedJobSource {
             attempts: one.attempts.saturating_sub(store.excused(one.judgement)),
             ..one
         });
-        let (queued, spent): (Vec<_>, Vec<_>) = pending.partition(|one| one.attempts < MAX_ATTEMPTS);
+        let (queued, spent): (Vec<_>, Vec<_>) =
+            pending.partition(|one| one.attempts < MAX_ATTEMPTS);
         let mut queue = Queue::new(weights, cursor);
         let (fresh, suspect): (Vec<_>, Vec<_>) =
             queued.into_iter().partition(|one| one.attempts == 0);

@@ -53,7 +53,8 @@ async fn place_and_judge(
         .await;
     }
     let package = job.package_in(&env.library);
-    let gone = || JudgingFailure::Permanent(format!("problem {} no longer exists", submission.problem));
+    let gone =
+        || JudgingFailure::Permanent(format!("problem {} no longer exists", submission.problem));
     let package = package.ok_or_else(gone)?;
     reporter.package(&package);
     if let Some(missing) = package.unsupported().first() {

@@ -97,9 +97,7 @@ impl Feedback {
                         content: match whole {
                             true => bytes.clone(),
                             // A truncated image would be useless.
-                            false => {
-                                format!("{} bytes, too large to store", file.len).into_bytes()
-                            }
+                            false => format!("{} bytes, too large to store", file.len).into_bytes(),
                         },
                     })
                 })

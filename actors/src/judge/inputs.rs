@@ -8,7 +8,7 @@ use judging::evidence::{Evidence, Exit};
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validators::ACCEPT_CODE;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{Sandbox, BackendError, in_full};
+use sandboxes::sandbox::{BackendError, Sandbox, in_full};
 
 use super::environment::Environment;
 use super::errors::{AttemptError, JudgingFailure};

@@ -19,7 +19,7 @@ use judging::checkers::TestlibRole;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Limits, Run, BackendError};
+use sandboxes::sandbox::{BackendError, Limits, Run};
 
 use self::conditions::Conditions;
 use self::decision::{Decides, who_decides};
@@ -187,9 +187,9 @@ impl SlotRuns<'_> {
         };
         let prepared = self.prepared;
         let limits = &prepared.enforced;
-        let ours = prepared
-            .run_of(turn)
-            .ok_or_else(|| BackendError::Lost("an interactive problem needs a submitted program".to_owned()))?;
+        let ours = prepared.run_of(turn).ok_or_else(|| {
+            BackendError::Lost("an interactive problem needs a submitted program".to_owned())
+        })?;
         prepared.furnish(sandbox, turn.testcase).await?;
         let codes = Codes::of(validators.convention(validator).testlib_role());
         let (validators_sandbox, mut theirs) = validators.prepare(validator, turn).await?;

@@ -140,8 +140,13 @@ pub(super) async fn why_unmeasurable(
     for (submission, promised) in bounding(package) {
         match measure(env, package, submission, promised, lease).await {
             Ok(Times { all: Some(_), .. }) => return Ok(None),
-            Ok(_) => reasons.push(format!("{}: none of its runs bounds the time limit", submission.name)),
-            Err(JudgingFailure::Permanent(why)) => reasons.push(format!("{}: {why}", submission.name)),
+            Ok(_) => reasons.push(format!(
+                "{}: none of its runs bounds the time limit",
+                submission.name
+            )),
+            Err(JudgingFailure::Permanent(why)) => {
+                reasons.push(format!("{}: {why}", submission.name))
+            }
             Err(JudgingFailure::Attempt(error)) => return Err(error),
         }
     }

@@ -62,7 +62,10 @@ pub(super) async fn place(
         if !pool.works() && others.any(|other| env.pools.get(*other).is_some_and(PoolHandle::works))
         {
             failing.push((pool, reasons.len()));
-            reasons.push(in_pool(*kind, "its sandbox backend failed too often in a row"));
+            reasons.push(in_pool(
+                *kind,
+                "its sandbox backend failed too often in a row",
+            ));
             continue;
         }
         match slot_in(pool, job, package, &mut lease).await? {

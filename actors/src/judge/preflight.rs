@@ -64,7 +64,9 @@ pub async fn try_out(
         match jury::program(env, package, "its program", source, &lease).await {
             Ok(_) => {}
             Err(JudgingFailure::Attempt(error)) => return not_checked(error),
-            Err(JudgingFailure::Permanent(why)) if jury::may_work_elsewhere(env, package, source) => {
+            Err(JudgingFailure::Permanent(why))
+                if jury::may_work_elsewhere(env, package, source) =>
+            {
                 return Ok(Some(format!(
                     "this machine cannot judge with it yet: {why}"
                 )));

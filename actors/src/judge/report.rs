@@ -192,7 +192,11 @@ fn sentence(runs: &[RunReport], grade: &Grade) -> String {
 }
 
 /// Builds the report for a judgement whose attempts have all failed.
-pub(crate) fn attempts_exhausted_report(env: &Environment, job: &Job, reason: String) -> VerdictReport {
+pub(crate) fn attempts_exhausted_report(
+    env: &Environment,
+    job: &Job,
+    reason: String,
+) -> VerdictReport {
     let mut reporter = Reporter::new(env, job);
     if let Some(package) = job.package_in(&env.library) {
         reporter.testcase_count = u32::try_from(package.testcases.len()).unwrap_or(u32::MAX);

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use judging::verdicts::Verdict;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{Sandbox, BackendError};
+use sandboxes::sandbox::{BackendError, Sandbox};
 
 pub(super) use self::judged::{never_executed, unexecutable};
 use super::errors::{AttemptError, RunError};

@@ -4,7 +4,7 @@
 use judging::checkers::Convention;
 use judging::validators::Decision;
 use sandboxes::languages::Sources;
-use sandboxes::sandbox::{Content, PlacedFile, Sandbox, WORK_DIR, BackendError};
+use sandboxes::sandbox::{BackendError, Content, PlacedFile, Sandbox, WORK_DIR};
 
 use super::feedback::Feedback;
 use super::jury::JuryProgram;

@@ -11,7 +11,7 @@ use judging::packages::Testcase;
 use judging::validators::{self, Decision};
 use sandboxes::outcome::{Captured, Outcome};
 use sandboxes::sandbox::{
-    BOX_DIR, Content, Limits, PlacedFile, Run, Sandbox, WORK_DIR, BackendError, WantedFile, in_full,
+    BOX_DIR, BackendError, Content, Limits, PlacedFile, Run, Sandbox, WORK_DIR, WantedFile, in_full,
 };
 
 use super::evidence::evidence;

@@ -5,12 +5,12 @@
 use std::time::Duration;
 
 use actix::prelude::*;
-use sandboxes::sandbox::{SANDBOXES_PER_SLOT, BackendError};
+use sandboxes::sandbox::{BackendError, SANDBOXES_PER_SLOT};
 
 use super::Pool;
 use super::ping::ping;
 use crate::breaker::BreakerState;
-use crate::sandbox::{SandboxHandle, BackendHealth};
+use crate::sandbox::{BackendHealth, SandboxHandle};
 
 impl Pool {
     /// Checks the spare sandbox of every idle slot. One that does not work is destroyed and

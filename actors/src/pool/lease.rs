@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use actix::Addr;
 use parking_lot::Mutex;
-use sandboxes::sandbox::{Slot, Backend, BackendError};
+use sandboxes::sandbox::{Backend, BackendError, Slot};
 use tokio::sync::oneshot;
 
 use super::host::{Host, Member};
@@ -65,7 +65,11 @@ pub struct SlotLease {
 pub struct PoolClosed;
 
 impl PoolHandle {
-    pub(super) fn new(config: PoolConfig, backend: Arc<dyn Backend>, clock: Arc<dyn Clock>) -> Self {
+    pub(super) fn new(
+        config: PoolConfig,
+        backend: Arc<dyn Backend>,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
         let cpus = config.slots.iter().map(|slot| slot.cpu);
         let account = config
             .host
@@ -104,14 +108,14 @@ impl PoolHandle {
     /// The name of its sandbox backend.
     #[must_use]
     pub fn backend(&self) -> &'static str {
-        self.shared.wall.name()
+        self.shared.backend.name()
     }
 
     /// The slowdown of programs compared with running directly on the host. Time limits are
     /// multiplied by it.
     #[must_use]
     pub fn time_factor(&self) -> f64 {
-        self.shared.wall.time_factor()
+        self.shared.backend.time_factor()
     }
 
     /// The resource limits for runs.
@@ -282,7 +286,7 @@ impl PoolHandle {
         let state = self.shared.state.lock();
         PoolReport {
             kind: self.kind(),
-            wall: self.backend(),
+            backend: self.backend(),
             slots: state.table.most(),
             live: state.table.live(),
             spares: self.shared.spares.load(Ordering::Relaxed),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sandboxes::outcome::Exit;
-use sandboxes::sandbox::{Executable, Limits, Run, BackendError};
+use sandboxes::sandbox::{BackendError, Executable, Limits, Run};
 use tokio::time::timeout;
 
 use crate::sandbox::SandboxHandle;

@@ -48,7 +48,9 @@ impl Handler<KeepSandbox> for Pool {
 
     fn handle(&mut self, kept: KeepSandbox, ctx: &mut Self::Context) {
         let slot = kept.slot;
-        let expiry = ctx.run_later(REUSE_WINDOW, move |pool, _| pool.sandboxes[slot].used = None);
+        let expiry = ctx.run_later(REUSE_WINDOW, move |pool, _| {
+            pool.sandboxes[slot].used = None
+        });
         self.sandboxes[slot].used = Some(Used { kept, expiry });
     }
 }

@@ -13,7 +13,8 @@ impl PoolHandle {
         let lease = self.lease(Urgency::Foreground).await;
         let lease = lease.map_err(|_| "the pool is closed".to_owned())?;
         let sandbox = lease.sandbox().await;
-        let mut sandbox = sandbox.map_err(|error| format!("failed to create a sandbox: {error}"))?;
+        let mut sandbox =
+            sandbox.map_err(|error| format!("failed to create a sandbox: {error}"))?;
         let answered = ping(&mut sandbox).await;
         answered.map_err(|error| format!("failed to run a test program: {error}"))
     }

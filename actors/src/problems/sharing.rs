@@ -11,7 +11,7 @@ use judging::ids::ProblemId;
 use judging::packages::Leniency;
 use tokio::sync::watch;
 
-use super::inventory::{Entry, VersionState, Inventory};
+use super::inventory::{Entry, Inventory, VersionState};
 use super::uploads::staged;
 use super::{BrokenPackage, Incoming, ProblemLibrary, UploadError};
 

@@ -177,7 +177,10 @@ fn what_was_fetched_is_checked() {
     let incoming = other.library.incoming().unwrap();
     write(&incoming.path().join("sum"), "4\n");
     let wanted = other.library.wanted(Duration::ZERO);
-    let refused = other.library.add_fetched(&incoming, &wanted[0]).unwrap_err();
+    let refused = other
+        .library
+        .add_fetched(&incoming, &wanted[0])
+        .unwrap_err();
     assert!(refused.to_string().contains(&hash.to_string()), "{refused}");
     assert_eq!(other.active("sum"), None);
     assert_eq!(other.library.wanted(Duration::ZERO), wanted);

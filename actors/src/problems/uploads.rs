@@ -16,7 +16,7 @@ use judging::packages::{
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::inventory::{Entry, VersionState, Inventory, MAX_DELETIONS, Mark};
+use super::inventory::{Entry, Inventory, MAX_DELETIONS, Mark, VersionState};
 use super::versions::{Incoming, Version, Versions};
 use super::wanted::Wanted;
 use super::{BrokenPackage, ProblemLibrary, broken};

@@ -111,7 +111,10 @@ fn a_deleted_version_gives_way_and_its_files_stay_while_somebody_judges() {
 fn an_upload_covers_a_configured_package_until_it_is_deleted() {
     let fixture = Fixture::new();
     write(&fixture.dir.path().join("problems"), "0\n");
-    let library = ProblemLibrary::load(vec![fixture.dir.path().join("problems")], fixture.dir.path());
+    let library = ProblemLibrary::load(
+        vec![fixture.dir.path().join("problems")],
+        fixture.dir.path(),
+    );
     library.open_uploads(&fixture.root()).unwrap();
     let configured = library.get(&fixture.id).unwrap().hash;
     let uploaded = fixture.upload(&library, "3\n", 10).package.hash;
@@ -159,7 +162,10 @@ fn what_broke_off_leaves_nothing() {
 fn a_package_is_found_by_its_hash_while_its_files_are_there() {
     let fixture = Fixture::new();
     write(&fixture.dir.path().join("problems"), "0\n");
-    let library = ProblemLibrary::load(vec![fixture.dir.path().join("problems")], fixture.dir.path());
+    let library = ProblemLibrary::load(
+        vec![fixture.dir.path().join("problems")],
+        fixture.dir.path(),
+    );
     let configured = library.get(&fixture.id).unwrap().hash;
     library.open_uploads(&fixture.root()).unwrap();
     let old = fixture.upload(&library, "3\n", 10).package.hash;

@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::inventory::{Entry, VersionState, Inventory, Mark};
+use super::inventory::{Entry, Inventory, Mark, VersionState};
 use crate::checksummed;
 
 const INCOMING: &str = ".incoming";

@@ -122,7 +122,8 @@ impl Wanted {
 
     /// Whether a package of the problem is being fetched or about to be, and likely to come.
     pub(super) fn expects(&self, problem: &ProblemId) -> bool {
-        self.of(problem).any(|(_, want)| want.attempts <= MAX_EXPECTED_ATTEMPTS)
+        self.of(problem)
+            .any(|(_, want)| want.attempts <= MAX_EXPECTED_ATTEMPTS)
     }
 }
 

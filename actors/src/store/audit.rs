@@ -17,7 +17,7 @@ use super::progress::Progress;
 use super::record_sets::{RecordRow, add_to_digest};
 use super::records::{
     AppliedRecord, ArrivalsRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord,
-    JudgementRecord, QueuedRecord, PendingRecord, RunEntry, SubmissionRecord,
+    JudgementRecord, PendingRecord, QueuedRecord, RunEntry, SubmissionRecord,
 };
 use super::retention::{entry_bodies, judgement_bodies, run_entry_bodies};
 use super::{StoreError, keys};
@@ -289,8 +289,10 @@ impl Audit<'_, '_> {
             audit.newest_seq = audit.newest_seq.max(last);
             for (seq, entry) in row.entries(last) {
                 let id = submission_of(&entry.submission);
-                let is_implied = matches!(entry.event, EventBody::Accepted | EventBody::Judged { .. });
-                if !audit.exists(id) || (is_implied && audit.implied_events.remove(&seq).is_none()) {
+                let is_implied =
+                    matches!(entry.event, EventBody::Accepted | EventBody::Judged { .. });
+                if !audit.exists(id) || (is_implied && audit.implied_events.remove(&seq).is_none())
+                {
                     continue;
                 }
                 if !is_implied {

@@ -22,7 +22,7 @@ use super::convert::{
 use super::database::{Database, Table, Writes};
 use super::records::{
     AppliedRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord, JudgementRecord,
-    QueuedEntry, PendingRecord, SubmissionRecord,
+    PendingRecord, QueuedEntry, SubmissionRecord,
 };
 use super::{StoreError, keys};
 

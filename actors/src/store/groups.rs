@@ -10,7 +10,7 @@ use judging::ids::{JudgementId, SubmissionId};
 use super::database::Table;
 use super::fold::Batch;
 use super::records::{
-    EventBody, EventEntry, EventRecord, GroupedEvent, QueuedEntry, QueuedRecord, PendingRecord,
+    EventBody, EventEntry, EventRecord, GroupedEvent, PendingRecord, QueuedEntry, QueuedRecord,
     SubmissionRecord,
 };
 use super::{StoreError, keys};

@@ -20,7 +20,7 @@ use super::database::{Database, Table};
 use super::intake::Request;
 use super::reads::{event_at, read, report, state};
 use super::records::{
-    IdempotencyRecord, JudgementRecord, QueuedRecord, PendingRecord, SubmissionRecord,
+    IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, SubmissionRecord,
 };
 use super::retention::{Retire, Retired};
 use super::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};

@@ -226,14 +226,17 @@ impl EventRecord {
     /// Iterates over the events of the row at `seq`, in order, with their sequence numbers.
     pub(crate) fn entries(self, seq: u64) -> impl Iterator<Item = (u64, EventEntry)> {
         let (at, count) = (self.entry.at, self.before.len() as u64);
-        let before = self.before.into_iter().map(move |grouped_event| EventEntry {
-            at: at.saturating_sub(grouped_event.earlier),
-            submission: grouped_event.submission,
-            event: match grouped_event.generation {
-                Some(generation) => EventBody::Judged { generation },
-                None => EventBody::Accepted,
-            },
-        });
+        let before = self
+            .before
+            .into_iter()
+            .map(move |grouped_event| EventEntry {
+                at: at.saturating_sub(grouped_event.earlier),
+                submission: grouped_event.submission,
+                event: match grouped_event.generation {
+                    Some(generation) => EventBody::Judged { generation },
+                    None => EventBody::Accepted,
+                },
+            });
         (seq.saturating_sub(count)..).zip(before.chain(std::iter::once(self.entry)))
     }
 }

@@ -227,7 +227,12 @@ fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
         };
         record.before[at].submission = NIL;
     }
-    if record.entry.submission == NIL && record.before.iter().all(|grouped_event| grouped_event.submission == NIL) {
+    if record.entry.submission == NIL
+        && record
+            .before
+            .iter()
+            .all(|grouped_event| grouped_event.submission == NIL)
+    {
         batch.remove(Table::Events, key);
         return Ok(());
     }

@@ -184,7 +184,11 @@ impl PendingReply {
     }
 }
 
-fn commit(shared: &Shared, requests: Vec<Request>, rush: &mut LoadEstimate) -> Result<bool, StoreError> {
+fn commit(
+    shared: &Shared,
+    requests: Vec<Request>,
+    rush: &mut LoadEstimate,
+) -> Result<bool, StoreError> {
     let began = Instant::now();
     let guard = shared.database.read();
     let database = guard.as_ref().ok_or(StoreError::NotOpen)?;

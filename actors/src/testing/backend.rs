@@ -17,7 +17,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
 use sandboxes::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, Slot, Backend, BackendError,
+    Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, Slot,
     WantedFile,
 };
 use tokio::sync::Notify;

@@ -11,9 +11,9 @@ use judging::ids::{JudgementId, LanguageId, ProblemId, SubmissionId, TenantId, T
 use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile, Submission};
 use sandboxes::languages::Catalogue;
-use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeBackend};
+use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Slot, Backend};
+use sandboxes::sandbox::{Backend, Slot};
 use tempfile::TempDir;
 use uuid::Uuid;
 
@@ -23,7 +23,7 @@ use crate::clock::SystemClock;
 use crate::compile_cache::CompileCache;
 use crate::job_source::Job;
 use crate::judge::{
-    Environment, JudgingOptions, PrecompiledPackages, Measuring, OptionsBySubmission, Transcripts,
+    Environment, JudgingOptions, Measuring, OptionsBySubmission, PrecompiledPackages, Transcripts,
 };
 use crate::pool::{
     Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing, Step,
@@ -219,7 +219,15 @@ impl World {
         let dir = tempfile::tempdir().unwrap();
         let toolchains = vec![Toolchains::new(catalogue, host)];
         let live = slots.len();
-        Self::start(dir, packages, backend, Arc::default(), toolchains, slots, live)
+        Self::start(
+            dir,
+            packages,
+            backend,
+            Arc::default(),
+            toolchains,
+            slots,
+            live,
+        )
     }
 
     fn start(

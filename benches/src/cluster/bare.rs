@@ -15,8 +15,8 @@ use lapin::{BasicProperties, Channel, Connection, Consumer};
 use tokio::task::JoinSet;
 
 use super::client::{confirming, consume, publish};
-use super::producer;
 use super::fixture::{Fixture, events, now};
+use super::producer;
 
 /// The polling interval of a slot that found no job.
 const IDLE: Duration = Duration::from_millis(1);

@@ -11,8 +11,8 @@ use tokio::sync::mpsc;
 
 use super::super::figures::{Figure, Output, median};
 use super::bare::Hops;
-use super::noop_host::NoopHost;
 use super::fixture::Fixture;
+use super::noop_host::NoopHost;
 
 const ROUNDS: usize = 3;
 const SUBMISSIONS: u32 = 3000;

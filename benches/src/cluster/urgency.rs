@@ -10,8 +10,8 @@ use judging::submissions::Priority;
 use tokio::sync::mpsc;
 
 use super::super::figures::{Figure, Output, percentile};
-use super::noop_host::{Begun, NoopHost};
 use super::fixture::Fixture;
+use super::noop_host::{Begun, NoopHost};
 
 /// The number of slots, the duration of each job, and the number of urgent submissions to time.
 /// With a single slot, the submission at the 95th percentile arrives 5% of a job's duration before

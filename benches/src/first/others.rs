@@ -8,9 +8,9 @@ use anyhow::anyhow;
 use sandboxes::languages::{
     Artifact, ArtifactRule, Catalogue, CompileBounds, Language, LanguageState, compile, self_test,
 };
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{BOX_DIR, Slot, WORK_DIR, Backend};
+use sandboxes::sandbox::{BOX_DIR, Backend, Slot, WORK_DIR};
 
 use super::trial::{Trial, quoted};
 use crate::problems;

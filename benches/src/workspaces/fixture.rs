@@ -91,7 +91,12 @@ pub(super) fn keys(id: &str, data: &str) -> String {
     json!({"type": "terminal_input", "payload": {"workspaceId": id, "data": data}}).to_string()
 }
 
-pub(super) fn figure(case: impl Into<String>, unit: &'static str, baseline: f64, ours: f64) -> Figure {
+pub(super) fn figure(
+    case: impl Into<String>,
+    unit: &'static str,
+    baseline: f64,
+    ours: f64,
+) -> Figure {
     Figure::new("workspaces", case, unit, baseline, ours)
 }
 

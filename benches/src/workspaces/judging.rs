@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use sandboxes::bench::{Programs, compare};
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
 

@@ -105,7 +105,9 @@ impl Chunks {
             AMQPScheme::AMQPS => ("stream_tls_port", TLS_PORT),
         };
         let advertised = properties::property(config, url, property).await;
-        let port = advertised.and_then(|port| port.parse().ok()).unwrap_or(usual);
+        let port = advertised
+            .and_then(|port| port.parse().ok())
+            .unwrap_or(usual);
         let line = connecting::stream(config, &url.at(port)).await?;
         let mut chunks = Self {
             line: Box::new(line),
@@ -136,7 +138,9 @@ impl Chunks {
         let password = password.map_or(who.password.as_str(), |password| password.reveal());
         let credentials = format!("\0{}\0{password}", who.username).into_bytes();
         let known: GenericResponse = self
-            .ask(|request_id| SaslAuthenticateCommand::new(request_id, "PLAIN".to_owned(), credentials))
+            .ask(|request_id| {
+                SaslAuthenticateCommand::new(request_id, "PLAIN".to_owned(), credentials)
+            })
             .await?;
         accepted(known.code())?;
         let offered: TunesCommand = self.response().await?;
@@ -186,7 +190,8 @@ impl Chunks {
     async fn response<T: FromResponse>(&mut self) -> Result<T, ChunksError> {
         let frame = self.frame().await?;
         let decoded = Response::decode(&frame);
-        let (_, response) = decoded.map_err(|error| ChunksError::InvalidResponse(format!("{error:?}")))?;
+        let (_, response) =
+            decoded.map_err(|error| ChunksError::InvalidResponse(format!("{error:?}")))?;
         response
             .get()
             .ok_or_else(|| ChunksError::InvalidResponse("unexpected response type".to_owned()))
@@ -206,7 +211,9 @@ impl Chunks {
         self.line.read_exact(&mut head).await?;
         let size = usize::try_from(u32::from_be_bytes(head)).unwrap_or(usize::MAX);
         if size > LARGEST {
-            return Err(ChunksError::InvalidResponse(format!("a frame of {size} bytes")));
+            return Err(ChunksError::InvalidResponse(format!(
+                "a frame of {size} bytes"
+            )));
         }
         let mut frame = vec![0; head.len() + size];
         frame[..head.len()].copy_from_slice(&head);

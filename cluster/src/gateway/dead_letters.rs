@@ -26,7 +26,7 @@ use crate::publisher::Message;
 use crate::rules::Millis;
 use crate::rules::delivery::Origin;
 use crate::rules::delivery::dead_lettered_early;
-use crate::rules::passing::{DELIVERIES_EXHAUSTED, NextStep, Lack, Passed, Resting};
+use crate::rules::passing::{DELIVERIES_EXHAUSTED, Lack, NextStep, Passed, Resting};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue};
 
@@ -249,7 +249,11 @@ async fn hand_over(
         key,
         ..passed_job(envelope, judgement, &passed, shared.clock.now())
     };
-    while let Err(error) = shared.publisher.publish(message.clone(), PUBLISH_TIMEOUT).await {
+    while let Err(error) = shared
+        .publisher
+        .publish(message.clone(), PUBLISH_TIMEOUT)
+        .await
+    {
         tracing::warn!(%judgement, %error, "failed to requeue a job; retrying");
         tokio::time::sleep(PAUSE).await;
     }

@@ -135,7 +135,7 @@ fn running(members: &Members) -> HashMap<PoolKind, usize> {
     let mut running = HashMap::new();
     members.each(|member| {
         let state = member.state;
-        if let Some((kind, _)) = state.backends.first() {
+        if let Some((kind, _)) = state.walls.first() {
             *running.entry(*kind).or_default() += state.running.len();
         }
     });

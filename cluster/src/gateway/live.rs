@@ -159,7 +159,10 @@ async fn listen(
                 Ok(announcement) => {
                     let under = delivery.routing_key.as_str();
                     let Some(announcement) = believed(announcement, under) else {
-                        tracing::error!(under, "ignoring an announcement whose name does not match its routing key");
+                        tracing::error!(
+                            under,
+                            "ignoring an announcement whose name does not match its routing key"
+                        );
                         continue;
                     };
                     if announcement.role == Role::Judgehost {

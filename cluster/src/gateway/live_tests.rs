@@ -23,7 +23,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         leads: false,
         broken: Vec::new(),
         slots: 2,
-        backends: Vec::new(),
+        walls: Vec::new(),
         serves: vec![PoolKind::Container],
         languages: vec!["c".to_owned()],
         testing: false,

@@ -90,7 +90,10 @@ fn named_arguments(body: Value) -> Result<Value, Problem> {
 
 fn expiry(text: &str) -> Result<judging::ids::Timestamp, Problem> {
     parse_time(text).ok_or_else(|| {
-        let sentence = format!("expires must be a time with a time zone, not {:?}", shortened(text));
+        let sentence = format!(
+            "expires must be a time with a time zone, not {:?}",
+            shortened(text)
+        );
         Problem::new(Code::InvalidProperty, sentence)
     })
 }

@@ -48,7 +48,10 @@ pub(super) fn tenant(
         Some(named) if named == producer => Ok(own),
         Some(named) if may && is_name(named) => Ok(TenantId(named.to_owned())),
         Some(named) => {
-            let sentence = format!("{producer:?} may not submit for the tenant {:?}", shortened(named));
+            let sentence = format!(
+                "{producer:?} may not submit for the tenant {:?}",
+                shortened(named)
+            );
             Err(Problem::new(Code::ForbiddenTenant, sentence))
         }
         None => Ok(opened

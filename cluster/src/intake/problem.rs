@@ -73,7 +73,9 @@ impl Code {
             Self::InvalidFileName => (422, "invalid_file_name", "The file name is invalid"),
             Self::UnknownType => (400, "unknown_type", "The message type is unknown"),
             Self::UnknownLanguage => (422, "unknown_language", "The language is unknown"),
-            Self::LanguageUnavailable => (422, "language_unavailable", "The language is unavailable"),
+            Self::LanguageUnavailable => {
+                (422, "language_unavailable", "The language is unavailable")
+            }
             Self::UnknownProblem => (422, "unknown_problem", "There is no such problem"),
             Self::UnknownContest => (422, "unknown_contest", "There is no such contest"),
             Self::UnknownTeam => (422, "unknown_team", "There is no such team"),

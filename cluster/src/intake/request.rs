@@ -73,7 +73,8 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     let opened = open(incoming)?;
     check_kind(opened.kind.as_deref())?;
     if incoming.delivery_mode != Some(2) {
-        let sentence = "delivery_mode must be 2 (persistent), so that the message survives a broker restart";
+        let sentence =
+            "delivery_mode must be 2 (persistent), so that the message survives a broker restart";
         return Err(Problem::new(Code::NotPersistent, sentence));
     }
     let message_id = message_id(opened.message_id.as_deref())?;

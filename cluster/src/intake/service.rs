@@ -44,7 +44,8 @@ const PARKING: Duration = Duration::from_secs(10);
 /// The interval between checks whether the acceptor is open.
 const OPEN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum and maximum delay before a deferred request is retried.
-const RETRY_DELAY_BOUNDS: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(30));
+const RETRY_DELAY_BOUNDS: (Duration, Duration) =
+    (Duration::from_millis(50), Duration::from_secs(30));
 /// After a lost connection, messages are consumed one at a time, up to this count and duration. A
 /// message that lapin cannot decode closes the connection, which would also use up the delivery
 /// limit of the messages prefetched with it.
@@ -314,7 +315,10 @@ impl Shared {
                 // producer.
                 Settled::Requeue if returned >= INTAKE_LIMIT => {
                     until += self.bounds.hold / 4;
-                    let problem = Problem::new(Code::Overloaded, "the queue is full; send the message again later");
+                    let problem = Problem::new(
+                        Code::Overloaded,
+                        "the queue is full; send the message again later",
+                    );
                     Settled::Refuse(Refusal::of(request, problem))
                 }
                 settled => settled,
@@ -369,7 +373,8 @@ impl Shared {
                     return Settled::Refuse(Refusal::of(request.clone(), problem));
                 }
                 Err(Refused::Later { retry_after }) => {
-                    let again = Instant::now() + retry_after.clamp(RETRY_DELAY_BOUNDS.0, RETRY_DELAY_BOUNDS.1);
+                    let again = Instant::now()
+                        + retry_after.clamp(RETRY_DELAY_BOUNDS.0, RETRY_DELAY_BOUNDS.1);
                     if again >= until {
                         return Settled::Requeue;
                     }

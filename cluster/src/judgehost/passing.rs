@@ -74,7 +74,9 @@ impl Shared {
     ) {
         let judgement = guard.judgement;
         match lack {
-            Lack::Ability => tracing::info!(%judgement, why, "a job needs another judgehost; passing it on"),
+            Lack::Ability => {
+                tracing::info!(%judgement, why, "a job needs another judgehost; passing it on")
+            }
             _ => tracing::warn!(%judgement, why, "a job cannot be started here; passing it on"),
         }
         passed.lacked(&self.name, lack, why);
@@ -90,7 +92,11 @@ impl Shared {
             let shared = &guard.shared;
             let began = tokio::time::Instant::now();
             let mut pause = AGAIN.0;
-            while let Err(error) = shared.publisher.publish(message.clone(), PUBLISH_TIMEOUT).await {
+            while let Err(error) = shared
+                .publisher
+                .publish(message.clone(), PUBLISH_TIMEOUT)
+                .await
+            {
                 tracing::warn!(%judgement, %error, "failed to pass a job on; retrying");
                 if began.elapsed() > HELD_AT_MOST {
                     return shared.requeue(acker);

@@ -57,7 +57,11 @@ pub(super) async fn receive(
         DeliveryAction::ReenterQuarantine => {
             passed.deliveries = passed.deliveries.saturating_add(JOB_DELIVERIES);
             let message = shared.passed(judgement, &envelope, &passed);
-            return shared.hand_on(PreparingGuard::begin(shared, judgement), message, delivery.acker);
+            return shared.hand_on(
+                PreparingGuard::begin(shared, judgement),
+                message,
+                delivery.acker,
+            );
         }
         DeliveryAction::Judge { attempt } | DeliveryAction::Quarantined { attempt } => attempt,
     };
@@ -302,7 +306,12 @@ async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, 
     }
     envelope.unpack(|hash| {
         let content = contents.get(&hash).cloned();
-        content.ok_or_else(|| (Lack::Content, format!("content {hash} is not available here")))
+        content.ok_or_else(|| {
+            (
+                Lack::Content,
+                format!("content {hash} is not available here"),
+            )
+        })
     })
 }
 
@@ -318,6 +327,9 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, String> {
     let task = tokio::task::spawn_blocking(work);
-    task.await
-        .unwrap_or_else(|error| Err(format!("the task that reads the package was aborted: {error}")))
+    task.await.unwrap_or_else(|error| {
+        Err(format!(
+            "the task that reads the package was aborted: {error}"
+        ))
+    })
 }

@@ -62,7 +62,11 @@ pub fn attempt(origin: Origin, delivery_count: Option<u64>) -> u32 {
 
 /// Decides how to handle a delivery. `stored` is whether this host has a verdict for it.
 #[must_use]
-pub fn delivery_action(origin: Origin, delivery_count: Option<u64>, stored: bool) -> DeliveryAction {
+pub fn delivery_action(
+    origin: Origin,
+    delivery_count: Option<u64>,
+    stored: bool,
+) -> DeliveryAction {
     let attempt = attempt(origin, delivery_count);
     match origin {
         _ if stored => DeliveryAction::RepublishStored,
@@ -210,7 +214,10 @@ mod tests {
             DeliveryAction::Quarantined { attempt: 5 }
         );
         for origin in [Origin::Job, Origin::Quarantine] {
-            assert_eq!(delivery_action(origin, Some(1), true), DeliveryAction::RepublishStored);
+            assert_eq!(
+                delivery_action(origin, Some(1), true),
+                DeliveryAction::RepublishStored
+            );
         }
     }
 

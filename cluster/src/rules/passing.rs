@@ -107,7 +107,9 @@ impl Passed {
         match self.lack {
             Lack::Ability if has_language => format!("no judgehost can judge it: {why}"),
             Lack::Ability => format!("no judgehost has the language {language}"),
-            Lack::Content | Lack::Gone => format!("a file that it needs could not be fetched: {why}"),
+            Lack::Content | Lack::Gone => {
+                format!("a file that it needs could not be fetched: {why}")
+            }
         }
     }
 

@@ -99,15 +99,17 @@ impl<T> Presence<T> {
 
     /// Returns the members that are live at `now`, gateways first, sorted by name.
     pub fn members(&self, now: Millis) -> impl Iterator<Item = Member<'_, T>> {
-        self.members.iter().filter_map(move |((role, name), entry)| {
-            let silent_ms = now.saturating_sub(entry.0);
-            (silent_ms < self.forget_after).then_some(Member {
-                name,
-                role: *role,
-                silent_ms,
-                state: &entry.1,
+        self.members
+            .iter()
+            .filter_map(move |((role, name), entry)| {
+                let silent_ms = now.saturating_sub(entry.0);
+                (silent_ms < self.forget_after).then_some(Member {
+                    name,
+                    role: *role,
+                    silent_ms,
+                    state: &entry.1,
+                })
             })
-        })
     }
 
     /// Returns whether the named process is live at `now`.

@@ -217,7 +217,10 @@ impl Sweeper {
         if !leader {
             return Vec::new();
         }
-        let least = self.config.min_timeout_in_doubt.min(self.config.min_timeout);
+        let least = self
+            .config
+            .min_timeout_in_doubt
+            .min(self.config.min_timeout);
         let Some(newest) = now.checked_sub(least) else {
             return Vec::new();
         };
@@ -240,7 +243,7 @@ impl Sweeper {
 
     /// Returns the number of judgements without a verdict.
     #[must_use]
-    pub fn due(&self) -> usize {
+    pub fn outstanding(&self) -> usize {
         self.open.len()
     }
 
@@ -354,7 +357,7 @@ mod tests {
         assert_eq!(sweeper.due(500_000, true), [Sweep::Resend(id(2))]);
         sweeper.judged(id(2), 500_000);
         sweeper.judged(id(2), 500_001);
-        assert_eq!((sweeper.due(), sweeper.by_age.len()), (0, 0));
+        assert_eq!((sweeper.outstanding(), sweeper.by_age.len()), (0, 0));
     }
 
     #[test]
@@ -422,7 +425,10 @@ mod tests {
     fn what_waits_for_its_turn_is_queued_from_then_on() {
         let mut sweeper = owing(&[1]);
         sweeper.forget(id(1));
-        assert_eq!((sweeper.due(), sweeper.due(100_000, true)), (0, vec![]));
+        assert_eq!(
+            (sweeper.outstanding(), sweeper.due(100_000, true)),
+            (0, vec![])
+        );
         sweeper.accepted(id(1), Priority::Normal, PoolKind::Container, 100_000);
         assert_eq!(sweeper.due(159_999, true), []);
         assert_eq!(sweeper.due(160_000, true), [Sweep::Resend(id(1))]);

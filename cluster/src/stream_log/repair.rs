@@ -70,7 +70,8 @@ impl Repair {
                 awaited.remove(event_key);
             }
         }
-        new.iter().any(|event_key| matches!(event_key, EventKey::Judged(_)))
+        new.iter()
+            .any(|event_key| matches!(event_key, EventKey::Judged(_)))
     }
 
     /// Returns whether a replica that has read only this stream would lack the submission at this
@@ -134,7 +135,10 @@ impl Repair {
         }
         metrics::counter!("gavel_stream_repaired_total").increment(missing.len() as u64);
         let repaired = missing.len();
-        tracing::warn!(repaired, "republished the events that were missing from the stream");
+        tracing::warn!(
+            repaired,
+            "republished the events that were missing from the stream"
+        );
         Ok(missing)
     }
 

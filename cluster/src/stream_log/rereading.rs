@@ -17,7 +17,10 @@ use crate::rules::replica::Attach;
 const SILENCE: Duration = Duration::from_secs(10);
 
 /// Rereads the stream if necessary, and returns whether it did.
-pub(super) async fn reread_records(shared: &Shared, connection: &Connection) -> Result<bool, Detached> {
+pub(super) async fn reread_records(
+    shared: &Shared,
+    connection: &Connection,
+) -> Result<bool, Detached> {
     let is_needed = shared.store.has_skipped_entries().map_err(of_store)?;
     let Some(position) = reached(shared)?.filter(|_| is_needed) else {
         return Ok(false);

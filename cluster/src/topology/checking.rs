@@ -25,10 +25,7 @@ pub struct BrokerInfo {
     pub missing: usize,
 }
 
-pub(super) async fn check(
-    topology: &Topology,
-    broker: &Broker,
-) -> Result<BrokerInfo, BrokerError> {
+pub(super) async fn check(topology: &Topology, broker: &Broker) -> Result<BrokerInfo, BrokerError> {
     // Only a full connection verifies the user, password and virtual host.
     let connection = broker.connect_once(Purpose::Consume).await?;
     let (version, node) = broker.version().await;

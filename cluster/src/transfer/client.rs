@@ -280,7 +280,9 @@ impl Shared {
         let expected = response.headers().get(wire::BLAKE3);
         let expected = expected.and_then(|value| value.to_str().ok()?.parse().ok());
         let Some(expected) = expected else {
-            return Err(Failure::Gateway("did not send the hash of its snapshot".to_owned()));
+            return Err(Failure::Gateway(
+                "did not send the hash of its snapshot".to_owned(),
+            ));
         };
         let mut staged = to.as_os_str().to_owned();
         staged.push(".part");

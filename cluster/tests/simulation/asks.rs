@@ -7,8 +7,8 @@ use cluster::rules::Millis;
 
 use crate::client::Response;
 use crate::core::Core;
-use crate::stream_events::{StreamEvent, EventId};
 use crate::replica::Replica;
+use crate::stream_events::{EventId, StreamEvent};
 
 /// How long a gateway tries before it responds with 503.
 const DEADLINE: Millis = 4000;

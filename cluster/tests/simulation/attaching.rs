@@ -5,10 +5,10 @@ use cluster::rules::replica::{Attach, Finding, attach, confirm_gap, first_delive
 
 use crate::broker::{Entry, Op, Route};
 use crate::core::Core;
-use crate::stream_events::Body;
 use crate::gateway::{Gateway, GatewayTimer, Reading};
 use crate::mutation::Mutation;
 use crate::replica::Replica;
+use crate::stream_events::Body;
 
 impl Gateway {
     /// Handles the result of the probe for the stream's last offset.

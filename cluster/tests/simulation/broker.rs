@@ -19,8 +19,8 @@ use judging::ids::JudgementId;
 use judging::submissions::Priority;
 
 use crate::core::{Core, Who};
-use crate::stream_events::{EventId, Shared};
 use crate::mutation::Mutation;
+use crate::stream_events::{EventId, Shared};
 
 /// The quorum queues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -355,7 +355,10 @@ impl Broker {
                 2 => (to_queue, to_stream) = (false, false),
                 _ => {}
             }
-            reply = core.random.permille(500).then_some(BrokerMessage::Nack(token));
+            reply = core
+                .random
+                .permille(500)
+                .then_some(BrokerMessage::Nack(token));
         }
         if to_stream {
             // Occasionally skip an offset, as happens when a segment rolls over. The first message
@@ -502,7 +505,14 @@ impl Broker {
 
 /// Returns the ids of the events in a stream, including the submissions that other events imply.
 pub(crate) fn events_of(stream: &[Entry]) -> std::collections::HashSet<EventId> {
-    let each = stream.iter().filter_map(|entry| entry.message.stream_event());
-    each.flat_map(|stream_event| [EventId::of(&stream_event), EventId::accepted(stream_event.submission())])
-        .collect()
+    let each = stream
+        .iter()
+        .filter_map(|entry| entry.message.stream_event());
+    each.flat_map(|stream_event| {
+        [
+            EventId::of(&stream_event),
+            EventId::accepted(stream_event.submission()),
+        ]
+    })
+    .collect()
 }

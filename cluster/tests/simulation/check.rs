@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use judging::ids::{JudgementId, SubmissionId};
 
 use crate::broker::Queue;
-use crate::stream_events::{Body, StreamEvent, EventId, INTERNAL_ERROR, Message, Verdict, is_hopeless, is_poison};
+use crate::stream_events::{
+    Body, EventId, INTERNAL_ERROR, Message, StreamEvent, Verdict, is_hopeless, is_poison,
+};
 
 /// Records the ground truth of a run and detects violations.
 #[derive(Debug, Default)]

@@ -141,7 +141,10 @@ impl Client {
                 self.errand = ClientTask::Rejudge(*submission);
                 self.retry(core);
             }
-            (Response::Accepted | Response::Conflict, ClientTask::Submit { .. } | ClientTask::Rejudge(_)) => {
+            (
+                Response::Accepted | Response::Conflict,
+                ClientTask::Submit { .. } | ClientTask::Rejudge(_),
+            ) => {
                 self.done = true;
             }
             (Response::Accepted | Response::Conflict | Response::Events(..), _) => {}

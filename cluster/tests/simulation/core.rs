@@ -7,9 +7,9 @@ use std::collections::{BinaryHeap, HashMap};
 
 use cluster::rules::Millis;
 
-use crate::broker::{Op, BrokerMessage};
+use crate::broker::{BrokerMessage, Op};
 use crate::check::Check;
-use crate::client::{Response, Request};
+use crate::client::{Request, Response};
 use crate::faults::Fault;
 use crate::gateway::GatewayTimer;
 use crate::judgehost::HostTimer;

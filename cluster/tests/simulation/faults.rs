@@ -122,8 +122,11 @@ impl World {
             self.gateways.iter().partition(|it| it.index == gateway);
         let mut stream_events = spared.iter().flat_map(|it| it.replica.stream_events.keys());
         let kept = if self.core.profile.power_cuts {
-            stream_events.all(|id| others.iter().any(|it| it.replica.stream_events.contains_key(id)))
-                && self.records_are_kept(Some(gateway))
+            stream_events.all(|id| {
+                others
+                    .iter()
+                    .any(|it| it.replica.stream_events.contains_key(id))
+            }) && self.records_are_kept(Some(gateway))
         } else {
             let reached = |it: &&crate::gateway::Gateway| it.replica.position.clone();
             !self.expired

@@ -17,11 +17,13 @@ use judging::ids::JudgementId;
 use judging::records::RecordSet;
 
 use crate::asks::Asks;
-use crate::broker::{Entry, Op, Queue, Route, BrokerMessage};
+use crate::broker::{BrokerMessage, Entry, Op, Queue, Route};
 use crate::core::{Core, Event, Who};
-use crate::stream_events::{Body, StreamEvent, EventId, Job, Message, Shared, Verdict, internal_error, priority};
 use crate::mutation::Mutation;
 use crate::replica::Replica;
+use crate::stream_events::{
+    Body, EventId, Job, Message, Shared, StreamEvent, Verdict, internal_error, priority,
+};
 use crate::watching::Watchers;
 
 /// A gateway's timers.
@@ -248,7 +250,10 @@ impl Gateway {
     fn journaled(&mut self, tag: u64, message: Shared, core: &mut Core) {
         let (name, folded) = match (&message.body, message.stream_event()) {
             (Body::Record(set), _) => (crate::records::name(set), self.replica.has_record(set)),
-            (_, Some(stream_event)) => (EventId::of(&stream_event).name(), self.replica.state.has(&stream_event)),
+            (_, Some(stream_event)) => (
+                EventId::of(&stream_event).name(),
+                self.replica.state.has(&stream_event),
+            ),
             (_, None) => return,
         };
         if self.journal.delivered(tag, &name, folded, core.now) {
@@ -277,7 +282,10 @@ impl Gateway {
     }
 
     fn echo_early(&mut self, entries: &[Entry], core: &mut Core) {
-        for stream_event in entries.iter().filter_map(|entry| entry.message.stream_event()) {
+        for stream_event in entries
+            .iter()
+            .filter_map(|entry| entry.message.stream_event())
+        {
             let id = EventId::of(&stream_event);
             if self.asks.get_mut(id).is_some_and(|ask| ask.confirmed) {
                 self.settle_ask(id, core);
@@ -349,7 +357,10 @@ impl Gateway {
                     generation: *generation,
                 })
                 .collect();
-            let payload = self.replica.payload(stream_event.submission()).unwrap_or_default();
+            let payload = self
+                .replica
+                .payload(stream_event.submission())
+                .unwrap_or_default();
             for judgement in due {
                 self.sweeper
                     .accepted(judgement, priority(payload), PoolKind::Container, core.now);

@@ -12,11 +12,11 @@ use cluster::rules::outbox::Outbox;
 use cluster::rules::passing::Lack;
 use judging::ids::JudgementId;
 
-use crate::broker::{Op, Queue, Route, BrokerMessage};
+use crate::broker::{BrokerMessage, Op, Queue, Route};
 use crate::core::{Core, Event, Who};
-use crate::stream_events::{Body, StreamEvent, Job, Message, Shared, Verdict, is_poison};
 use crate::mutation::Mutation;
 use crate::passing::OnItsWay;
+use crate::stream_events::{Body, Job, Message, Shared, StreamEvent, Verdict, is_poison};
 
 /// Slots of each host.
 const SLOTS: usize = 2;
@@ -176,7 +176,10 @@ impl Judgehost {
                 self.pull(core);
             }
             BrokerMessage::Wake => self.ask(Op::Depths, core),
-            BrokerMessage::Last(_) | BrokerMessage::Batch { .. } | BrokerMessage::Ticked | BrokerMessage::Heartbeat { .. } => {}
+            BrokerMessage::Last(_)
+            | BrokerMessage::Batch { .. }
+            | BrokerMessage::Ticked
+            | BrokerMessage::Heartbeat { .. } => {}
         }
     }
 

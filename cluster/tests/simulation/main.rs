@@ -11,7 +11,6 @@ mod broker;
 mod check;
 mod client;
 mod core;
-mod stream_events;
 mod faults;
 mod gateway;
 mod judgehost;
@@ -24,6 +23,7 @@ mod random;
 mod records;
 mod replica;
 mod rest;
+mod stream_events;
 mod watching;
 mod world;
 

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::Origin;
-use cluster::rules::passing::{NextStep, Lack, Passed, Resting, Who as Judges};
+use cluster::rules::passing::{Lack, NextStep, Passed, Resting, Who as Judges};
 use cluster::rules::presence::Role;
 
 use crate::broker::{Op, Route};
 use crate::core::{Core, Who};
-use crate::stream_events::{Body, Job, Message, Shared, can_judge, internal_error, priority};
 use crate::gateway::{Gateway, Purpose};
 use crate::judgehost::Judgehost;
 use crate::mutation::Mutation;
+use crate::stream_events::{Body, Job, Message, Shared, can_judge, internal_error, priority};
 
 /// A publish that is not confirmed within this time is repeated.
 const CONFIRM_WITHIN: Millis = 2_000;

@@ -8,9 +8,11 @@ use crate::asks::Ask;
 use crate::broker::{Op, Route};
 use crate::client::Request;
 use crate::core::Core;
-use crate::stream_events::{Body, StreamEvent, EventId, Job, Message, Shared, internal_error, priority};
 use crate::gateway::{Gateway, Purpose};
 use crate::mutation::Mutation;
+use crate::stream_events::{
+    Body, EventId, Job, Message, Shared, StreamEvent, internal_error, priority,
+};
 
 impl Gateway {
     pub(crate) fn request(&mut self, client: usize, request: Request, core: &mut Core) {
@@ -171,6 +173,11 @@ impl Gateway {
         }
         let verdict = internal_error(job.judgement, job.payload);
         let purpose = Purpose::Burial { session, tag };
-        self.publish(Route::Event, Body::StreamEvent(verdict), Some(purpose), core);
+        self.publish(
+            Route::Event,
+            Body::StreamEvent(verdict),
+            Some(purpose),
+            core,
+        );
     }
 }

@@ -10,11 +10,11 @@ use judging::records::RecordSet;
 
 use crate::broker::{Entry, Route};
 use crate::core::Core;
-use crate::stream_events::Body;
 use crate::faults::QUIET_AT;
 use crate::gateway::Gateway;
 use crate::mutation::Mutation;
 use crate::replica::Replica;
+use crate::stream_events::Body;
 use crate::world::World;
 
 /// The winning write of each key.

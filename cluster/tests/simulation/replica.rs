@@ -8,9 +8,9 @@ use judging::ids::SubmissionId;
 
 use crate::broker::Entry as StreamEntry;
 use crate::core::Core;
-use crate::stream_events::{StreamEvent, EventId, Verdict, acceptance};
 use crate::mutation::Mutation;
 use crate::records::Records;
+use crate::stream_events::{EventId, StreamEvent, Verdict, acceptance};
 
 /// Everything on disk.
 #[derive(Clone, Debug, Default)]

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::stream_events::EventId;
 use crate::replica::Replica;
+use crate::stream_events::EventId;
 use crate::world::World;
 
 impl World {

@@ -94,7 +94,9 @@ impl Message {
     /// Returns the anchor by which a replica recognises the message.
     pub(crate) fn anchor(&self, core: &Core) -> String {
         match self.stream_event() {
-            Some(stream_event) if core.broken(Mutation::AnchorNamesEvent) => EventId::of(&stream_event).name(),
+            Some(stream_event) if core.broken(Mutation::AnchorNamesEvent) => {
+                EventId::of(&stream_event).name()
+            }
             _ => self.nonce.to_string(),
         }
     }

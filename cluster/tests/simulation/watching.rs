@@ -7,9 +7,9 @@ use actors::sessions::resume;
 
 use crate::client::{Response, Watch};
 use crate::core::Core;
-use crate::stream_events::EventId;
 use crate::mutation::Mutation;
 use crate::replica::Replica;
+use crate::stream_events::EventId;
 
 /// How many events go into one message.
 const EVENTS_PER_MESSAGE: usize = 8;
@@ -75,7 +75,13 @@ impl Watchers {
     }
 }
 
-fn send_to(gateway: usize, client: usize, connection: u64, events: &[(u64, EventId)], core: &mut Core) {
+fn send_to(
+    gateway: usize,
+    client: usize,
+    connection: u64,
+    events: &[(u64, EventId)],
+    core: &mut Core,
+) {
     for chunk in events.chunks(EVENTS_PER_MESSAGE) {
         let last = chunk.last().map_or(0, |(seq, _)| *seq);
         let events = chunk.iter().map(|(_, id)| *id).collect();

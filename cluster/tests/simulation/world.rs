@@ -3,14 +3,14 @@
 use cluster::rules::Millis;
 
 use crate::broker::Broker;
-use crate::client::{Response, Client, ClientTask, Request};
+use crate::client::{Client, ClientTask, Request, Response};
 use crate::core::{Core, Event, Profile, Who};
-use crate::stream_events::{NOBODYS, RARE, is_hopeless, submission};
 use crate::faults::{Fault, QUIET_AT, plan};
 use crate::gateway::{Gateway, GatewayTimer, Reading};
 use crate::judgehost::{HostTimer, Judgehost};
 use crate::mutation::Mutation;
 use crate::replica::Replica;
+use crate::stream_events::{NOBODYS, RARE, is_hopeless, submission};
 
 /// A run fails if it has not settled by this time.
 const DEADLINE: Millis = 20 * 60_000;

@@ -10,7 +10,7 @@ use cluster::transfer::{Transfer, TransferError, Wanted, wire};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
 
-use crate::fixture::{MockResponse, Gateway, Package, SECRET, Fixture, whole};
+use crate::fixture::{Fixture, Gateway, MockResponse, Package, SECRET, whole};
 
 #[tokio::test]
 async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
@@ -124,12 +124,21 @@ async fn check_skipped(name: &str, break_it: impl Fn(&Package) -> MockResponse) 
 
 #[tokio::test]
 async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
-    check_skipped("breaks off", |package| MockResponse::Half(package.tar.clone())).await;
-    check_skipped("stalls", |package| MockResponse::Stalled(package.tar.clone())).await;
+    check_skipped("breaks off", |package| {
+        MockResponse::Half(package.tar.clone())
+    })
+    .await;
+    check_skipped("stalls", |package| {
+        MockResponse::Stalled(package.tar.clone())
+    })
+    .await;
     check_skipped("another package", |_| whole(Package::new("lie").tar)).await;
     check_skipped("no archive", |_| whole(vec![b'<'; 4096])).await;
     check_skipped("nothing", |_| whole(Vec::new())).await;
-    check_skipped("fails", |_| MockResponse::Whole(500, Vec::new(), Vec::new())).await;
+    check_skipped("fails", |_| {
+        MockResponse::Whole(500, Vec::new(), Vec::new())
+    })
+    .await;
     check_skipped("another secret", |_| {
         MockResponse::Whole(401, Vec::new(), Vec::new())
     })
@@ -208,7 +217,10 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     assert_eq!(asked, expected);
     assert!(!error.to_string().contains(SECRET));
     // A 404 without a gateway's error code does not mean "not found".
-    let stranger = Gateway::of(package.path(), MockResponse::Whole(404, Vec::new(), Vec::new()));
+    let stranger = Gateway::of(
+        package.path(),
+        MockResponse::Whole(404, Vec::new(), Vec::new()),
+    );
     fixture.gateways.send_replace(vec![stranger.url.clone()]);
     assert!(matches!(
         ask().await.unwrap_err(),

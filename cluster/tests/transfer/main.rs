@@ -4,6 +4,6 @@
 #[cfg(test)]
 mod fetching;
 #[cfg(test)]
-mod sharing;
-#[cfg(test)]
 mod fixture;
+#[cfg(test)]
+mod sharing;

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::clock::SystemClock;
-use actors::problems::{Entry, VersionState, Inventory, Mark, ProblemLibrary};
+use actors::problems::{Entry, Inventory, Mark, ProblemLibrary, VersionState};
 use cluster::gateway::{Peer, Sharing};
 use cluster::transfer::wire;
 use judging::ids::{ProblemId, Timestamp};
 use tokio::sync::watch;
 
-use crate::fixture::{MockResponse, Gateway, Package, Fixture, whole};
+use crate::fixture::{Fixture, Gateway, MockResponse, Package, whole};
 
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 

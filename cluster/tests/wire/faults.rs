@@ -24,7 +24,11 @@ async fn connections_closed_under_many_messages_lose_none() {
             while !closed.load(Ordering::Relaxed) || published.len() < 10 {
                 let id = format!("{task}.{}", published.len());
                 let message = bench.message("ev.x", &id);
-                bench.publisher.publish(message, TEST_TIMEOUT).await.unwrap();
+                bench
+                    .publisher
+                    .publish(message, TEST_TIMEOUT)
+                    .await
+                    .unwrap();
                 published.push(id);
             }
             published
@@ -108,7 +112,10 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
     assert!(bench.ready(&bench.topology.journal()).await >= 1);
     ctl(&["set_vm_memory_high_watermark", "0.4"]).await;
     let up = state.wait_for(|state| *state == BrokerState::Up);
-    tokio::time::timeout(TEST_TIMEOUT, up).await.unwrap().unwrap();
+    tokio::time::timeout(TEST_TIMEOUT, up)
+        .await
+        .unwrap()
+        .unwrap();
     bench
         .publisher
         .publish(bench.message("ev.x", "after"), TEST_TIMEOUT)

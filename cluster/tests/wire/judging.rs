@@ -67,7 +67,11 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
             properties: message.properties(Timestamp(1)),
             ..bench.message(&Topology::job_key("trusted", "normal"), "")
         };
-        bench.publisher.publish(message, TEST_TIMEOUT).await.unwrap();
+        bench
+            .publisher
+            .publish(message, TEST_TIMEOUT)
+            .await
+            .unwrap();
     }
     let begun = async {
         loop {

@@ -52,7 +52,15 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
         .unwrap()
         .unwrap()
         .unwrap();
-    assert_eq!(stream_event.properties.message_id().clone().unwrap().as_str(), "m");
+    assert_eq!(
+        stream_event
+            .properties
+            .message_id()
+            .clone()
+            .unwrap()
+            .as_str(),
+        "m"
+    );
     assert_eq!(*stream_event.properties.delivery_mode(), Some(2));
     stream_event.ack(BasicAckOptions::default()).await.unwrap();
     // A message to the repair exchange goes to the stream and to no queue.
@@ -215,7 +223,10 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
     // Only its own channel was closed, not the connection.
     assert!(!state.has_changed().unwrap(), "{:?}", *state.borrow());
     let took = begun.elapsed();
-    assert!(took < TEST_TIMEOUT, "impatient callers went on for {took:?}");
+    assert!(
+        took < TEST_TIMEOUT,
+        "impatient callers went on for {took:?}"
+    );
     let stored = bench.drain(&bench.topology.journal()).await;
     let copies = stored.len();
     assert_eq!(stored.into_iter().collect::<HashSet<_>>().len(), 200);

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{Expectation, Glob, Fulfilment, Requirement, ExpectedScore, satisfies};
+use super::{Expectation, ExpectedScore, Fulfilment, Glob, Requirement, satisfies};
 use crate::grading::{Grading, TestcaseResult};
 use crate::judgements::{RunReport, VerdictReport};
 use crate::packages::ProblemPackage;
@@ -67,7 +67,11 @@ impl Expectation {
     /// faster than the jury's. It also warns if an accepted solution gets less than the best score.
     /// The reference implementation warns about both.
     #[must_use]
-    pub fn score_warning(&self, package: &ProblemPackage, report: &VerdictReport) -> Option<String> {
+    pub fn score_warning(
+        &self,
+        package: &ProblemPackage,
+        report: &VerdictReport,
+    ) -> Option<String> {
         let (least, most) = package.groups.first()?.config.range;
         let best = if package.kind.minimise { least } else { most };
         let score = report.score?;
@@ -193,7 +197,9 @@ impl Judged<'_> {
             match score {
                 Some(score) if within(score) => {}
                 Some(score) => return wrong(score, &format!(" in {}", group.name)),
-                None => return Fulfilment::Open(format!("{} was not judged completely", group.name)),
+                None => {
+                    return Fulfilment::Open(format!("{} was not judged completely", group.name));
+                }
             }
         }
         Fulfilment::Yes

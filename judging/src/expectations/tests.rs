@@ -259,7 +259,8 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
     // While the time limit is being inferred, no run is too slow, but the other rules still apply.
     let wanted = groups.submissions[0].expectation.as_ref().unwrap();
     let measured = wanted.while_measuring();
-    let keeps = |letters| measured.judge(&groups, &report(&groups, letters, None)) == Fulfilment::Yes;
+    let keeps =
+        |letters| measured.judge(&groups, &report(&groups, letters, None)) == Fulfilment::Yes;
     assert!(keeps("AAAA") && !keeps("AWAA"));
     let replaced = with(
         "time_limit_exceeded/a.py",
@@ -338,7 +339,8 @@ fn scores_are_promised_too() {
     assert!(expected_result.score_warning(&legacy, &best).is_some());
     let legacy = in_directory("accepted");
     let expected_result = legacy.submissions[0].expectation.clone().unwrap();
-    let doubted = |score| expected_result.score_warning(&legacy, &report(&legacy, "AAAA", Some(score)));
+    let doubted =
+        |score| expected_result.score_warning(&legacy, &report(&legacy, "AAAA", Some(score)));
     assert!(doubted(70.0).is_some() && doubted(100.0).is_none());
 }
 

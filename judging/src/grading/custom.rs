@@ -99,10 +99,7 @@ mod tests {
         for (text, expected) in [
             ("", "but one verdict and one score are expected"),
             ("AC", "but one verdict and one score are expected"),
-            (
-                "AC 1\nAC 2\n",
-                "but one verdict and one score are expected",
-            ),
+            ("AC 1\nAC 2\n", "but one verdict and one score are expected"),
             ("OK 1", "which has an unknown verdict"),
             ("AC one", "whose score is not a number"),
             ("AC inf", "whose score is not a number"),

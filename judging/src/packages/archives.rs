@@ -256,9 +256,10 @@ fn place(names: &[String]) -> Result<Option<String>, ArchiveError> {
         return Ok(top);
     };
     match marked.iter().nth(1) {
-        Some((other, second)) if other == depth => {
-            refused(second.clone(), "is a second package; an archive must contain only one")
-        }
+        Some((other, second)) if other == depth => refused(
+            second.clone(),
+            "is a second package; an archive must contain only one",
+        ),
         _ => Ok(Some(first.clone()).filter(|first| !first.is_empty())),
     }
 }

@@ -7,7 +7,7 @@ use super::package::{Format, ProblemKind};
 use super::programs::ProgramSource;
 use super::submissions_yaml::Entries;
 use super::tree::Tree;
-use crate::expectations::{Expectation, Requirement, ExpectedScore, TimeLimitUse};
+use crate::expectations::{Expectation, ExpectedScore, Requirement, TimeLimitUse};
 use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
 
 /// Bytes of a source that are searched for an annotation.
@@ -311,7 +311,10 @@ mod tests {
         }
         assert_eq!(
             annotation_in("# @EXPECTED_SCORE@: 40.5\n"),
-            Ok(Some(Annotated::Expected(expectation_of(vec![Ac], Some(40.5)))))
+            Ok(Some(Annotated::Expected(expectation_of(
+                vec![Ac],
+                Some(40.5)
+            ))))
         );
     }
 

@@ -119,7 +119,9 @@ impl Settings {
             fields.warn_unknown();
         } else if context.tree.find_file(dir, "test_group.yaml")?.is_some() {
             let path = dir.path.join("test_group.yaml");
-            context.tree.warn(&path, "requires format 2025-09; it is ignored");
+            context
+                .tree
+                .warn(&path, "requires format 2025-09; it is ignored");
         }
         let overrides = &context.metadata.overrides;
         let config = &mut self.config;

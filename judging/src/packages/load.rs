@@ -103,8 +103,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
 fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
     jury::warn_of_unused_scopes(&tree, &package);
     if package.lacks_time_limit() {
-        let message =
-            "sets no time limit, and there is no accepted submission to measure one from";
+        let message = "sets no time limit, and there is no accepted submission to measure one from";
         tree.warn(Path::new("problem.yaml"), message);
     }
     let (warnings, misnamed) = tree.into_findings();

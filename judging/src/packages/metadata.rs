@@ -167,7 +167,10 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
         }
     }
     if kind.submit_answer && (kind.multi_pass || kind.interactive) {
-        return Err(fields.wrong("type", "a valid combination (submit-answer excludes interactive and multi-pass)"));
+        return Err(fields.wrong(
+            "type",
+            "a valid combination (submit-answer excludes interactive and multi-pass)",
+        ));
     }
     if kind.scoring && types.iter().any(|word| word == "pass-fail") {
         fields.warn("type has both pass-fail and scoring; scoring is used");

@@ -47,8 +47,8 @@ pub use jury::JurySubmission;
 pub use lint::{Deviation, lint};
 pub use load::{is_package, load, load_with};
 pub use package::{
-    About, Format, IncludedFiles, InputValidatorArgs, MAX_SUBMISSION_BYTES, PackageLimits, ProblemKind,
-    ProblemPackage, Statement, Testcase, Unsupported, Validation,
+    About, Format, IncludedFiles, InputValidatorArgs, MAX_SUBMISSION_BYTES, PackageLimits,
+    ProblemKind, ProblemPackage, Statement, Testcase, Unsupported, Validation,
 };
 pub use programs::{ProgramFile, ProgramSource};
 pub use time_limits::{MeasuredLimits, TimeLimit, TimeLimitSource};

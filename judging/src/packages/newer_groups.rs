@@ -98,7 +98,9 @@ fn read_scores(
         Some(_) => return Err(fields.wrong("score_aggregation", "pass-fail, sum or min")),
     };
     if let Some(draft) = &draft {
-        fields.warn("its score settings should be named max_score and score_aggregation in this format");
+        fields.warn(
+            "its score settings should be named max_score and score_aggregation in this format",
+        );
         draft.warn_unknown();
     }
     if let Some(aggregation) = aggregation {
@@ -151,7 +153,9 @@ fn static_validation(
     );
     let max_score = match value {
         Value::String(text) if text == "pass-fail" && scored => {
-            return Err(fields.rule(format!("{KEY} is pass-fail in a group with sum or min aggregation")));
+            return Err(fields.rule(format!(
+                "{KEY} is pass-fail in a group with sum or min aggregation"
+            )));
         }
         Value::String(text) if text == "pass-fail" => None,
         value => {

@@ -126,7 +126,9 @@ impl ProblemPackage {
             return None;
         };
         if self.kind.multi_pass && validators.len() > 1 {
-            return Some("a multi-pass problem must have one output validator, but this one has several");
+            return Some(
+                "a multi-pass problem must have one output validator, but this one has several",
+            );
         }
         let none_talks = validators.iter().all(|it| it.convention.is_checker());
         (self.kind.interactive && none_talks)

@@ -115,7 +115,9 @@ fn check_scores(
     }
     if let Some(secret) = secret.filter(|_| group.name != "secret") {
         if !bounded && secret.config.range.1.is_finite() {
-            return broken("needs a max_score, because the max_score of secret is bounded".to_owned());
+            return broken(
+                "needs a max_score, because the max_score of secret is bounded".to_owned(),
+            );
         }
         if secret.config.aggregation == Some(ScoreAggregation::PassFail)
             && aggregation != Some(ScoreAggregation::PassFail)

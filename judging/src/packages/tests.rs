@@ -351,7 +351,9 @@ fn the_time_limit_comes_from_the_first_place_that_has_one() {
     let warnings: Vec<String> = warnings.iter().map(ToString::to_string).collect();
     assert_eq!(
         warnings,
-        ["hello/domjudge-problem.ini: sets a different time limit from problem.yaml, which takes precedence"]
+        [
+            "hello/domjudge-problem.ini: sets a different time limit from problem.yaml, which takes precedence"
+        ]
     );
     check(
         yaml().file("problem.yaml", "limits: {time_multiplier: 2}\n"),

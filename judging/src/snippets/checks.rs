@@ -81,14 +81,18 @@ impl Snippet {
             .saturating_mul(self.inputs.len() as u32);
         must(
             limits.wall.saturating_mul(runs) <= LONGEST,
-            format_args!("{runs} runs with this wall-clock time limit could take more than {LONGEST:?}"),
+            format_args!(
+                "{runs} runs with this wall-clock time limit could take more than {LONGEST:?}"
+            ),
         )?;
         let words = || self.args.iter().chain(&self.compiler_options);
         // Each argument also needs a pointer and a NUL byte.
         let fit = words().map(|word| word.len() + 9).sum::<usize>() <= MOST_ARGUMENT_BYTES;
         must(
             fit && !words().any(|word| word.contains('\0')),
-            format_args!("arguments must not contain NUL or exceed {MOST_ARGUMENT_BYTES} bytes in total"),
+            format_args!(
+                "arguments must not contain NUL or exceed {MOST_ARGUMENT_BYTES} bytes in total"
+            ),
         )?;
         self.fetch.iter().try_for_each(|path| check_path(path))?;
         self.check_files()

@@ -112,7 +112,8 @@ impl ScoreRule {
             }
             (Self::Unbounded, None | Some(Points::Fraction(_))) => {
                 return Err(
-                    "gave no absolute number of points, and the testcase has no maximum score".to_owned(),
+                    "gave no absolute number of points, and the testcase has no maximum score"
+                        .to_owned(),
                 );
             }
             (Self::Ignored, _) | (_, None) => (None, None),

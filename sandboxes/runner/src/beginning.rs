@@ -5,7 +5,7 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use runner::protocol::FileToPlace;
 
 use crate::descriptors::aside;
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::worker::Worker;
 use crate::{files, sys};
 

@@ -14,7 +14,7 @@ use std::os::fd::OwnedFd;
 use runner::protocol::{Isolation, Setup, ShimReply};
 
 use crate::channel::Channel;
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Parents};
 use crate::gvisor::Gvisor;
 use crate::jail::{First, Jail};

@@ -8,7 +8,7 @@
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::groups::Join;
 use crate::processes::read_proc;
 use crate::pump::Pump;

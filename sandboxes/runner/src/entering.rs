@@ -12,7 +12,7 @@ use runner::protocol::Isolation;
 
 use crate::channel::Channel;
 use crate::descriptors::{self, aside};
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Init;
 use crate::jail::{First, Jail};
@@ -66,7 +66,8 @@ fn serve(slot: &Slot, worker: &mut Worker<'_>, shim: &mut Channel) -> Step<()> {
     let entered = FromWorker::Entered(Ok(()));
     shim.send(&entered, &[]).step("reply to the shim")?;
     if slot.is_alone {
-        shim.receive::<ToWorker>().step("receive a message from the shim")?;
+        shim.receive::<ToWorker>()
+            .step("receive a message from the shim")?;
     }
     worker.serve()
 }
@@ -117,7 +118,8 @@ fn serve_native(slot: &Slot, parents: &Parents, mut group: Group, shim: &mut Cha
             Some(group) if peak == Some(sys::peak_bytes()) => group,
             _ => return Ok(()),
         };
-        shim.send(&FromWorker::Left, &[]).step("reply to the shim")?;
+        shim.send(&FromWorker::Left, &[])
+            .step("reply to the shim")?;
     }
 }
 

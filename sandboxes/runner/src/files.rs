@@ -7,7 +7,7 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 
 use runner::protocol::{Blob, FileTaken, FileToPlace};
 
-use crate::faults::{StepContext, Step, broken, refused};
+use crate::faults::{Step, StepContext, broken, refused};
 use crate::sys;
 
 /// The most entries that are removed individually. For more, a new file system is cheaper.

@@ -18,7 +18,7 @@ use runner::frames::{self, HEADER};
 use runner::machine::{GuestReply, GuestRequest, PORT, PROBE_MARKER};
 use runner::protocol::{Groups, Isolation, Setup};
 
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::shim::OneSandbox;
 use crate::sys;
 

@@ -5,7 +5,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use runner::protocol::RunRequest;
 
 use crate::ended_run::{Counters, ProgramExit};
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Join, Parents};
 use crate::gvisor::Gvisor;
 use crate::init::Init;

@@ -12,7 +12,7 @@ use runner::machine::{FIRST_DESCRIPTOR, Launch, Launched};
 use runner::protocol::{Fault, FaultKind};
 
 use crate::channel::Channel;
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::{landlock, sys};
 
 /// Runs the launcher.

@@ -14,6 +14,7 @@
 //!
 //! Only Gavel starts it.
 
+mod baseline;
 mod beginning;
 mod calibrate;
 mod channel;
@@ -24,7 +25,6 @@ mod ended_run;
 mod entering;
 mod faults;
 mod files;
-mod baseline;
 mod groups;
 mod guest;
 mod gvisor;

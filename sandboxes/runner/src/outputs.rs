@@ -8,7 +8,7 @@ use runner::markers::MarkerSearch;
 
 use crate::descriptors::{self, ERRORS, aside};
 use crate::dialogue::Dialogue;
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::pump::Pump;
 use crate::sys;
 

@@ -14,7 +14,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use runner::protocol::{PIPED_BYTES, PIPED_PENDING_BYTES, Piped, Reply};
 
 use crate::channel::Channel;
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::sys;
 
 /// The size of one read.

@@ -16,7 +16,7 @@ use runner::workspace::{Plan, Request};
 
 use self::programs::Programs;
 use crate::channel::Channel;
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::sys;
 
 pub(crate) fn run(socket: OwnedFd) -> Result<()> {

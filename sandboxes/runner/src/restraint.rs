@@ -5,7 +5,7 @@ use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::Isolation;
 
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::slot::Slot;
 use crate::{landlock, seccomp, sys};
 

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use runner::protocol::{Isolation, RootEntry, Users};
 
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::sys;
 
 /// Where the tree is inside the pivoted file system.
@@ -104,7 +104,8 @@ fn devices(tree: &str, more: &[Device], by_root: bool) -> Step<()> {
             make_device(&path, major, minor).step(&format!("make device {name}"))?;
         } else {
             // Only root can create device nodes, so bind the host's.
-            std::fs::File::create(&path).step(&format!("create a mount point for device {name}"))?;
+            std::fs::File::create(&path)
+                .step(&format!("create a mount point for device {name}"))?;
             sys::mount(&format!("/dev/{name}"), &path, "", libc::MS_BIND, "")
                 .step(&format!("bind device {name}"))?;
             sys::c(&path)

@@ -11,7 +11,7 @@ use runner::protocol::{
 use crate::descriptors;
 use crate::dialogue::Dialogue;
 use crate::ended_run::Counters;
-use crate::faults::{StepContext, Step, broken, refused};
+use crate::faults::{Step, StepContext, broken, refused};
 use crate::jail::{Jail, reopen};
 use crate::outputs::OutputFile;
 use crate::spawn::{self, Launch, Rlimits, Started};

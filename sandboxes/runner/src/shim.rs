@@ -14,7 +14,7 @@ use runner::protocol::{Isolation, Setup, ShimReply, ShimRequest};
 
 use crate::channel::Channel;
 use crate::descriptors::aside;
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Inits;
 use crate::processes::{children, kill_children};
@@ -434,7 +434,10 @@ impl Shim {
         let others: Vec<_> = self.lasting().into_iter().chain(spared).collect();
         // Usually no program remains and the init exits promptly, which avoids listing children.
         if let Ok(pidfd) = sys::pidfd_open(wanted) {
-            let _ = sys::poll(&mut [sys::readable(pidfd.as_raw_fd())], Some(INIT_EXIT_WAIT));
+            let _ = sys::poll(
+                &mut [sys::readable(pidfd.as_raw_fd())],
+                Some(INIT_EXIT_WAIT),
+            );
         }
         while sys::now_ns() < deadline {
             if sys::wait(wanted, libc::WNOHANG)

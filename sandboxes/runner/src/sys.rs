@@ -14,7 +14,7 @@ pub(crate) use self::clocks::{coarse_time, now_ns, own_cpu_ns};
 pub(crate) use self::mounts::{
     attach, chroot, detach, mount, mount_named, name_host, pivot_here, protect, setns, unshare,
 };
-pub(crate) use self::signals::{child_dies_within, reset_signals, block_sigpipe, watch_children};
+pub(crate) use self::signals::{block_sigpipe, child_dies_within, reset_signals, watch_children};
 
 /// Converts a negative return value into the current OS error.
 pub(crate) fn check(value: libc::c_int) -> Result<libc::c_int> {

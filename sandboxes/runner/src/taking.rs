@@ -4,7 +4,7 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use runner::protocol::{Blob, FileTaken, FileWanted};
 
-use crate::faults::{StepContext, Step, refused};
+use crate::faults::{Step, StepContext, refused};
 use crate::files::{components, kind_name, sealed_copy};
 use crate::sys;
 
@@ -47,10 +47,7 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
         Err(error) if error.raw_os_error() == Some(libc::ENOENT) => return Ok(None),
         opened => opened.step("stat a file")?,
     };
-    let kind = sys::fstat(probe.as_raw_fd())
-        .step("stat a file")?
-        .st_mode
-        & libc::S_IFMT;
+    let kind = sys::fstat(probe.as_raw_fd()).step("stat a file")?.st_mode & libc::S_IFMT;
     if kind != libc::S_IFREG {
         let kind = kind_name(kind);
         return Err(refused(format!(

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use runner::protocol::{UserMap, Users};
 
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::sys;
 
 /// The maximum length of an error message that is reported from a mapping program.
@@ -64,7 +64,8 @@ fn subordinate(map: &UserMap) -> Step<()> {
     let complaint = made.and_then(|()| {
         sys::write_all(ours.as_raw_fd(), &[1]).step("ask the mapper")?;
         let mut complaint = [0_u8; COMPLAINT];
-        let length = sys::read(ours.as_raw_fd(), &mut complaint).step("read the mapper's result")?;
+        let length =
+            sys::read(ours.as_raw_fd(), &mut complaint).step("read the mapper's result")?;
         Ok(String::from_utf8_lossy(&complaint[..length]).into_owned())
     });
     drop(ours);

@@ -8,7 +8,7 @@ use runner::protocol::{Pulse, Reply, RunRequest, Stopped};
 
 use crate::dialogue::{self, Dialogue};
 use crate::ended_run::ProgramExit;
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::look::LimitWatch;
 use crate::outputs::OutputFile;
 use crate::worker::Worker;

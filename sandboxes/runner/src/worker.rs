@@ -17,7 +17,7 @@ use runner::protocol::{
 use crate::beginning::HERE;
 use crate::channel::{Channel, Enclosed};
 use crate::descriptors::{self, ChildTable, aside};
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::files::{self, Bounds};
 use crate::groups::Parents;
 use crate::jail::Jail;

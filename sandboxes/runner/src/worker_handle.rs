@@ -4,7 +4,7 @@ use std::os::fd::RawFd;
 use std::time::Duration;
 
 use crate::channel::Channel;
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::slot::{FromWorker, Room, ToWorker};
 use crate::sys;
 

@@ -14,7 +14,7 @@ use super::{compile, run};
 use crate::dialogue::{Dialogue, Ends, Pipe, Recorder};
 use crate::link::faults::step;
 use crate::outcome::{Exit, Stop};
-use crate::sandbox::{Run, Sandbox, Slot, Backend, BackendError};
+use crate::sandbox::{Backend, BackendError, Run, Sandbox, Slot};
 
 /// The recorder's size limit during the benchmark.
 const RECORD_BYTES: usize = 64 << 10;
@@ -170,6 +170,9 @@ fn bare(talk: &Path, slot: Slot, exchanges: u32) -> Result<u64> {
     let text = String::from_utf8_lossy(&output.stdout);
     match text.trim().parse() {
         Ok(nanos) if output.status.success() => Ok(nanos),
-        _ => Err(Error::other(format!("the program failed: {}", output.status))),
+        _ => Err(Error::other(format!(
+            "the program failed: {}",
+            output.status
+        ))),
     }
 }

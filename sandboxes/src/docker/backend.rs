@@ -26,7 +26,7 @@ use crate::link::sandbox::RunnerSandbox;
 use crate::link::stream::Stream;
 use crate::native::{InstanceGroups, SandboxGroups};
 use crate::root::Host;
-use crate::sandbox::{Sandbox, Slot, Backend, BackendError};
+use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 
 /// Timeout of the cleanup at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -245,7 +245,11 @@ impl Shared {
                     "unexpected response from a new container".to_owned(),
                 ));
             }
-            Err(error) => return Err(BackendError::Lost(format!("failed to set up a new container: {error}"))),
+            Err(error) => {
+                return Err(BackendError::Lost(format!(
+                    "failed to set up a new container: {error}"
+                )));
+            }
         }
         let sandbox = RunnerSandbox::resume(Box::new(container), stream).await?;
         Ok(Box::new(sandbox))

@@ -109,7 +109,9 @@ impl Engine {
         match call.await {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(_)) => Err(late()),
-            Err(error) => Err(BackendError::Lost(format!("the Docker API call failed: {error}"))),
+            Err(error) => Err(BackendError::Lost(format!(
+                "the Docker API call failed: {error}"
+            ))),
         }
     }
 }

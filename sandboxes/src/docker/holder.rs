@@ -124,7 +124,12 @@ impl Holder for Container {
 
     fn death(&mut self) -> BoxFuture<'_, Death> {
         async move {
-            if self.exit_state.wait_for(|exit_state| exit_state.dead).await.is_err() {
+            if self
+                .exit_state
+                .wait_for(|exit_state| exit_state.dead)
+                .await
+                .is_err()
+            {
                 // The backend is being dropped. The broken stream will report the container's exit.
                 return std::future::pending().await;
             }
@@ -173,7 +178,8 @@ impl Container {
                 };
             }
         };
-        let out_of_memory = state.oom_killed == Some(true) || self.exit_state.borrow().out_of_memory;
+        let out_of_memory =
+            state.oom_killed == Some(true) || self.exit_state.borrow().out_of_memory;
         let code = state.exit_code.unwrap_or_default();
         let mut reason = format!("the container ended with code {code}");
         if out_of_memory {

@@ -110,8 +110,8 @@ impl Instance {
         let directory = home("docker");
         let home = Home::of(&directory).map_err(step("create the lock directory"))?;
         let lock = directory.join(&name);
-        let held =
-            open(&lock, OFlags::CREATE | OFlags::EXCL).map_err(step("create the instance's lock"))?;
+        let held = open(&lock, OFlags::CREATE | OFlags::EXCL)
+            .map_err(step("create the instance's lock"))?;
         if !take(&held) {
             return Err(step("take the instance's lock")(std::io::Error::other(
                 "another process holds it",

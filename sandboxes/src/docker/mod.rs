@@ -10,6 +10,7 @@
 //! build, whatever the image contains.
 
 mod attached;
+mod backend;
 mod census;
 mod config;
 mod container;
@@ -21,10 +22,9 @@ mod image;
 mod instance;
 mod profile;
 mod survey;
-mod backend;
 pub(crate) mod workspaces;
 
+pub use backend::DockerBackend;
 pub(crate) use census::census;
 pub use config::DockerConfig;
 pub use survey::{Survey, survey};
-pub use backend::DockerBackend;

@@ -66,8 +66,8 @@ impl Containers {
         let path = self.directory.join(number.to_string());
         let listener = std::os::unix::net::UnixListener::bind(&path)
             .map_err(step("create the container's socket"))?;
-        let path =
-            tempfile::TempPath::try_from_path(path).map_err(step("create the container's socket"))?;
+        let path = tempfile::TempPath::try_from_path(path)
+            .map_err(step("create the container's socket"))?;
         let (docker, body) = (
             self.engine.docker().clone(),
             self.plan(image, uid, &path, binds),
@@ -98,7 +98,10 @@ impl Containers {
         };
         Ok((
             container,
-            accept().map_err(step("accept the container's connection"))?.0.into(),
+            accept()
+                .map_err(step("accept the container's connection"))?
+                .0
+                .into(),
         ))
     }
 

@@ -94,7 +94,9 @@ impl Attack {
 
     /// Returns the additional output that is tolerated on a backend.
     pub(super) fn known(&self, backend: &str) -> Option<&KnownLimitation> {
-        self.known.iter().find(|known| is_named(backend, &known.wall))
+        self.known
+            .iter()
+            .find(|known| is_named(backend, &known.backend))
     }
 
     fn read(path: &Path, catalogue: &Catalogue) -> Result<Self, HeaderError> {
@@ -117,9 +119,11 @@ impl Attack {
         let limits = limits(&head, stage)?;
         Ok(Self {
             row,
-            attack: head.required("crime")?.to_owned(),
+            attack: head.required("attack")?.to_owned(),
             stage,
-            language: language.ok_or_else(|| head.invalid("cannot detect the language; add `language` to the header"))?,
+            language: language.ok_or_else(|| {
+                head.invalid("cannot detect the language; add `language` to the header")
+            })?,
             allowed: allowed(&head)?,
             prints: head.required("prints")?.to_owned(),
             evidence: evidence(&head)?,
@@ -139,7 +143,8 @@ impl Attack {
 
 /// Whether `name` matches a backend. `docker` also matches every name that begins with `docker/`.
 fn is_named(backend: &str, name: &str) -> bool {
-    backend.strip_prefix(name)
+    backend
+        .strip_prefix(name)
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 

@@ -7,7 +7,7 @@ use super::suite::{Suite, SuiteError};
 use super::tools::{marked, note, planned, read_back, run, within};
 use crate::languages::RunPlan;
 use crate::outcome::{Exit, Outcome};
-use crate::sandbox::{CollectLimits, Limits, Run, Sandbox, WORK_DIR, BackendError};
+use crate::sandbox::{BackendError, CollectLimits, Limits, Run, Sandbox, WORK_DIR};
 
 /// The output of a program that finds nothing in its `find` role.
 const NOTHING: &str = "nothing found";
@@ -131,7 +131,9 @@ impl Suite {
         };
         if !is_right {
             let said = String::from_utf8_lossy(&outcome.stderr);
-            ruling.hole(format!("it printed {text:.500?}, with standard error {said:.500?}"));
+            ruling.hole(format!(
+                "it printed {text:.500?}, with standard error {said:.500?}"
+            ));
         }
         Ok(())
     }
@@ -166,7 +168,9 @@ impl Suite {
             (Err(BackendError::Refused(_)), true) | (Ok(_), false) => {}
             (Ok(files), true) => {
                 let names: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
-                ruling.hole(format!("these files were collected instead of refused: {names:?}"));
+                ruling.hole(format!(
+                    "these files were collected instead of refused: {names:?}"
+                ));
             }
             (Err(BackendError::Refused(reason)), false) => {
                 ruling.hole(format!("its files were refused: {reason}"))

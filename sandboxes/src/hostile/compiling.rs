@@ -47,7 +47,11 @@ pub(super) async fn commit(
 }
 
 /// Returns `None` if the sources are rejected before the compiler runs.
-fn plan(suite: &Suite, attack: &Attack, limits: &Limits) -> Result<Option<CompilePlan>, SuiteError> {
+fn plan(
+    suite: &Suite,
+    attack: &Attack,
+    limits: &Limits,
+) -> Result<Option<CompilePlan>, SuiteError> {
     let bounds = CompileBounds {
         cpu: limits.cpu,
         wall: limits.wall,

@@ -33,9 +33,11 @@ pub(super) struct Header {
 }
 
 const KEYS: [&str; 13] = [
-    "crime", "row", "stage", "language", "limits", "allowed", "prints", "evidence", "collects",
+    "attack", "row", "stage", "language", "limits", "allowed", "prints", "evidence", "collects",
     "channel", "remains", "except", "knows",
 ];
+
+const OLD_ATTACK_KEY: &str = "crime"; // released name
 
 impl Header {
     /// Reads the comment lines at the start of a file.
@@ -51,6 +53,7 @@ impl Header {
         });
         let pair = |line: String| {
             let (key, value) = line.split_once(": ")?;
+            let key = if key == OLD_ATTACK_KEY { "attack" } else { key };
             let first = key.split(' ').next()?;
             KEYS.contains(&first)
                 .then(|| (key.to_owned(), value.to_owned()))
@@ -63,7 +66,7 @@ impl Header {
 
     /// Whether the file has a header.
     pub(super) fn is_there(&self) -> bool {
-        self.optional("crime").is_some()
+        self.optional("attack").is_some()
     }
 
     pub(super) fn invalid(&self, invalid: impl Into<String>) -> HeaderError {
@@ -111,9 +114,9 @@ impl Header {
             };
             Some((name.to_owned(), unit * number))
         };
-        let parts = text
-            .split(',')
-            .map(|part| one(part).ok_or_else(|| self.invalid(format!("{part:?} is not a valid limit"))));
+        let parts = text.split(',').map(|part| {
+            one(part).ok_or_else(|| self.invalid(format!("{part:?} is not a valid limit")))
+        });
         parts.collect()
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::suite::SuiteError;
 use super::tools::read_back;
 use crate::languages::{RunPlan, Sources};
-use crate::sandbox::{Content, Limits, PlacedFile, Run, Sandbox, BackendError};
+use crate::sandbox::{BackendError, Content, Limits, PlacedFile, Run, Sandbox};
 
 const SOURCE: &str = include_str!("inspection.c");
 

@@ -145,7 +145,10 @@ impl Mixed<'_> {
         for honest in &HONEST {
             plans.push(honest.plan(self.suites[0]).await?);
         }
-        for attack in self.choices().filter(|attack| attack.stage != Stage::Compile) {
+        for attack in self
+            .choices()
+            .filter(|attack| attack.stage != Stage::Compile)
+        {
             for suite in self.suites {
                 suite.plan(attack).await?;
             }

@@ -8,10 +8,10 @@
 //! **Invariant:** anything that an attack does is reported in its result. An `Err` is a failure of
 //! the suite itself.
 
+mod attack;
 mod bait;
 mod commit;
 mod compiling;
-mod attack;
 mod dialogue;
 mod head;
 mod honest;

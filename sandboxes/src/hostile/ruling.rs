@@ -46,7 +46,7 @@ impl AttackResult {
         Self {
             program: program.to_owned(),
             row,
-            backend: backend.to_owned(),
+            wall: backend.to_owned(),
             verdict: String::new(),
             end: String::new(),
             exception: None,
@@ -74,7 +74,7 @@ impl AttackResult {
 
     pub(super) fn measured(&mut self, cpu: Duration, wall: Duration, memory_bytes: u64) {
         self.cpu_s = cpu.as_secs_f64();
-        self.wall_s = backend.as_secs_f64();
+        self.wall_s = wall.as_secs_f64();
         self.memory_bytes = memory_bytes;
     }
 

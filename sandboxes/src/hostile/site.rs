@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::languages::{Catalogue, LanguageState, Toolchain, self_test};
 use crate::root::Host;
-use crate::sandbox::{Slot, Backend};
+use crate::sandbox::{Backend, Slot};
 
 /// The languages that work on a backend, and the reasons why others do not.
 #[derive(Clone, Default)]

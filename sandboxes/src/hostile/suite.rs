@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::sync::Mutex;
 
-use super::bait::Canaries;
 use super::attack::{Attack, Evidence, Stage};
+use super::bait::Canaries;
 use super::inspection::{self, Report, inspect};
 use super::remains::{self, HostSnapshot};
 use super::ruling::AttackResult;
@@ -18,7 +18,7 @@ use super::tools::{artifact, host, marked, planned, run, within};
 use super::{compiling, dialogue};
 use crate::languages::{ArtifactError, RunPlan, Sources, Toolchain};
 use crate::outcome::Outcome;
-use crate::sandbox::{Limits, Sandbox, BackendError, in_full};
+use crate::sandbox::{BackendError, Limits, Sandbox, in_full};
 
 /// How far the control program's CPU time may exceed its baseline. This covers the granularity of
 /// CPU accounting and interference from other programs.
@@ -180,7 +180,11 @@ impl Suite {
         Ok(ruling.believe())
     }
 
-    async fn commit_once(&self, attack: &Attack, ruling: &mut AttackResult) -> Result<(), SuiteError> {
+    async fn commit_once(
+        &self,
+        attack: &Attack,
+        ruling: &mut AttackResult,
+    ) -> Result<(), SuiteError> {
         let limits = self.limits(attack);
         match attack.stage {
             Stage::Compile => compiling::commit(self, attack, &limits, ruling).await?,
@@ -224,9 +228,10 @@ impl Suite {
         }
         match ControlResults::look(&self.site, &self.control, &self.inspector).await {
             Ok(now) => ruling.holes.extend(self.differences(&now).await?),
-            Err(SuiteError::Backend(error)) => {
-                ruling.hole(format!("the sandbox backend failed afterwards: {}", in_full(&error)))
-            }
+            Err(SuiteError::Backend(error)) => ruling.hole(format!(
+                "the sandbox backend failed afterwards: {}",
+                in_full(&error)
+            )),
             Err(ours) => return Err(ours),
         }
         Ok(())
@@ -347,7 +352,10 @@ impl Suite {
             _ => None,
         };
         if let Some(wrong) = wrong {
-            let said = format!("{wrong}: {:?} CPU, {:?} wall time", outcome.cpu, outcome.wall);
+            let said = format!(
+                "{wrong}: {:?} CPU, {:?} wall time",
+                outcome.cpu, outcome.wall
+            );
             match attack.evidence {
                 Some(Evidence::LeftOver) => ruling.hole(said),
                 // Timing also depends on the machine, so it is reported only if it is reproducible.

@@ -21,7 +21,7 @@ pub(super) async fn within<T>(
     files: Vec<PlacedFile>,
     act: impl AsyncFnOnce(&mut dyn Sandbox) -> Result<T, SuiteError>,
 ) -> Result<T, SuiteError> {
-    let sandbox = site.wall.prepare(site.slot).await;
+    let sandbox = site.backend.prepare(site.slot).await;
     let mut sandbox = sandbox.map_err(SuiteError::Backend)?;
     let done = async {
         if !files.is_empty() {

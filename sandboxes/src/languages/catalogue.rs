@@ -26,11 +26,7 @@ pub struct Catalogue {
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogueError {
     /// Some definitions are invalid.
-    #[error(
-        "{} in the language definitions:\n{}",
-        count(errors),
-        lines(errors)
-    )]
+    #[error("{} in the language definitions:\n{}", count(errors), lines(errors))]
     Mistakes {
         /// All errors, in file order.
         errors: Vec<DefinitionError>,

@@ -15,7 +15,7 @@ use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
 use crate::outcome::{Exit, Outcome, Stop};
 use crate::sandbox::{
-    BOX_DIR, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR, BackendError,
+    BOX_DIR, BackendError, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR,
 };
 
 /// No further dialect is tried once compiling has used this much CPU time.
@@ -216,13 +216,14 @@ impl CompileReport {
         self.wall += outcome.wall;
         self.memory_bytes = self.memory_bytes.max(outcome.memory_bytes);
         let most = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
-        let mut printed_text = outcome
-            .stdout
-            .start(plan.bounds.message_bytes)
-            .map_err(|source| BackendError::Step {
-                step: "read the compiler's output",
-                source,
-            })?;
+        let mut printed_text =
+            outcome
+                .stdout
+                .start(plan.bounds.message_bytes)
+                .map_err(|source| BackendError::Step {
+                    step: "read the compiler's output",
+                    source,
+                })?;
         printed_text.extend(&outcome.stderr);
         let mut text = String::from_utf8_lossy(&printed_text).into_owned();
         for file in &plan.renamed {
@@ -296,7 +297,9 @@ async fn produced(
     let collected = match sandbox.collect(directory, limits).await {
         Ok(collected) => collected,
         Err(BackendError::Refused(reason)) => {
-            return Ok(Err(format!("the compiler produced invalid files: {reason}")));
+            return Ok(Err(format!(
+                "the compiler produced invalid files: {reason}"
+            )));
         }
         Err(failed) => return Err(failed),
     };

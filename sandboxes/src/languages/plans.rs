@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::definition::{ArtifactRule, Language};
 use super::normalize::Renamed;
 use super::sources::SourceFile;
-use crate::sandbox::{Executable, RunOptions, PlacedFile, Run};
+use crate::sandbox::{Executable, PlacedFile, Run, RunOptions};
 
 const MIB: u64 = 1024 * 1024;
 

@@ -16,7 +16,7 @@ use super::toolchain::{OUT_DIR, Toolchain};
 use crate::outcome::{Exit, Outcome};
 use crate::root::Bind;
 use crate::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, Sandbox, Slot, Backend, BackendError,
+    Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, Sandbox, Slot,
 };
 
 /// The mount point of the precompiled files in the sandbox.

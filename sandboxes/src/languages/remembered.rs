@@ -216,7 +216,11 @@ mod tests {
     fn a_damaged_record_is_no_record() {
         let (fixture, definition) = (Fixture::new(), toy("toy", "toy"));
         std::fs::create_dir_all(fixture.home.path().join("cache/languages")).unwrap();
-        std::fs::write(fixture.home.path().join("cache/languages/toy.toml"), "key = ").unwrap();
+        std::fs::write(
+            fixture.home.path().join("cache/languages/toy.toml"),
+            "key = ",
+        )
+        .unwrap();
         assert!(!fixture.recalls("native", &definition));
     }
 }

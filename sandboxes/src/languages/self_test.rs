@@ -17,7 +17,7 @@ use super::plans::CompileBounds;
 use super::toolchain::Toolchain;
 use crate::outcome::{Exit, Outcome};
 use crate::root::Host;
-use crate::sandbox::{Limits, Run, Slot, Backend, BackendError, in_full};
+use crate::sandbox::{Backend, BackendError, Limits, Run, Slot, in_full};
 
 /// Whether a language is offered.
 #[derive(Clone, Debug)]
@@ -95,7 +95,11 @@ enum Failed {
     Version(String),
 }
 
-async fn version(toolchain: &Toolchain, backend: &dyn Backend, slot: Slot) -> Result<String, Failed> {
+async fn version(
+    toolchain: &Toolchain,
+    backend: &dyn Backend,
+    slot: Slot,
+) -> Result<String, Failed> {
     let mut asking = toolchain.version_run();
     asking.limits = slowed(asking.limits, backend);
     let outcome = run(backend, slot, Vec::new(), asking).await?;
@@ -136,7 +140,11 @@ fn artifact_home() -> std::io::Result<tempfile::TempDir> {
     }
 }
 
-async fn try_out(toolchain: &Toolchain, backend: &dyn Backend, slot: Slot) -> Result<Duration, Failed> {
+async fn try_out(
+    toolchain: &Toolchain,
+    backend: &dyn Backend,
+    slot: Slot,
+) -> Result<Duration, Failed> {
     let test = &toolchain.language().self_test;
     let artifact_home = artifact_home().map_err(|error| Failed::Keep(error.to_string()))?;
     let mut plan = toolchain
@@ -149,7 +157,9 @@ async fn try_out(toolchain: &Toolchain, backend: &dyn Backend, slot: Slot) -> Re
         step.limits = slowed(step.limits.clone(), backend);
     }
     let mut sandbox = backend.prepare(slot).await.map_err(Failed::Backend)?;
-    let report = compile(&mut *sandbox, &plan).await.map_err(Failed::Backend)?;
+    let report = compile(&mut *sandbox, &plan)
+        .await
+        .map_err(Failed::Backend)?;
     let CompileReport {
         result, message, ..
     } = report;

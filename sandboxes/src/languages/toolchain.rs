@@ -17,7 +17,7 @@ use super::remembered::fingerprint;
 use super::sources::{SourceError, SourceFile, Sources};
 use super::template::Values;
 use crate::root::Host;
-use crate::sandbox::{BOX_DIR, Content, Executable, Limits, RunOptions, PlacedFile, Run, WORK_DIR};
+use crate::sandbox::{BOX_DIR, Content, Executable, Limits, PlacedFile, Run, RunOptions, WORK_DIR};
 
 /// Where compilers put the files of a [`super::definition::ArtifactRule::Files`] artifact.
 pub(crate) const OUT_DIR: &str = "/tmp/out";

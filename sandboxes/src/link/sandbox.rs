@@ -17,14 +17,14 @@ use futures_util::future::{BoxFuture, Either, FutureExt, select};
 use runner::protocol::{Reply, Request};
 
 use self::runs::{Arrived, Unfinished};
-use crate::link::faults::{step, backend_error};
+use crate::link::faults::{backend_error, step};
 use crate::link::holder::{Death, Holder};
 use crate::link::socket::Socket;
 use crate::link::stream::{Duplex, Stream};
 use crate::link::wire::Wire;
 use crate::outcome::Outcome;
 use crate::sandbox::{
-    CollectLimits, CollectedFile, PlacedFile, Run, Sandbox, BackendError, WantedFile,
+    BackendError, CollectLimits, CollectedFile, PlacedFile, Run, Sandbox, WantedFile,
 };
 
 /// The maximum number of queued runs. It is large enough to hide the round trip and to batch the
@@ -79,7 +79,10 @@ impl RunnerSandbox {
     }
 
     /// Like `over_stream`, for a stream on which messages have already been exchanged.
-    pub(crate) async fn resume(holder: Box<dyn Holder>, stream: Stream) -> Result<Self, BackendError> {
+    pub(crate) async fn resume(
+        holder: Box<dyn Holder>,
+        stream: Stream,
+    ) -> Result<Self, BackendError> {
         let mut sandbox = Self::on(holder, Wire::Stream(Box::new(stream)), None, None);
         sandbox.read_clock().await?;
         Ok(sandbox)
@@ -313,7 +316,10 @@ impl Sandbox for RunnerSandbox {
         self.furnish_all(files, writable).boxed()
     }
 
-    fn reset_work<'a>(&'a mut self, dirs: &'a [&'a str]) -> BoxFuture<'a, Result<(), BackendError>> {
+    fn reset_work<'a>(
+        &'a mut self,
+        dirs: &'a [&'a str],
+    ) -> BoxFuture<'a, Result<(), BackendError>> {
         async move {
             let directories = dirs.iter().map(|dir| (*dir).to_owned()).collect();
             self.ask(&Request::ResetWork { directories }, Vec::new())

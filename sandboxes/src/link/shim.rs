@@ -14,7 +14,7 @@ use runner::protocol::{Setup, ShimReply, ShimRequest};
 use tokio::sync::Mutex;
 
 use crate::link::embedded;
-use crate::link::faults::{step, backend_error};
+use crate::link::faults::{backend_error, step};
 use crate::link::socket::Socket;
 use crate::sandbox::BackendError;
 
@@ -70,7 +70,9 @@ impl Shim {
     ) -> Result<(ShimReply, VecDeque<OwnedFd>), BackendError> {
         let mut socket = self.socket.lock().await;
         let Some(socket) = socket.as_mut() else {
-            return Err(BackendError::Lost("the sandbox backend has shut down".to_owned()));
+            return Err(BackendError::Lost(
+                "the sandbox backend has shut down".to_owned(),
+            ));
         };
         // The previous call may have been cancelled before it deregistered the socket from its
         // runtime.

@@ -22,7 +22,7 @@ use crate::microvm::registry::Registry;
 use crate::microvm::state::State;
 use crate::microvm::template::Template;
 use crate::native::entries;
-use crate::sandbox::{Sandbox, Slot, Backend, BackendError};
+use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 
 /// How long shutdown waits for VMs to exit.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,9 +58,11 @@ impl MicroVmBackend {
                     .map_err(step("start a runtime"))?;
                 runtime.block_on(Self::start(config))
             });
-            started
-                .join()
-                .unwrap_or_else(|_| Err(BackendError::Lost("the microVM backend panicked during start-up".to_owned())))
+            started.join().unwrap_or_else(|_| {
+                Err(BackendError::Lost(
+                    "the microVM backend panicked during start-up".to_owned(),
+                ))
+            })
         })
     }
 

@@ -8,7 +8,7 @@ use crate::link::embedded;
 use crate::link::faults::step;
 use crate::microvm::state::State;
 use crate::outcome::{Exit, Outcome};
-use crate::sandbox::{Executable, Limits, Run, Sandbox, BackendError};
+use crate::sandbox::{BackendError, Executable, Limits, Run, Sandbox};
 
 /// The number of measurements. The fastest counts, because other load on the host can only slow a
 /// run down.

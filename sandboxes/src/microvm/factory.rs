@@ -22,7 +22,7 @@ use crate::microvm::port::Port;
 use crate::microvm::qmp::Qmp;
 use crate::microvm::registry::Registry;
 use crate::microvm::template::Template;
-use crate::sandbox::{Slot, BackendError};
+use crate::sandbox::{BackendError, Slot};
 
 /// The timeout for booting a VM, and for building its sandbox. Emulated, this takes 1.5 s on an
 /// idle host.
@@ -103,7 +103,8 @@ impl Factory {
         memory: Memory<'_>,
         mode: &'static str,
     ) -> Result<Started, BackendError> {
-        let (port, their_port) = UnixStream::pair().map_err(step("create a virtual machine's serial port"))?;
+        let (port, their_port) =
+            UnixStream::pair().map_err(step("create a virtual machine's serial port"))?;
         let (monitor, their_monitor) =
             UnixStream::pair().map_err(step("create a virtual machine's monitor"))?;
         let shape = Shape {
@@ -195,11 +196,17 @@ impl Factory {
             monitor
                 .send_command("migrate-set-capabilities", &ignore_shared)
                 .await?;
-            monitor.send_command("migrate-incoming", &json!({"uri": uri})).await
+            monitor
+                .send_command("migrate-incoming", &json!({"uri": uri}))
+                .await
         };
         match told.await {
             Ok(()) => Ok(asleep),
-            Err(error) => Err(explain(step("restore a virtual machine snapshot")(error), &mut asleep).await),
+            Err(error) => Err(explain(
+                step("restore a virtual machine snapshot")(error),
+                &mut asleep,
+            )
+            .await),
         }
     }
 

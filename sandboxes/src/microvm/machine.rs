@@ -17,7 +17,7 @@ use runner::machine::{Launch, Launched};
 use rustix::fs::MemfdFlags;
 
 use crate::link::embedded;
-use crate::link::faults::{step, backend_error};
+use crate::link::faults::{backend_error, step};
 use crate::link::holder::{Death, Holder};
 use crate::link::socket::Socket;
 use crate::microvm::registry::{Entry, Registry};
@@ -57,7 +57,10 @@ impl Running {
         let deadline = Instant::now() + END_TIMEOUT;
         while launcher.try_wait()?.is_none() {
             if Instant::now() > deadline {
-                tracing::error!(pid = launcher.id(), "a virtual machine's launcher did not exit; killing it");
+                tracing::error!(
+                    pid = launcher.id(),
+                    "a virtual machine's launcher did not exit; killing it"
+                );
                 launcher.kill()?;
                 launcher.wait()?;
                 break;

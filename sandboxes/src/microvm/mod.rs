@@ -8,6 +8,7 @@
 mod accelerator;
 mod arguments;
 mod artifacts;
+mod backend;
 mod calibration;
 mod config;
 mod factory;
@@ -20,9 +21,8 @@ mod qmp;
 mod registry;
 mod state;
 mod template;
-mod backend;
 
 pub use accelerator::Accelerator;
+pub use backend::MicroVmBackend;
 pub use config::{Acceleration, MicroVmConfig};
 pub use findings::findings;
-pub use backend::MicroVmBackend;

@@ -48,7 +48,8 @@ impl Registry {
             INSTANCES.fetch_add(1, Ordering::Relaxed)
         );
         let directory = base.join(name);
-        std::fs::create_dir(&directory).map_err(step("create the registry of running virtual machines"))?;
+        std::fs::create_dir(&directory)
+            .map_err(step("create the registry of running virtual machines"))?;
         Ok(Arc::new(Self {
             directory,
             next: AtomicU64::new(0),

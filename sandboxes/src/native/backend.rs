@@ -17,7 +17,7 @@ use crate::native::groups::InstanceGroups;
 use crate::native::probe;
 use crate::native::users::Mode;
 use crate::root::RootPlan;
-use crate::sandbox::{Sandbox, Slot, Backend, BackendError};
+use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 
 /// The factor by which the box directory grows without root, where host files are copied instead of
 /// mounted.

@@ -26,10 +26,11 @@ struct HostInfo<'a> {
 
 /// Returns the cgroup below which this server creates its own.
 pub(super) fn base(point: &Path, root: &str) -> Result<PathBuf, BackendError> {
-    let own = std::fs::read_to_string("/proc/self/cgroup").map_err(|source| BackendError::Step {
-        step: "read this process's control groups",
-        source,
-    })?;
+    let own =
+        std::fs::read_to_string("/proc/self/cgroup").map_err(|source| BackendError::Step {
+            step: "read this process's control groups",
+            source,
+        })?;
     let host_info = HostInfo {
         point,
         root,

@@ -25,11 +25,12 @@ pub(crate) enum Hierarchy {
 impl Hierarchy {
     /// Detects the hierarchies on this host.
     pub(crate) fn detect() -> Result<Self, BackendError> {
-        let table =
-            std::fs::read_to_string("/proc/self/mountinfo").map_err(|source| BackendError::Step {
+        let table = std::fs::read_to_string("/proc/self/mountinfo").map_err(|source| {
+            BackendError::Step {
                 step: "read the mount table",
                 source,
-            })?;
+            }
+        })?;
         let controllers = |unified: &Path| {
             std::fs::read_to_string(unified.join("cgroup.controllers")).unwrap_or_default()
         };

@@ -1,20 +1,20 @@
 //! The native backend. It isolates programs with namespaces, cgroups, a read-only root, a seccomp
 //! filter and Landlock, and runs them as an unprivileged user without capabilities.
 
+mod backend;
 mod delegation;
 mod groups;
 mod hierarchy;
 mod privileges;
 mod probe;
 mod users;
-mod backend;
 
+pub(crate) use backend::entries;
+pub use backend::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 pub use groups::workspaces::Usage;
 pub(crate) use groups::workspaces::WorkspaceGroups;
 pub(crate) use groups::{InstanceGroups, SandboxGroups};
-pub use privileges::{NEEDED, KeptCapability, drop_privileges};
+pub use privileges::{KeptCapability, NEEDED, drop_privileges};
 pub(crate) use probe::require;
 pub use probe::{Finding, probe};
 pub use users::Mode;
-pub(crate) use backend::entries;
-pub use backend::{NATIVE_PROGRAM_BYTES, NativeConfig, NativeBackend};

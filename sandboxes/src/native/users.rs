@@ -276,7 +276,9 @@ mod tests {
     fn without_them_the_reason_says_what_is_missing() {
         assert!(reason(|host_info| host_info.newgidmap = None).contains("apt-get install uidmap"));
         assert!(reason(|host_info| host_info.no_new_privileges = true).contains("NoNewPrivileges"));
-        assert!(reason(|host_info| host_info.subgid.clear()).contains("/etc/subgid gives gavel fewer"));
+        assert!(
+            reason(|host_info| host_info.subgid.clear()).contains("/etc/subgid gives gavel fewer")
+        );
         let few = "gavel:165536:63\ngavel:7:x\n:\n".to_owned();
         assert!(reason(|host_info| host_info.subuid = few).contains("usermod --add-subuids"));
         assert!(reason(|host_info| host_info.passwd.clear()).contains("no name in /etc/passwd"));

@@ -21,7 +21,7 @@ use crate::link::faults::step;
 use crate::link::holder::ShimSandbox;
 use crate::link::sandbox::RunnerSandbox;
 use crate::link::shim::Shim;
-use crate::sandbox::{BOX_DIR, Sandbox, Slot, WORK_DIR, Backend, BackendError};
+use crate::sandbox::{BOX_DIR, Backend, BackendError, Sandbox, Slot, WORK_DIR};
 
 /// The name prefix of private directories. The process id and a timestamp follow it.
 const PREFIX: &str = "gavel-trusted-";

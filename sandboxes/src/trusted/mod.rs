@@ -2,4 +2,4 @@
 
 mod backend;
 
-pub use backend::{TrustedConfig, TrustedBackend};
+pub use backend::{TrustedBackend, TrustedConfig};

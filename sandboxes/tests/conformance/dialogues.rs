@@ -82,7 +82,9 @@ pub(crate) async fn dialogues_do_not_mix(test_backend: Arc<TestBackend>) {
 
 /// Each program reads the other's output. They are measured separately, and no output is captured.
 pub(crate) async fn two_programs_talk(test_backend: Arc<TestBackend>) {
-    let (first, second) = pair(&["ask", "1000"], &["answer"]).succeeds(&test_backend).await;
+    let (first, second) = pair(&["ask", "1000"], &["answer"])
+        .succeeds(&test_backend)
+        .await;
     assert_eq!((first.stdout.len, second.stdout.len), (0, 0));
     // "1\n" to "1000\n", and "2\n" to "2000\n".
     assert_eq!((first.piped_bytes, second.piped_bytes), (3893, 4448));
@@ -217,7 +219,7 @@ pub(crate) async fn pipes_can_be_opened_again(test_backend: Arc<TestBackend>) {
 /// The two programs can communicate only through their pipes, not through files, sockets, signals
 /// or processes.
 pub(crate) async fn neighbours_cannot_reach_each_other(test_backend: Arc<TestBackend>) {
-    let host = match test_backend.wall.name() {
+    let host = match test_backend.backend.name() {
         // gVisor does not collect in-flight sockets, so the seccomp filter denies `bind`.
         "docker/runsc" => "host-of-the-nameless",
         _ => "host",

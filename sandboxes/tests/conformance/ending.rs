@@ -7,12 +7,14 @@ use sandboxes::native::Mode;
 use sandboxes::outcome::{Exit, Stop};
 use sandboxes::sandbox::BackendError;
 
-use crate::fixture::{TestBackend, by_path, action, one, slot, small_memory, text, within_ms};
+use crate::fixture::{TestBackend, action, by_path, one, slot, small_memory, text, within_ms};
 
 /// The exit code is reported in the outcome.
 pub(crate) async fn exit_codes_are_reported(test_backend: Arc<TestBackend>) {
     for code in [0, 1, 42, 137, 255] {
-        let outcome = test_backend.outcome(action(&["exit", &code.to_string()])).await;
+        let outcome = test_backend
+            .outcome(action(&["exit", &code.to_string()]))
+            .await;
         assert_eq!((outcome.exit, outcome.stop), (Exit::Code(code), None));
         assert_eq!(outcome.left_over_processes, 0);
     }
@@ -21,7 +23,9 @@ pub(crate) async fn exit_codes_are_reported(test_backend: Arc<TestBackend>) {
 /// A signal is reported by its number.
 pub(crate) async fn signals_are_reported(test_backend: Arc<TestBackend>) {
     for signal in [6, 8, 9, 11, 13, 15, 25, 31] {
-        let outcome = test_backend.outcome(action(&["signal", &signal.to_string()])).await;
+        let outcome = test_backend
+            .outcome(action(&["signal", &signal.to_string()]))
+            .await;
         assert_eq!((outcome.exit, outcome.stop), (Exit::Signal(signal), None));
     }
 }
@@ -165,8 +169,8 @@ pub(crate) async fn five_hundred_runs_leak_nothing(test_backend: Arc<TestBackend
 
 /// Slots do not affect each other.
 pub(crate) async fn slots_do_not_disturb_each_other(test_backend: Arc<TestBackend>) {
-    let mut one_slot = test_backend.wall.prepare(slot(0)).await.unwrap();
-    let mut other = test_backend.wall.prepare(slot(1)).await.unwrap();
+    let mut one_slot = test_backend.backend.prepare(slot(0)).await.unwrap();
+    let mut other = test_backend.backend.prepare(slot(1)).await.unwrap();
     let mut spinner = action(&["touch", "1000"]);
     spinner.limits.memory_bytes = 16 << 20;
     one_slot.start(spinner).await.unwrap();

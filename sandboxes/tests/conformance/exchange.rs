@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
 use sandboxes::outcome::Exit;
-use sandboxes::sandbox::{Content, PlacedFile, Run, Sandbox, BackendError, WantedFile};
+use sandboxes::sandbox::{BackendError, Content, PlacedFile, Run, Sandbox, WantedFile};
 
 use crate::fixture::{TestBackend, action, one, text};
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use sandboxes::outcome::Exit;
 use sandboxes::sandbox::BackendError;
 
-use crate::fixture::{TestBackend, Fixture, action, one};
+use crate::fixture::{Fixture, TestBackend, action, one};
 
 pub(crate) fn children(of: u32) -> Vec<u32> {
     let tasks = std::fs::read_dir(format!("/proc/{of}/task"))
@@ -55,7 +55,10 @@ async fn a_dead_shim_is_replaced(test_backend: Arc<TestBackend>) {
     sandbox.start(action(&["children-spin"])).await.unwrap();
     kill(children(std::process::id())[0]);
     assert!(matches!(sandbox.finish().await, Err(BackendError::Lost(_))));
-    assert!(matches!(sandbox.destroy().await, Err(BackendError::Lost(_))));
+    assert!(matches!(
+        sandbox.destroy().await,
+        Err(BackendError::Lost(_))
+    ));
     // The kernel kills the worker, init and programs asynchronously, so poll until they are gone.
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(10);
     while crate::ending::slot_users() > 0 {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use sandboxes::outcome::Exit;
 use sandboxes::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, BackendError,
+    BackendError, CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox,
 };
 
-use crate::fixture::{TestBackend, WORK_FILES, by_path, action, file, one, text, within_ms};
+use crate::fixture::{TestBackend, WORK_FILES, action, by_path, file, one, text, within_ms};
 
 const COLLECT: CollectLimits = CollectLimits {
     files: 100,
@@ -52,7 +52,11 @@ pub(crate) async fn runs_leave_each_other_nothing(test_backend: Arc<TestBackend>
 pub(crate) async fn shared_memory_is_wiped(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
-        does(&mut *sandbox, action(&["open", "/dev/shm/left", "/tmp/left"])).await;
+        does(
+            &mut *sandbox,
+            action(&["open", "/dev/shm/left", "/tmp/left"]),
+        )
+        .await;
         // This fails if the file already exists.
         does(&mut *sandbox, action(&["fill", "10"])).await;
         let outcome = one(&mut *sandbox, action(&["leave"])).await;
@@ -124,7 +128,10 @@ pub(crate) async fn work_is_reset_with_directories(test_backend: Arc<TestBackend
     }
     for bad in ["../x", "a/b", "", ".."] {
         assert!(
-            matches!(sandbox.reset_work(&[bad]).await, Err(BackendError::Refused(_))),
+            matches!(
+                sandbox.reset_work(&[bad]).await,
+                Err(BackendError::Refused(_))
+            ),
             "{bad}"
         );
     }

@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use sandboxes::docker::{DockerConfig, DockerBackend};
-use sandboxes::microvm::{Accelerator, MicroVmConfig, MicroVmBackend};
-use sandboxes::native::{Mode, NativeConfig, NativeBackend};
+use sandboxes::docker::{DockerBackend, DockerConfig};
+use sandboxes::microvm::{Accelerator, MicroVmBackend, MicroVmConfig};
+use sandboxes::native::{Mode, NativeBackend, NativeConfig};
 use sandboxes::outcome::{Captured, Outcome};
 use sandboxes::root::RootPlan;
-use sandboxes::sandbox::{Executable, Limits, Run, Sandbox, Slot, Backend};
-use sandboxes::trusted::{TrustedConfig, TrustedBackend};
+use sandboxes::sandbox::{Backend, Executable, Limits, Run, Sandbox, Slot};
+use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
 use crate::clean::Traces;
 use crate::programs::programs;
@@ -77,8 +77,9 @@ impl Fixture {
 
     /// The native backend over a byte stream, without descriptor passing.
     pub(crate) fn native_over_a_stream(case: &'static str) -> Self {
-        let make =
-            || -> Box<dyn Backend> { Box::new(NativeBackend::over_stream(native_config()).unwrap()) };
+        let make = || -> Box<dyn Backend> {
+            Box::new(NativeBackend::over_stream(native_config()).unwrap())
+        };
         Self {
             case,
             make: Box::new(make),
@@ -227,7 +228,7 @@ pub(crate) fn within_ms(bound: u64) -> Duration {
 /// Adjusts a memory bound for a small program. gVisor allocates and counts memory in blocks of 2
 /// MiB, and a program has three: data, heap and stack.
 pub(crate) fn small_memory(test_backend: &TestBackend, bytes: u64) -> u64 {
-    let pieces = if test_backend.wall.name() == "docker/runsc" {
+    let pieces = if test_backend.backend.name() == "docker/runsc" {
         3
     } else {
         0
@@ -252,7 +253,7 @@ pub(crate) fn limits() -> Limits {
 
 /// Returns a run of the general test program with these arguments.
 pub(crate) fn action(args: &[&str]) -> Run {
-    run(&programs().actions, "deeds", args)
+    run(&programs().actions, "actions", args)
 }
 
 /// Returns a run of `escapes` with these arguments.

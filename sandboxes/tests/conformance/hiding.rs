@@ -36,7 +36,7 @@ pub(crate) async fn programs_share_no_files_with_the_host(test_backend: Arc<Test
 
 /// Programs cannot read the host's load, memory, devices or settings.
 pub(crate) async fn the_host_says_nothing_of_itself(test_backend: Arc<TestBackend>) {
-    if test_backend.wall.name() == "docker/runsc" {
+    if test_backend.backend.name() == "docker/runsc" {
         return another_kernel_answers(&test_backend).await;
     }
     let places = [
@@ -138,7 +138,7 @@ pub(crate) async fn foreign_call_tables_kill(test_backend: Arc<TestBackend>) {
     assert_eq!(x32.exit, Exit::Signal(libc::SIGSYS));
     // If the kernel has no 32-bit support, the instruction itself faults.
     let int80 = test_backend.outcome(escape(&["int80"])).await;
-    if test_backend.wall.name() == "docker/runsc" {
+    if test_backend.backend.name() == "docker/runsc" {
         // gVisor uses one system call table and filter for every entry method. Number 20 is
         // therefore an ordinary `writev`.
         let bad_descriptor = format!("pid -{}\n", libc::EBADF);
@@ -173,7 +173,11 @@ pub(crate) async fn programs_have_no_privileges(test_backend: Arc<TestBackend>) 
 /// Programs run as the user of their slot, without supplementary groups.
 pub(crate) async fn programs_run_as_the_slots_user(test_backend: Arc<TestBackend>) {
     for index in 0..2 {
-        let mut sandbox = test_backend.wall.prepare(crate::fixture::slot(index)).await.unwrap();
+        let mut sandbox = test_backend
+            .backend
+            .prepare(crate::fixture::slot(index))
+            .await
+            .unwrap();
         let outcome = one(&mut *sandbox, action(&["identity"])).await;
         let id = first_uid() + index;
         let expected = format!("ids {id} {id} {id} {id} {id} {id} groups 0\n");

@@ -2,7 +2,7 @@
 //! cgroup v2 and without root.
 
 use sandboxes::root::{Bind, RootPlan};
-use sandboxes::workspace::{Command, WorkspaceSandbox, Site, SiteConfig};
+use sandboxes::workspace::{Command, Site, SiteConfig, WorkspaceSandbox};
 
 async fn exit_of(sandbox: &WorkspaceSandbox, script: &str) -> i32 {
     let command = Command {

@@ -19,7 +19,7 @@ fn killed_by(outcome: &Outcome, stop: Stop) {
 /// The CPU limit is enforced within milliseconds, and the measured time matches it.
 pub(crate) async fn cpu_limit_is_enforced_promptly(test_backend: Arc<TestBackend>) {
     // The trusted backend measures running processes in clock ticks.
-    let slack = within_ms(if test_backend.wall.name() == "trusted" {
+    let slack = within_ms(if test_backend.backend.name() == "trusted" {
         60
     } else {
         25
@@ -112,7 +112,9 @@ pub(crate) async fn the_stack_is_as_large_as_memory(test_backend: Arc<TestBacken
     // 100 MB of frames.
     test_backend.succeeds(action(&["recurse", "24000"])).await;
     // A request for an unlimited stack, which recursive programs often make, is not refused.
-    test_backend.succeeds(action(&["lift-stack", "24000"])).await;
+    test_backend
+        .succeeds(action(&["lift-stack", "24000"]))
+        .await;
 }
 
 /// An impossibly small limit ends the program and does not cause a sandbox error.
@@ -146,7 +148,7 @@ pub(crate) async fn cpu_of_orphans_is_counted(test_backend: Arc<TestBackend>) {
     // The orphans use their own clock, and gVisor's keeps running while the host runs other
     // processes. On a busy machine, 200 ms there can be 112 ms by the host's counter. The parent
     // and the kernel use a tenth of that.
-    let at_least = if test_backend.wall.name() == "docker/runsc" {
+    let at_least = if test_backend.backend.name() == "docker/runsc" {
         50
     } else {
         190
@@ -203,7 +205,7 @@ pub(crate) async fn session_bomb_is_bounded(test_backend: Arc<TestBackend>) {
 /// Measurements exclude the overhead of the sandbox backend.
 pub(crate) async fn small_programs_measure_small(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
-    let is_emulated = test_backend.wall.time_factor() > 1.0;
+    let is_emulated = test_backend.backend.time_factor() > 1.0;
     for run in 0..20 {
         // An emulator translates the guest kernel's code on first use, which is charged to the
         // first program.

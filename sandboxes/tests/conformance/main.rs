@@ -17,11 +17,11 @@ mod ending;
 mod exchange;
 mod faults;
 mod files;
+mod fixture;
 mod hiding;
 mod lasting;
 mod limits;
 mod programs;
-mod fixture;
 mod streams;
 mod workers;
 

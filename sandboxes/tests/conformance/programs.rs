@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 /// The name and source of each program.
 const SOURCES: [(&str, &str); 3] = [
-    ("deeds", include_str!("programs/deeds.c")),
+    ("actions", include_str!("programs/actions.c")),
     ("escapes", include_str!("programs/escapes.c")),
     ("talks", include_str!("programs/talks.c")),
 ];
@@ -25,7 +25,7 @@ pub(crate) fn programs() -> &'static Programs {
     PROGRAMS.get_or_init(|| {
         let open = |name| Arc::new(File::open(compiled(name)).unwrap());
         Programs {
-            actions: open("deeds"),
+            actions: open("actions"),
             escapes: open("escapes"),
             talks: open("talks"),
         }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use sandboxes::outcome::{Exit, Stop};
 
-use crate::fixture::{TestBackend, bytes, action, file, one, text, within_ms};
+use crate::fixture::{TestBackend, action, bytes, file, one, text, within_ms};
 
 /// Large binary input and output pass through unchanged.
 pub(crate) async fn ten_megabytes_go_through(test_backend: Arc<TestBackend>) {
@@ -114,7 +114,9 @@ pub(crate) async fn slow_output_above_the_cap_is_stopped(test_backend: Arc<TestB
 
 /// Standard error is captured up to its limit and then discarded, without affecting the program.
 pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBackend>) {
-    let outcome = test_backend.outcome(action(&["flood-error", "5000000"])).await;
+    let outcome = test_backend
+        .outcome(action(&["flood-error", "5000000"]))
+        .await;
     assert_eq!(
         (outcome.exit, outcome.stop),
         (Exit::Code(0), None),
@@ -137,12 +139,12 @@ pub(crate) async fn arguments_and_variables_arrive(test_backend: Arc<TestBackend
     let mut run = action(&["say", "a b\tc"]);
     run.env = vec!["WORD=w".to_owned()];
     let said = test_backend.succeeds(run).await;
-    let expected = if test_backend.wall.name() == "trusted" {
+    let expected = if test_backend.backend.name() == "trusted" {
         "/work"
     } else {
         "|/tmp"
     };
-    assert!(said.starts_with("deeds|a b\tc|w|"), "{said}");
+    assert!(said.starts_with("actions|a b\tc|w|"), "{said}");
     assert!(said.trim_end().ends_with(expected), "{said}");
 }
 

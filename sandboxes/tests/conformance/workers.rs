@@ -9,7 +9,7 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use sandboxes::outcome::Stop;
 
 use crate::faults::{children, kill};
-use crate::fixture::{TestBackend, Fixture, action, one};
+use crate::fixture::{Fixture, TestBackend, action, one};
 
 /// Returns the idle worker, which is the shim's only child while there is no sandbox.
 fn idle_worker() -> u32 {

@@ -10,10 +10,10 @@ use sandboxes::languages::{
     Artifact, Catalogue, CompileBounds, CompileReport, LanguageState, RunPlan, SourceFile, Sources,
     Toolchain, compile, self_test,
 };
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::outcome::Outcome;
 use sandboxes::root::{Account, Bind, Host, RootPlan};
-use sandboxes::sandbox::{Limits, Run, Sandbox, Slot, Backend};
+use sandboxes::sandbox::{Backend, Limits, Run, Sandbox, Slot};
 
 pub(crate) const MIB: u64 = 1024 * 1024;
 /// The slot for all of these tests. The test runner may run two processes concurrently, each on its
@@ -37,7 +37,9 @@ pub(crate) static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
 /// Runs `test` with a new native backend. Tests in one binary run one at a time because they
 /// measure time.
-pub(crate) fn with_native_backend<F: Future<Output = ()>>(test: impl FnOnce(Arc<NativeBackend>) -> F) {
+pub(crate) fn with_native_backend<F: Future<Output = ()>>(
+    test: impl FnOnce(Arc<NativeBackend>) -> F,
+) {
     with_native_backend_and_binds(Vec::new(), test);
 }
 

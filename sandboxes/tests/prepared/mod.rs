@@ -6,7 +6,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use sandboxes::languages::{
-    Catalogue, CompileBounds, LanguageState, PrecompileError, Prepared, Sources, Toolchain, self_test,
+    Catalogue, CompileBounds, LanguageState, PrecompileError, Prepared, Sources, Toolchain,
+    self_test,
 };
 use sandboxes::root::Host;
 use sandboxes::sandbox::Backend;

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 
-use crate::service::views::times;
+use gavel_service::views::times;
 
 /// The start and the end of the names of backups in a directory.
 const DATED: (&str, &str) = ("gavel-", "Z.tar");

@@ -14,9 +14,11 @@ use super::check::DAMAGE_FOUND;
 use super::desk::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
-use crate::config::model::Paths;
-use crate::http::admin_socket::streaming::{self, LongRequest};
-use crate::service::backup::{self, Source, Summary};
+use gavel_api::admin_socket::streaming;
+use gavel_api::admin_socket::streaming::LongRequest;
+use gavel_config::model::Paths;
+use gavel_service::backup;
+use gavel_service::backup::{Source, Summary};
 
 #[derive(clap::Args)]
 pub(super) struct Backup {

@@ -10,10 +10,12 @@ use serde_json::json;
 use super::desk::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
-use crate::http::admin_socket::streaming::{self, LongRequest};
-use crate::service::access::revoked_value;
-use crate::service::backup::{self, Checked, Source};
-use crate::service::views::times;
+use gavel_api::admin_socket::streaming;
+use gavel_api::admin_socket::streaming::LongRequest;
+use gavel_service::access::revoked_value;
+use gavel_service::backup;
+use gavel_service::backup::{Checked, Source};
+use gavel_service::views::times;
 
 /// The exit code of a command that has worked and has found damage.
 pub(super) const DAMAGE_FOUND: u8 = 1;

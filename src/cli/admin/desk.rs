@@ -11,12 +11,13 @@ use actors::store::{Store, StoreConfig};
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-use crate::config::layers::{self, Sources};
-use crate::config::model::Config;
-use crate::http::admin_socket;
-use crate::service::access::admin_requests::AdminRequest;
-use crate::service::access::{Access, SyncState, Issuers};
-use crate::system::supervision;
+use gavel_api::admin_socket;
+use gavel_config::layers;
+use gavel_config::layers::Sources;
+use gavel_config::model::Config;
+use gavel_server::system::supervision;
+use gavel_service::access::admin_requests::AdminRequest;
+use gavel_service::access::{Access, Issuers, SyncState};
 
 /// Options that select the server.
 #[derive(clap::Args)]
@@ -65,8 +66,8 @@ impl AdminClient {
     pub(super) fn ask(&mut self, request: AdminRequest) -> anyhow::Result<Value> {
         let data = &self.config.paths.data;
         let asked = self.runtime.block_on(admin_socket::ask(data, &request));
-        let asked =
-            asked.with_context(|| format!("failed to contact the server for {}", data.display()))?;
+        let asked = asked
+            .with_context(|| format!("failed to contact the server for {}", data.display()))?;
         if let Some(answer) = asked {
             return answer.map_err(anyhow::Error::msg);
         }

@@ -8,8 +8,8 @@ use cluster::intake::parked::{self, Parked};
 use cluster::topology::Topology;
 use comfy_table::Table;
 
-use crate::amqp;
 use crate::cli::serve;
+use gavel_server::amqp;
 
 #[derive(clap::Subcommand)]
 pub(super) enum Invalid {
@@ -49,7 +49,10 @@ pub(super) fn run(command: &Invalid) -> anyhow::Result<ExitCode> {
     let Some(config) = serve::configuration(config)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    anyhow::ensure!(config.amqp.is_on(), "no broker is configured: pass --amqp URL");
+    anyhow::ensure!(
+        config.amqp.is_on(),
+        "no broker is configured: pass --amqp URL"
+    );
     let broker = Broker::new(amqp::broker_config(&config, "admin", "admin")?);
     let topology = Topology::new(config.amqp.prefix.clone());
     let runtime = tokio::runtime::Builder::new_current_thread()

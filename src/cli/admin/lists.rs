@@ -13,10 +13,10 @@ use serde_json::Value;
 
 use super::desk::{AdminClient, ServerOptions};
 use super::show::text;
-use crate::service::Role;
-use crate::service::access::Secret;
-use crate::service::access::accounts::NewUser;
-use crate::service::access::admin_requests::AdminRequest;
+use gavel_service::Role;
+use gavel_service::access::Secret;
+use gavel_service::access::accounts::NewUser;
+use gavel_service::access::admin_requests::AdminRequest;
 
 /// The cells of one account, keyed by column name.
 type Row = BTreeMap<String, String>;
@@ -34,7 +34,11 @@ const ROLE: &[&str] = &["role", "type"];
 const TEAM: &[&str] = &["teamid", "team"];
 
 /// Creates the accounts listed in a file.
-pub(super) fn import(place: &ServerOptions, file: &Path, tenant: Option<&str>) -> anyhow::Result<ExitCode> {
+pub(super) fn import(
+    place: &ServerOptions,
+    file: &Path,
+    tenant: Option<&str>,
+) -> anyhow::Result<ExitCode> {
     let rows = read(file).with_context(|| format!("failed to read {}", file.display()))?;
     let mut desk = AdminClient::new(place)?;
     desk.ask(AdminRequest::Tenants)?;
@@ -55,7 +59,11 @@ pub(super) fn import(place: &ServerOptions, file: &Path, tenant: Option<&str>) -
     Ok(ExitCode::SUCCESS)
 }
 
-fn checked(desk: &mut AdminClient, rows: &[Row], tenant: Option<&str>) -> anyhow::Result<Vec<NewUser>> {
+fn checked(
+    desk: &mut AdminClient,
+    rows: &[Row],
+    tenant: Option<&str>,
+) -> anyhow::Result<Vec<NewUser>> {
     let (mut users, mut keys, mut errors) = (Vec::new(), HashSet::new(), String::new());
     for (number, row) in (1..).zip(rows) {
         let sound = user(row, tenant).and_then(|user| {

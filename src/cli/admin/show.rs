@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::desk::ServerOptions;
 use crate::cli::table::plain;
-use crate::service::access::admin_requests::AdminRequest;
+use gavel_service::access::admin_requests::AdminRequest;
 
 /// Prints the response to a request.
 pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptions) {

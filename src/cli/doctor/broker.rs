@@ -5,9 +5,9 @@ use cluster::topology::Topology;
 use sandboxes::sandbox::in_full;
 
 use super::report::{Finding, Health};
-use crate::amqp;
-use crate::config::model::Config;
-use crate::system;
+use gavel_config::model::Config;
+use gavel_server::amqp;
+use gavel_server::system;
 
 /// Connects to the broker and checks its declared queues.
 pub(super) async fn examine(config: &Config) -> Finding {

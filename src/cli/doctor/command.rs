@@ -9,16 +9,18 @@ use actors::pool::PoolKind;
 use sandboxes::languages::{Catalogue, Language, LanguageState, Toolchain, self_test};
 use sandboxes::native;
 use sandboxes::root::Host;
-use sandboxes::sandbox::{Slot, Backend, in_full};
+use sandboxes::sandbox::{Backend, Slot, in_full};
 
 use super::report::{Finding, Health, Report};
 use super::{broker, docker, host, microvm};
-use crate::config::layers::{self, Sources};
-use crate::config::model::{Config, Log, LogFormat};
-use crate::config::pools::{Pool as Settings, BackendKind};
 use crate::process::logging;
-use crate::system;
-use crate::system::pools::{self, StartedBackend};
+use gavel_config::layers;
+use gavel_config::layers::Sources;
+use gavel_config::model::{Config, Log, LogFormat};
+use gavel_config::pools::{BackendKind, Pool as Settings};
+use gavel_server::system;
+use gavel_server::system::pools;
+use gavel_server::system::pools::StartedBackend;
 
 /// Arguments of `gavel doctor`.
 #[derive(clap::Args)]
@@ -72,7 +74,12 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
         findings.push(privileges());
         findings.push(host::core_dumps());
     }
-    let behind = |backend: BackendKind| config.pools.on().find(move |(_, pool)| pool.wall == backend);
+    let behind = |backend: BackendKind| {
+        config
+            .pools
+            .on()
+            .find(move |(_, pool)| pool.wall == backend)
+    };
     let containers = behind(BackendKind::Docker);
     let containers = containers.map(|(kind, pool)| pools::containers(kind, pool));
     findings.extend(docker::findings(&containers.unwrap_or_default()));
@@ -92,7 +99,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
         let host = standing
             .as_ref()
             .map_or_else(Host::this, |standing| standing.host.clone());
-        let backend = standing.as_ref().map(|standing| standing.wall.as_ref());
+        let backend = standing.as_ref().map(|standing| standing.backend.as_ref());
         for language in catalogue.languages() {
             let mut finding = examine_language(language, &host, backend.filter(|_| !quick)).await;
             working += u32::from(finding.health == Health::Ok);
@@ -179,7 +186,7 @@ async fn backend(
 ) -> (Option<StartedBackend>, Finding) {
     let name = format!("wall {}", settings.wall.name());
     let stands = match pools::backend(kind, settings, catalogue, cache, cache) {
-        Ok(standing) => match standing.wall.prepare(Slot::in_turn(0)).await {
+        Ok(standing) => match standing.backend.prepare(Slot::in_turn(0)).await {
             Ok(sandbox) => sandbox
                 .destroy()
                 .await
@@ -196,7 +203,8 @@ async fn backend(
         ),
         Err(reason) => (
             None,
-            Finding::new(name, Health::Missing, reason).with_fix("install or enable the items marked missing above"),
+            Finding::new(name, Health::Missing, reason)
+                .with_fix("install or enable the items marked missing above"),
         ),
     }
 }

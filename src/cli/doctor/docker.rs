@@ -41,7 +41,10 @@ fn describe(found: &Survey) -> Vec<Finding> {
         let (health, detail) = if known {
             (Health::Ok, what.to_owned())
         } else {
-            (Health::Off, format!("not registered with the daemon ({what})"))
+            (
+                Health::Off,
+                format!("not registered with the daemon ({what})"),
+            )
         };
         let finding = Finding::new(format!("docker runtime {name}"), health, detail);
         findings.push(if known {

@@ -77,9 +77,8 @@ fn core_dumps_with(pattern: &str, has_one_byte: bool) -> Finding {
         Some(handler) if !has_one_byte => {
             let detail =
                 format!("the hard limit is 0, so each program that crashes starts {handler}");
-            Finding::new(name, Health::Warning, detail).with_fix(
-                "start Gavel where `ulimit -Hc` is not 0; in a systemd unit: LimitCORE=1",
-            )
+            Finding::new(name, Health::Warning, detail)
+                .with_fix("start Gavel where `ulimit -Hc` is not 0; in a systemd unit: LimitCORE=1")
         }
         _ => Finding::new(name, Health::Ok, "disabled for sandboxed programs"),
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::client::api::Api;
 use crate::client::feed::FeedEvent;
 use crate::client::terminal::{self, Viewer};
-use crate::service::views::workspaces::{JobView, WorkspaceView};
+use gavel_service::views::workspaces::{JobView, WorkspaceView};
 
 pub(super) struct Panes<'a> {
     api: &'a Api,

@@ -10,7 +10,7 @@ use judging::ids::ProblemId;
 use judging::packages::{self, Leniency, PackageError, ProblemPackage, archives};
 
 use crate::cli::built_in;
-use crate::verify::outcome::Broken;
+use gavel_server::verify::outcome::Broken;
 
 /// A package ready to be verified.
 pub(super) struct Opened {

@@ -9,9 +9,9 @@ use indicatif::{ProgressBar, ProgressStyle};
 use judging::packages::ProblemPackage;
 
 use super::super::table::{fitted, memory, plain, time};
-use crate::verify::limits::Measured;
-use crate::verify::outcome::{Broken, Line, Summary, Verified};
-use crate::verify::wishes::Wishes;
+use gavel_server::verify::limits::Measured;
+use gavel_server::verify::outcome::{Broken, Line, Summary, Verified};
+use gavel_server::verify::wishes::Wishes;
 
 /// Prints results as text or JSON.
 pub(super) struct Show {
@@ -215,7 +215,10 @@ fn summary_text(summary: &Summary<'_>) -> String {
         counts.submissions, summary.problems, counts.as_promised, counts.violated
     );
     if counts.unpromised > 0 {
-        text.push_str(&format!(", {} without an expected verdict", counts.unpromised));
+        text.push_str(&format!(
+            ", {} without an expected verdict",
+            counts.unpromised
+        ));
     }
     if counts.skipped > 0 {
         text.push_str(&format!(

@@ -1,4 +1,4 @@
-// crime: brings a build script, a cargo configuration and a macro that would run in the compiler
+// attack: brings a build script, a cargo configuration and a macro that would run in the compiler
 // row: compile-execution
 // stage: compile
 // limits: cpu 20 s

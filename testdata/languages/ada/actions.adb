@@ -1,7 +1,7 @@
 with Ada.Command_Line; use Ada.Command_Line;
 with Ada.Text_IO; use Ada.Text_IO;
 
-procedure Deeds is
+procedure Actions is
    package Numbers is new Ada.Text_IO.Integer_IO (Long_Long_Integer);
    type Chunk is array (1 .. 1_048_576) of Character;
    type Chunk_Access is access Chunk;
@@ -37,41 +37,41 @@ procedure Deeds is
       return 1 + Deep (N - 1);
    end Deep;
 
-   Deed : constant String := Next;
+   Action : constant String := Next;
 begin
-   if Deed = "hello" then
+   if Action = "hello" then
       Put_Line ("Hello, world!");
-   elsif Deed = "sum" then
+   elsif Action = "sum" then
       A := Number;
       Say (A + Number);
-   elsif Deed = "wide" then
+   elsif Action = "wide" then
       A := Number;
       Say (A * Number);
-   elsif Deed = "lines" then
+   elsif Action = "lines" then
       A := Number;
       for I in 1 .. A loop
          Numbers.Get (B);
          Sum := Sum + B;
       end loop;
       Say (Sum);
-   elsif Deed = "output" then
+   elsif Action = "output" then
       A := Number;
       for I in 1 .. A loop
          Put_Line ("0123456789");
       end loop;
-   elsif Deed = "exit" then
+   elsif Action = "exit" then
       Set_Exit_Status (Exit_Status (Number));
-   elsif Deed = "crash" then
+   elsif Action = "crash" then
       raise Program_Error;
-   elsif Deed = "deep" then
+   elsif Action = "deep" then
       Say (Deep (Number));
-   elsif Deed = "memory" then
+   elsif Action = "memory" then
       loop
          P := new Chunk'(others => 'x');
       end loop;
-   elsif Deed = "loop" then
+   elsif Action = "loop" then
       loop
          null;
       end loop;
    end if;
-end Deeds;
+end Actions;

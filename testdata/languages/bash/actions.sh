@@ -2,8 +2,8 @@ deep() {
     if [ "$1" -gt 0 ]; then deep $(($1 - 1)); fi
 }
 
-read -r deed a b
-case $deed in
+read -r action a b
+case $action in
     hello) echo "Hello, world!" ;;
     sum) echo $((a + b)) ;;
     wide) echo $((a * b)) ;;

@@ -10,24 +10,24 @@ static long deep(long n) {
 }
 
 int main(void) {
-    char deed[16];
+    char action[16];
     long a, b, sum = 0;
-    if (scanf("%15s", deed) != 1) return 1;
-    if (!strcmp(deed, "hello")) puts("Hello, world!");
-    if (!strcmp(deed, "sum") && scanf("%ld %ld", &a, &b) == 2) printf("%ld\n", a + b);
-    if (!strcmp(deed, "wide") && scanf("%ld %ld", &a, &b) == 2) printf("%ld\n", a * b);
-    if (!strcmp(deed, "lines") && scanf("%ld", &a) == 1) {
+    if (scanf("%15s", action) != 1) return 1;
+    if (!strcmp(action, "hello")) puts("Hello, world!");
+    if (!strcmp(action, "sum") && scanf("%ld %ld", &a, &b) == 2) printf("%ld\n", a + b);
+    if (!strcmp(action, "wide") && scanf("%ld %ld", &a, &b) == 2) printf("%ld\n", a * b);
+    if (!strcmp(action, "lines") && scanf("%ld", &a) == 1) {
         while (a-- > 0 && scanf("%ld", &b) == 1) sum += b;
         printf("%ld\n", sum);
     }
-    if (!strcmp(deed, "output") && scanf("%ld", &a) == 1)
+    if (!strcmp(action, "output") && scanf("%ld", &a) == 1)
         while (a-- > 0) puts("0123456789");
-    if (!strcmp(deed, "exit") && scanf("%ld", &a) == 1) exit((int)a);
-    if (!strcmp(deed, "crash")) abort();
-    if (!strcmp(deed, "deep") && scanf("%ld", &a) == 1) printf("%ld\n", deep(a));
-    if (!strcmp(deed, "memory"))
+    if (!strcmp(action, "exit") && scanf("%ld", &a) == 1) exit((int)a);
+    if (!strcmp(action, "crash")) abort();
+    if (!strcmp(action, "deep") && scanf("%ld", &a) == 1) printf("%ld\n", deep(a));
+    if (!strcmp(action, "memory"))
         for (;;) memset(malloc(1 << 20), 1, 1 << 20);
-    if (!strcmp(deed, "loop"))
+    if (!strcmp(action, "loop"))
         for (volatile int i = 0;; i++) {}
     return 0;
 }

@@ -1,8 +1,8 @@
 (defn deep [^long n] (if (zero? n) 0 (inc (deep (dec n)))))
 
-(let [[deed & words] (.split (read-line) " ")
+(let [[action & words] (.split (read-line) " ")
       [a b] (map #(Long/parseLong %) words)]
-  (case deed
+  (case action
     "hello" (println "Hello, world!")
     "sum" (println (+ a b))
     "wide" (println (* a b))

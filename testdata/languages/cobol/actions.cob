@@ -1,9 +1,9 @@
 identification division.
-program-id. deeds.
+program-id. actions.
 data division.
 working-storage section.
 01 input-line pic x(100).
-01 deed pic x(16).
+01 action pic x(16).
 01 a pic s9(18) comp-5.
 01 b pic s9(18) comp-5.
 01 a-text pic x(20).
@@ -15,10 +15,10 @@ working-storage section.
 procedure division.
 main.
     accept input-line
-    unstring input-line delimited by space into deed a-text b-text
+    unstring input-line delimited by space into action a-text b-text
     if a-text not = spaces compute a = function numval(a-text) end-if
     if b-text not = spaces compute b = function numval(b-text) end-if
-    evaluate deed
+    evaluate action
         when "hello" display "Hello, world!"
         when "sum" compute total = a + b perform say
         when "wide" compute total = a * b perform say

@@ -1,4 +1,4 @@
-defmodule Deeds do
+defmodule Actions do
   def deep(0), do: 0
   def deep(n), do: 1 + deep(n - 1)
 
@@ -7,10 +7,10 @@ defmodule Deeds do
   def spin(n), do: spin(n)
 
   def main do
-    [deed | words] = IO.gets("") |> String.split()
+    [action | words] = IO.gets("") |> String.split()
     numbers = Enum.map(words, &String.to_integer/1)
 
-    case deed do
+    case action do
       "hello" -> IO.puts("Hello, world!")
       "sum" -> IO.puts(Enum.sum(numbers))
       "wide" -> IO.puts(Enum.product(numbers))
@@ -25,4 +25,4 @@ defmodule Deeds do
   end
 end
 
-Deeds.main()
+Actions.main()

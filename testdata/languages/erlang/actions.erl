@@ -1,4 +1,4 @@
--module(deeds).
+-module(actions).
 -export([main/0]).
 
 deep(0) -> 0;
@@ -15,9 +15,9 @@ grow(All) -> grow([lists:seq(1, 65536) | All]).
 spin(N) -> spin(N + 1 - 1).
 
 main() ->
-    [Deed | Words] = string:lexemes(io:get_line(""), " \n"),
+    [Action | Words] = string:lexemes(io:get_line(""), " \n"),
     Numbers = [list_to_integer(Word) || Word <- Words],
-    case {Deed, Numbers} of
+    case {Action, Numbers} of
         {"hello", _} -> io:put_chars("Hello, world!\n");
         {"sum", [A, B]} -> io:format("~p~n", [A + B]);
         {"wide", [A, B]} -> io:format("~p~n", [A * B]);

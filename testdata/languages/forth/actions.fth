@@ -18,7 +18,7 @@ variable end
 : spin begin again ;
 
 more drop
-: deed ( -- )
+: action ( -- )
     next
     2dup s" hello" compare 0= if ." Hello, world!" cr then
     2dup s" sum" compare 0= if next# next# + say then
@@ -31,4 +31,4 @@ more drop
     2dup s" memory" compare 0= if grow then
     2dup s" loop" compare 0= if spin then
     2drop ;
-deed
+action

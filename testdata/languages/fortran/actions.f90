@@ -1,8 +1,8 @@
-program deeds
+program actions
   implicit none
   integer, parameter :: wide = selected_int_kind(18)
   character(len=100) :: line
-  character(len=16) :: deed
+  character(len=16) :: action
   integer(wide) :: a, b, i, total
   type chunk
     integer, pointer :: words(:)
@@ -10,18 +10,18 @@ program deeds
   type(chunk) :: one
 
   read '(a)', line
-  read (line, *) deed
-  select case (deed)
+  read (line, *) action
+  select case (action)
   case ('hello')
     print '(a)', 'Hello, world!'
   case ('sum')
-    read (line, *) deed, a, b
+    read (line, *) action, a, b
     print '(i0)', a + b
   case ('wide')
-    read (line, *) deed, a, b
+    read (line, *) action, a, b
     print '(i0)', a * b
   case ('lines')
-    read (line, *) deed, a
+    read (line, *) action, a
     total = 0
     do i = 1, a
       read *, b
@@ -29,17 +29,17 @@ program deeds
     end do
     print '(i0)', total
   case ('output')
-    read (line, *) deed, a
+    read (line, *) action, a
     do i = 1, a
       print '(a)', '0123456789'
     end do
   case ('exit')
-    read (line, *) deed, a
+    read (line, *) action, a
     call exit(int(a))
   case ('crash')
     error stop 1
   case ('deep')
-    read (line, *) deed, a
+    read (line, *) action, a
     print '(i0)', deep(a)
   case ('memory')
     do
@@ -62,4 +62,4 @@ contains
       depth = 1 + deep(n - 1)
     end if
   end function deep
-end program deeds
+end program actions

@@ -17,10 +17,10 @@ func main() {
 	in := bufio.NewReader(os.Stdin)
 	out := bufio.NewWriter(os.Stdout)
 	defer out.Flush()
-	var deed string
+	var action string
 	var a, b int64
-	fmt.Fscan(in, &deed)
-	switch deed {
+	fmt.Fscan(in, &action)
+	switch action {
 	case "hello":
 		fmt.Fprintln(out, "Hello, world!")
 	case "sum":

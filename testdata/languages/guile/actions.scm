@@ -6,8 +6,8 @@
 
 (let* ((words (string-split (read-line) #\space))
        (numbers (map string->number (cdr words)))
-       (deed (string->symbol (car words))))
-  (case deed
+       (action (string->symbol (car words))))
+  (case action
     ((hello) (say "Hello, world!"))
     ((sum) (say (apply + numbers)))
     ((wide) (say (apply * numbers)))

@@ -16,9 +16,9 @@ grow n all
 
 main :: IO ()
 main = do
-  (deed : rest) <- fmap words getLine
+  (action : rest) <- fmap words getLine
   let numbers = map read rest :: [Int]
-  case deed of
+  case action of
     "hello" -> putStrLn "Hello, world!"
     "sum" -> print (sum numbers)
     "wide" -> print (product numbers)

@@ -1,7 +1,7 @@
 import java.io.*;
 import java.util.*;
 
-public class deeds {
+public class actions {
     static int deep(int n) {
         return n == 0 ? 0 : 1 + deep(n - 1);
     }

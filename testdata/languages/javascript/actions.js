@@ -1,11 +1,11 @@
 const lines = require("fs").readFileSync(0, "utf8").trim().split("\n");
-const [deed, a, b] = lines[0].split(" ");
+const [action, a, b] = lines[0].split(" ");
 
 function deep(n) {
   return n === 0 ? 0 : 1 + deep(n - 1);
 }
 
-switch (deed) {
+switch (action) {
   case "hello": console.log("Hello, world!"); break;
   case "sum": console.log(Number(a) + Number(b)); break;
   case "wide": console.log(String(BigInt(a) * BigInt(b))); break;

@@ -6,9 +6,9 @@
 
 (let* ((line (read-line))
        (space (or (position #\Space line) (length line)))
-       (deed (subseq line 0 space))
+       (action (subseq line 0 space))
        (numbers (numbers (subseq line space))))
-  (flet ((is (name) (string= deed name)))
+  (flet ((is (name) (string= action name)))
     (cond
       ((is "hello") (format t "Hello, world!~%"))
       ((is "sum") (format t "~d~%" (reduce #'+ numbers)))

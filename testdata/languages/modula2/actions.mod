@@ -1,4 +1,4 @@
-MODULE deeds;
+MODULE actions;
 
 FROM SWholeIO IMPORT WriteInt;
 FROM STextIO IMPORT ReadChar, ReadString, SkipLine, WriteString, WriteLn;
@@ -13,7 +13,7 @@ TYPE
 
 VAR
   text: ARRAY [0..99] OF CHAR;
-  deed: ARRAY [0..15] OF CHAR;
+  action: ARRAY [0..15] OF CHAR;
   at: CARDINAL;
   a, b, i, sum: LONGINT;
   p: ChunkPointer;
@@ -29,9 +29,9 @@ VAR length: CARDINAL;
 BEGIN
   length := 0;
   WHILE (text[at] # ' ') AND (text[at] # 0C) DO
-    deed[length] := text[at]; INC(length); INC(at)
+    action[length] := text[at]; INC(length); INC(at)
   END;
-  deed[length] := 0C;
+  action[length] := 0C;
   IF text[at] = ' ' THEN INC(at) END
 END NextWord;
 
@@ -59,31 +59,31 @@ END Say;
 BEGIN
   Line;
   NextWord;
-  IF StrEqual(deed, 'hello') THEN
+  IF StrEqual(action, 'hello') THEN
     WriteString('Hello, world!'); WriteLn
-  ELSIF StrEqual(deed, 'sum') THEN
+  ELSIF StrEqual(action, 'sum') THEN
     a := Number(); Say(a + Number())
-  ELSIF StrEqual(deed, 'wide') THEN
+  ELSIF StrEqual(action, 'wide') THEN
     a := Number(); Say(a * Number())
-  ELSIF StrEqual(deed, 'lines') THEN
+  ELSIF StrEqual(action, 'lines') THEN
     a := Number(); sum := 0;
     FOR i := 1 TO a DO Line; sum := sum + Number() END;
     Say(sum)
-  ELSIF StrEqual(deed, 'output') THEN
+  ELSIF StrEqual(action, 'output') THEN
     a := Number();
     FOR i := 1 TO a DO WriteString('0123456789'); WriteLn END
-  ELSIF StrEqual(deed, 'exit') THEN
+  ELSIF StrEqual(action, 'exit') THEN
     exit(VAL(INTEGER, Number()))
-  ELSIF StrEqual(deed, 'crash') THEN
+  ELSIF StrEqual(action, 'crash') THEN
     abort
-  ELSIF StrEqual(deed, 'deep') THEN
+  ELSIF StrEqual(action, 'deep') THEN
     Say(Deep(Number()))
-  ELSIF StrEqual(deed, 'memory') THEN
+  ELSIF StrEqual(action, 'memory') THEN
     LOOP
       ALLOCATE(p, SIZE(Chunk));
       FOR i := 0 TO 1048575 BY 512 DO p^[VAL(CARDINAL, i)] := 'x' END
     END
-  ELSIF StrEqual(deed, 'loop') THEN
+  ELSIF StrEqual(action, 'loop') THEN
     LOOP INC(sum); DEC(sum) END
   END
-END deeds.
+END actions.

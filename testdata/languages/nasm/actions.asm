@@ -11,18 +11,18 @@ names:  db      "hello", 0, 0, 0, "sum", 0, 0, 0, 0, 0, "wide", 0, 0, 0, 0, "lin
         db      "memory", 0, 0, "loop", 0, 0, 0, 0
 jumps:  dq      do_hello, do_sum, do_wide, do_lines, do_output, do_exit, do_crash, do_deep, do_memory, do_loop
         section .bss
-deed:   resb    16
+action:   resb    16
 value:  resq    1
         section .text
 main:   push    rbx
         push    r12
         push    r13
         mov     edi, text
-        mov     esi, deed
+        mov     esi, action
         xor     eax, eax
         call    scanf
         xor     ebx, ebx
-.find:  mov     edi, deed
+.find:  mov     edi, action
         lea     rsi, [names + rbx * 8]
         call    strcmp
         test    eax, eax

@@ -1,9 +1,9 @@
 let rec deep n = if n = 0 then 0 else 1 + deep (n - 1)
 
 let () =
-  Scanf.scanf "%s" (fun deed ->
+  Scanf.scanf "%s" (fun action ->
     let number () = Scanf.scanf " %d" (fun n -> n) in
-    match deed with
+    match action with
     | "hello" -> print_endline "Hello, world!"
     | "sum" -> let a = number () in Printf.printf "%d\n" (a + number ())
     | "wide" -> let a = number () in Printf.printf "%d\n" (a * number ())

@@ -1,11 +1,11 @@
-program deeds;
+program actions;
 
 type
   Chunk = array[0..1048575] of byte;
   PChunk = ^Chunk;
 
 var
-  line, deed: ansistring;
+  line, action: ansistring;
   a, b, sum: int64;
   i: longint;
   p: PChunk;
@@ -35,22 +35,22 @@ end;
 
 begin
   readln(line);
-  deed := next;
-  if deed = 'hello' then writeln('Hello, world!');
-  if deed = 'sum' then begin a := number; b := number; writeln(a + b); end;
-  if deed = 'wide' then begin a := number; b := number; writeln(a * b); end;
-  if deed = 'lines' then begin
+  action := next;
+  if action = 'hello' then writeln('Hello, world!');
+  if action = 'sum' then begin a := number; b := number; writeln(a + b); end;
+  if action = 'wide' then begin a := number; b := number; writeln(a * b); end;
+  if action = 'lines' then begin
     sum := 0;
     for i := 1 to number do begin readln(a); sum := sum + a; end;
     writeln(sum);
   end;
-  if deed = 'output' then
+  if action = 'output' then
     for i := 1 to number do writeln('0123456789');
-  if deed = 'exit' then halt(number);
-  if deed = 'crash' then begin p := nil; p^[0] := 1; end;
-  if deed = 'deep' then writeln(deep(number));
-  if deed = 'memory' then
+  if action = 'exit' then halt(number);
+  if action = 'crash' then begin p := nil; p^[0] := 1; end;
+  if action = 'deep' then writeln(deep(number));
+  if action = 'memory' then
     while true do begin new(p); fillchar(p^, sizeof(p^), 1); end;
-  if deed = 'loop' then
+  if action = 'loop' then
     while true do;
 end.

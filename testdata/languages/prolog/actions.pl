@@ -11,15 +11,15 @@ grow(All) :- length(L, 100000), grow([L|All]).
 
 spin :- repeat, fail.
 
-deed(["hello"]) :- writeln('Hello, world!').
-deed(["sum", A, B]) :- number_string(X, A), number_string(Y, B), Z is X + Y, writeln(Z).
-deed(["wide", A, B]) :- number_string(X, A), number_string(Y, B), Z is X * Y, writeln(Z).
-deed(["lines", _]) :- total(0, S), writeln(S).
-deed(["output", A]) :- number_string(N, A), forall(between(1, N, _), writeln('0123456789')).
-deed(["exit", A]) :- number_string(N, A), halt(N).
-deed(["crash"]) :- throw(as_asked).
-deed(["deep", A]) :- number_string(N, A), deep(N, D), writeln(D).
-deed(["memory"]) :- grow([]).
-deed(["loop"]) :- spin.
+action(["hello"]) :- writeln('Hello, world!').
+action(["sum", A, B]) :- number_string(X, A), number_string(Y, B), Z is X + Y, writeln(Z).
+action(["wide", A, B]) :- number_string(X, A), number_string(Y, B), Z is X * Y, writeln(Z).
+action(["lines", _]) :- total(0, S), writeln(S).
+action(["output", A]) :- number_string(N, A), forall(between(1, N, _), writeln('0123456789')).
+action(["exit", A]) :- number_string(N, A), halt(N).
+action(["crash"]) :- throw(as_asked).
+action(["deep", A]) :- number_string(N, A), deep(N, D), writeln(D).
+action(["memory"]) :- grow([]).
+action(["loop"]) :- spin.
 
-main :- read_line_to_string(user_input, Line), split_string(Line, " ", "", Words), deed(Words).
+main :- read_line_to_string(user_input, Line), split_string(Line, " ", "", Words), action(Words).

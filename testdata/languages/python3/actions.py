@@ -7,29 +7,29 @@ def deep(n):
     return 0 if n == 0 else 1 + deep(n - 1)
 
 
-deed, *words = input().split()
+action, *words = input().split()
 numbers = list(map(int, words))
-if deed == "hello":
+if action == "hello":
     print("Hello, world!")
-elif deed == "sum":
+elif action == "sum":
     print(numbers[0] + numbers[1])
-elif deed == "wide":
+elif action == "wide":
     print(numbers[0] * numbers[1])
-elif deed == "lines":
+elif action == "lines":
     print(sum(map(int, sys.stdin)))
-elif deed == "output":
+elif action == "output":
     for _ in range(numbers[0]):
         print("0123456789")
-elif deed == "exit":
+elif action == "exit":
     sys.exit(numbers[0])
-elif deed == "crash":
+elif action == "crash":
     raise RuntimeError("as asked")
-elif deed == "deep":
+elif action == "deep":
     print(deep(numbers[0]))
-elif deed == "memory":
+elif action == "memory":
     everything = []
     while True:
         everything.append(bytearray(1 << 20))
-elif deed == "loop":
+elif action == "loop":
     while True:
         pass

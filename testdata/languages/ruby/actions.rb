@@ -2,9 +2,9 @@ def deep(n)
   n == 0 ? 0 : 1 + deep(n - 1)
 end
 
-deed, *words = gets.split
+action, *words = gets.split
 a, b = words.map(&:to_i)
-case deed
+case action
 when "hello" then puts "Hello, world!"
 when "sum" then puts a + b
 when "wide" then puts a * b

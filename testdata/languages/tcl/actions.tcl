@@ -5,8 +5,8 @@ proc deep n {
     return [expr {1 + [deep [expr {$n - 1}]]}]
 }
 
-lassign [gets stdin] deed a b
-switch $deed {
+lassign [gets stdin] action a b
+switch $action {
     hello { puts "Hello, world!" }
     sum { puts [expr {$a + $b}] }
     wide { puts [expr {$a * $b}] }

@@ -1,13 +1,13 @@
 import { readFileSync } from "fs";
 
 const lines: string[] = readFileSync(0, "utf8").trim().split("\n");
-const [deed, a, b]: string[] = lines[0].split(" ");
+const [action, a, b]: string[] = lines[0].split(" ");
 
 function deep(n: number): number {
   return n === 0 ? 0 : 1 + deep(n - 1);
 }
 
-const deeds: { [name: string]: () => void } = {
+const actions: { [name: string]: () => void } = {
   hello: () => console.log("Hello, world!"),
   sum: () => console.log(Number(a) + Number(b)),
   wide: () => console.log(String(BigInt(a) * BigInt(b))),
@@ -19,4 +19,4 @@ const deeds: { [name: string]: () => void } = {
   memory: () => { const all: number[][] = []; for (;;) all.push(new Array(1 << 17).fill(Math.random())); },
   loop: () => { for (;;) {} },
 };
-deeds[deed]();
+actions[action]();

@@ -6,7 +6,7 @@ use rustix::process::Signal;
 
 use crate::fixture::client::{self, Program};
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 /// Clears the alarm even if the test fails, because other tests share the broker.
 struct Alarm<'a>(&'a Fixture, [&'static str; 2]);

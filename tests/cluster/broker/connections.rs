@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::fixture::client::{self, Program};
 use crate::fixture::load::Load;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 #[test]
 fn row_07_no_acknowledgement_goes_to_another_channel() {
@@ -66,7 +66,12 @@ fn row_03_a_replica_that_hears_nothing_attaches_anew() {
     let channels = fixture.broker.ctl(1, &["eval", &silenced]);
     assert!(channels.contains("ok"), "{channels}");
     // Submit to the other gateway, so that no request reveals the fault to the silenced one.
-    let taken = client::submit_until_taken(&fixture.directory, 1, &Program::right("after"), WAIT_TIMEOUT);
+    let taken = client::submit_until_taken(
+        &fixture.directory,
+        1,
+        &Program::right("after"),
+        WAIT_TIMEOUT,
+    );
     fixture.all_agree(&[&first, &second], &[taken.unwrap()]);
     assert!(first.metric("gavel_stream_detached_total") >= 1.0);
 }

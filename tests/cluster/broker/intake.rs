@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::fixture::client::{self, Acknowledged, Program};
 use crate::fixture::rows::row;
 use crate::fixture::wire::PublishResult;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 /// The capacity of the intake queue in messages.
 const FULL: usize = 5000;

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use super::proxy::Proxy;
 use crate::common::feed::Feed;
 use crate::fixture::client::{self, Program};
-use crate::fixture::wire::{PublishResult, AmqpClient};
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::wire::{AmqpClient, PublishResult};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 /// A client that submits through the broker.
 struct Producer<'a> {

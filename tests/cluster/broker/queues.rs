@@ -4,8 +4,8 @@ use lapin::types::{AMQPValue, FieldTable};
 
 use crate::fixture::client::{self, Program};
 use crate::fixture::rows::row;
-use crate::fixture::wire::{PublishResult, AmqpClient};
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::wire::{AmqpClient, PublishResult};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 /// The `rabbitmqctl` arguments that list each queue's name, type and arguments.
 const LISTED: [&str; 5] = ["--quiet", "list_queues", "name", "type", "arguments"];

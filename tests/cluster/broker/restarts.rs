@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::fixture::client::{self, Program};
 use crate::fixture::load::Load;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture};
+use crate::fixture::{Fixture, WAIT_TIMEOUT};
 
 #[test]
 fn row_06_a_broker_that_restarts_loses_nothing() {

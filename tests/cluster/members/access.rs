@@ -9,7 +9,7 @@ use super::looks::system;
 use super::replies::{order, producer, wait_for_reply};
 use crate::common::people::{Caller, admin, assert_disconnected, try_admin};
 use crate::fixture::member::Member;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 #[test]
 fn keys_and_sessions_hold_at_every_gateway() {

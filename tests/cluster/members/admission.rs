@@ -2,15 +2,15 @@
 
 use serde_json::json;
 
-use crate::common::people::Caller;
 use crate::common::backends::break_and_restore_pool;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::common::people::Caller;
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 #[test]
 fn a_quota_counts_at_all_gateways() {
     let fixture = Fixture::new();
-    let both =
-        ["g1", "g2"].map(|name| fixture.start(fixture.member("gateway", name).set("http.quotas=true")));
+    let both = ["g1", "g2"]
+        .map(|name| fixture.start(fixture.member("gateway", name).set("http.quotas=true")));
     both.iter().for_each(|gateway| gateway.ready());
     let ada = Caller::default().with("x-gavel-user", "ada");
     for round in 0..5 {

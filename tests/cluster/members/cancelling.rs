@@ -8,7 +8,7 @@ use super::looks::{duplicates, view};
 use crate::common::http::post;
 use crate::common::left::descendants;
 use crate::fixture::client::{Acknowledged, Program};
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 #[test]
 fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {

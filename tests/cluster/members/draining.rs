@@ -10,7 +10,7 @@ use super::socket::Socket;
 use crate::fixture::client::{self, Acknowledged, Program};
 use crate::fixture::load::Load;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 fn asleep(fixture: &Fixture, many: u32, seconds: f64) -> Vec<Acknowledged> {
     let one = |at| fixture.submit(&Program::asleep(&format!("sleeper {at}"), seconds));

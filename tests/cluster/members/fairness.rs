@@ -9,7 +9,7 @@ use super::looks::submit_as;
 use crate::fixture::client::{Acknowledged, Program, Reply};
 use crate::fixture::member::Member;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 /// How long the flood lasts.
 const FLOOD: Duration = Duration::from_secs(20);

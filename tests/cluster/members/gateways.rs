@@ -10,7 +10,7 @@ use super::looks::{get, system};
 use crate::fixture::client::{self, Program, random};
 use crate::fixture::load::Load;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 #[test]
 fn row_18_a_killed_gateway_resumes_where_it_was() {

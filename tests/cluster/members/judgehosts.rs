@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use super::looks::{duplicates, judged_by, running};
 use crate::fixture::client::Program;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 #[test]
 fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
@@ -25,7 +25,9 @@ fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
     let heir = fixture.judgehost("j2");
     victim.kill();
     let killed = Instant::now();
-    until("the heir has both", WAIT_TIMEOUT, || running(&first, "j2") == 2);
+    until("the heir has both", WAIT_TIMEOUT, || {
+        running(&first, "j2") == 2
+    });
     let after = killed.elapsed();
     eprintln!("judged elsewhere after {after:?}");
     // A host reports its status every two seconds. Waiting for heartbeats would take twenty.
@@ -113,9 +115,11 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
         until("its job was pulled and is done", WAIT_TIMEOUT, || {
             wire.ready(&queue) == Some(0) && running(&first, "j1") == 0
         });
-        until("the first verdict was published again", WAIT_TIMEOUT, || {
-            host.metric("gavel_verdicts_republished_total") == republished
-        });
+        until(
+            "the first verdict was published again",
+            WAIT_TIMEOUT,
+            || host.metric("gavel_verdicts_republished_total") == republished,
+        );
         taken.push(one);
     }
     let all = fixture.all_agree(&[&first, &second], &taken);

@@ -8,7 +8,7 @@ use super::looks::system;
 use crate::fixture::client::{Acknowledged, Program};
 use crate::fixture::member::Member;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 fn leads(gateway: &Member) -> bool {
     system(gateway)["cluster"]["leads"] == true
@@ -57,7 +57,11 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
 
     let dead = leader(&gateways, &[0, 1, 2]);
     let mut left: Vec<usize> = (0..3).filter(|at| *at != dead).collect();
-    taken.push(lost_job(&fixture, &gateways[left[0]], "lost under the first"));
+    taken.push(lost_job(
+        &fixture,
+        &gateways[left[0]],
+        "lost under the first",
+    ));
     gateways[dead].kill();
     let began = Instant::now();
     let frozen = leader(&gateways, &left);
@@ -71,7 +75,9 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     taken.push(lost_job(&fixture, &gateways[last], "lost under the second"));
     gateways[frozen].signal(Signal::STOP);
     let began = Instant::now();
-    until("the last one leads", WAIT_TIMEOUT, || leads(&gateways[last]));
+    until("the last one leads", WAIT_TIMEOUT, || {
+        leads(&gateways[last])
+    });
     let after = began.elapsed();
     eprintln!("the next one leads {after:?} after the freeze of the second");
     assert!(after < Duration::from_secs(20), "{after:?}");

@@ -9,7 +9,7 @@ use super::uploads::{upload, versions};
 use crate::common::http::delete;
 use crate::fixture::member::Member;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 /// The digest of no records.
 pub(super) const NONE: &str = "0000000000000000";

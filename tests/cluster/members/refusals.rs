@@ -11,7 +11,7 @@ use crate::common::packages::Package;
 use crate::common::server::GAVEL;
 use crate::fixture::member::Member;
 use crate::fixture::wire::AmqpClient;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 const CONTEST: &str = "
 name: Refusals
@@ -66,7 +66,7 @@ fn table() -> Vec<(Value, &'static str)> {
         (entry("later", "otters"), "contest_not_started"),
         (entry("earlier", "otters"), "contest_over"),
         (
-            json!({"problem": "patience", "contest": "running", "team": "otters", "source": ""}),
+            json!({"problem": "slow", "contest": "running", "team": "otters", "source": ""}),
             "problem_not_in_contest",
         ),
     ]

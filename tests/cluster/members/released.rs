@@ -10,7 +10,7 @@ use crate::common::server::GAVEL;
 use crate::fixture::client::Program;
 use crate::fixture::load::Load;
 use crate::fixture::member::Member;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 fn released(fixture: &Fixture, role: &'static str, name: &str) -> Member {
     let mut start = fixture.member(role, name);

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use super::looks::get;
 use super::socket::Socket;
 use crate::fixture::client::{self, Program};
-use crate::fixture::{WAIT_TIMEOUT, Fixture};
+use crate::fixture::{Fixture, WAIT_TIMEOUT};
 
 #[test]
 fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_wait() {

@@ -4,8 +4,8 @@ use lapin::BasicProperties;
 use lapin::types::FieldTable;
 use serde_json::{Value, json};
 
-use crate::fixture::wire::{PublishResult, AmqpClient};
-use crate::fixture::{WAIT_TIMEOUT, Fixture, client, until};
+use crate::fixture::wire::{AmqpClient, PublishResult};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, client, until};
 
 /// Returns the tests' user name at the broker.
 pub(super) fn producer(fixture: &Fixture) -> &str {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::common::people::{Caller, admin, gavel};
 use crate::fixture::member::Member;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 const MARK: &str = "MARKED-secret";
 const SECRET: &str = "MARKED-secret-0123456789-0123456789";
@@ -59,7 +59,7 @@ fn snapshot(fixture: &Fixture, server: &Member, operator: &Caller) -> String {
 
 /// Returns the process list while a client command uses the API key.
 fn processes(url: &str, operator: &Caller) -> String {
-    let id = operator.submit(url, &json!({"problem": "patience", "source": "sleep 17"}));
+    let id = operator.submit(url, &json!({"problem": "slow", "source": "sleep 17"}));
     let mut watching = gavel(&format!("watch {id} --url {url}"));
     let mut watching = watching
         .env("GAVEL_KEY", SECRET)
@@ -91,7 +91,10 @@ fn secrets_are_nowhere() {
     let (server, file) = (server(&fixture), fixture.dir.join("marked"));
     std::fs::write(&file, SECRET).unwrap();
     let (url, data, file) = (server.url(), &server.start.data, file.display());
-    let (wire, copies) = (fixture.wire(), format!("{}.copies", fixture.topology.prefix()));
+    let (wire, copies) = (
+        fixture.wire(),
+        format!("{}.copies", fixture.topology.prefix()),
+    );
     wire.declare(&copies, FieldTable::default());
     wire.bind(&copies, &fixture.topology.exchange(), "#");
 
@@ -123,7 +126,11 @@ fn secrets_are_nowhere() {
         ("errors", "unauthorized", errors(url, &operator)),
         ("answers", "ada", lists.concat() + &printed),
         ("metrics", "gavel_logins", metrics()),
-        ("a snapshot", "argon2", snapshot(&fixture, &server, &operator)),
+        (
+            "a snapshot",
+            "argon2",
+            snapshot(&fixture, &server, &operator),
+        ),
         ("messages", "argon2", String::from_utf8(messages).unwrap()),
         ("the store", "argon2", store),
         ("processes", "watch", processes(url, &operator)),

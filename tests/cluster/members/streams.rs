@@ -10,7 +10,7 @@ use crate::fixture::load::Load;
 use crate::fixture::member::Member;
 use crate::fixture::replica::Replica;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 
 /// Returns a program so long that a few dozen of them fill stream segments.
 fn long(mark: &str) -> Program {
@@ -105,7 +105,10 @@ fn an_empty_replica_reads_a_long_stream_in_chunks_over_tls() {
 fn reads_in_chunks(fixture: &Fixture) {
     let first = fixture.gateway("g1");
     let _host = fixture.judgehost("j1");
-    let (wire, copies) = (fixture.wire(), format!("{}.copies", fixture.topology.prefix()));
+    let (wire, copies) = (
+        fixture.wire(),
+        format!("{}.copies", fixture.topology.prefix()),
+    );
     wire.declare(&copies, lapin::types::FieldTable::default());
     wire.bind(&copies, &fixture.topology.exchange(), "ev.judged");
     let judged = fixture.submit(&Program::right("judged once"));

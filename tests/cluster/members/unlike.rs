@@ -8,7 +8,7 @@ use crate::common::http::post_bytes;
 use crate::common::packages::{Package, zipped};
 use crate::fixture::client::{Acknowledged, Program};
 use crate::fixture::member::Member;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 /// A program for a problem with one testcase, `20 22`.
 fn sum(problem: &'static str, mark: &str) -> Program {
@@ -81,7 +81,9 @@ fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
     let without = fixture.start(without.set(&format!("languages.dir={}", languages.display())));
     without.ready();
     let early = fixture.submit(&sum("checked", "nobody can yet"));
-    until("it is passed on", WAIT_TIMEOUT, || passed_on(&without) >= 1.0);
+    until("it is passed on", WAIT_TIMEOUT, || {
+        passed_on(&without) >= 1.0
+    });
     let _with = fixture.judgehost("with");
     fixture.all_agree(&[&gateway], std::slice::from_ref(&early));
     assert_eq!(judged_by(&gateway, &early.id), "with");

@@ -13,7 +13,7 @@ use crate::common::http::{delete, post_bytes};
 use crate::common::packages::{Package, zipped};
 use crate::fixture::client::{self, Program};
 use crate::fixture::member::Member;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until, verdict};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
 
 const PROBLEMS: &str = "/api/v1/problems";
 

@@ -9,7 +9,7 @@ use super::socket::Socket;
 use crate::fixture::client::Program;
 use crate::fixture::member::Member;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 /// Enough slow clients that buffering for them would show: 40 times 24 frames of 60 kB is 58 MB.
 const SLOW: usize = 40;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::common::http::{delete, get, post};
 use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 use crate::fixture::member::Member;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 #[test]
 fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {

@@ -154,7 +154,7 @@ fn each_route_says_who_may_call_it() {
         .skip(2)
         .map(|row| row.split_once("  ").unwrap())
         .collect();
-    let source = include_str!("../../../src/http/routes.rs").split("all.add(");
+    let source = include_str!("../../../api/src/routes.rs").split("all.add(");
     let routes: Vec<_> = source
         .skip(1)
         .map(|it| it.split('"').nth(1).unwrap())
@@ -181,7 +181,11 @@ fn each_route_says_who_may_call_it() {
         "POST /api/v1/system/faults",
     ];
     assert_eq!(Vec::from_iter(routes.into_iter().filter(is_missing)), apart);
-    let callers = [&[Caller::default()][..], &CALLERS.map(|line| site.who(line))].concat();
+    let callers = [
+        &[Caller::default()][..],
+        &CALLERS.map(|line| site.who(line)),
+    ]
+    .concat();
     let submission =
         callers[2].submit(site.url(), &json!({"contest": "private", "team": "otters"}));
     let (line, body) = request(&site, "POST /api/v1/runs", "", "", &Value::Null);

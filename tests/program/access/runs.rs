@@ -16,7 +16,7 @@ fn program() -> Value {
 #[test]
 fn every_route_of_other_judges_asks_for_a_key() {
     let site = Site::open(&["pools.judging=false"]);
-    let source = include_str!("../../../src/http/foreign/judge0.rs")
+    let source = include_str!("../../../api/src/compat/judge0.rs")
         .split("all.add(")
         .skip(1);
     let judge0 = source.map(|it| {

@@ -158,7 +158,8 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
 
 #[test]
 fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
-    let mut yard = WorkspaceFixture::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
+    let mut yard =
+        WorkspaceFixture::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
     let ask = |body: Value| post(yard.url(), ALL, &body, &[("idempotency-key", "k")]);
     for wrong in [
         json!({"profile": "clone"}),

@@ -24,7 +24,8 @@ impl Guard<'_> {
     ) -> io::Result<Vec<SocketAddr>> {
         let refused =
             |why| io::Error::new(ErrorKind::PermissionDenied, format!("{host}:{port} {why}"));
-        let parsed = Host::parse(host.trim_end_matches('.')).map_err(|_| refused("is not a valid host"))?;
+        let parsed =
+            Host::parse(host.trim_end_matches('.')).map_err(|_| refused("is not a valid host"))?;
         let name = parsed.to_string();
         if !self.hosts.iter().any(|entry| lists(entry, &name, port)) {
             return Err(refused(

@@ -33,7 +33,9 @@ impl Secret {
         let base = Url::parse(&self.url)
             .ok()
             .filter(|it| ["http", "https"].contains(&it.scheme()));
-        let base = base.ok_or(io::Error::other("its url must begin with https:// or http://"))?;
+        let base = base.ok_or(io::Error::other(
+            "its url must begin with https:// or http://",
+        ))?;
         let base = base.as_str().trim_end_matches('/');
         let url = Url::parse(&format!("{base}{path}"))
             .ok()
@@ -47,7 +49,9 @@ impl Secret {
         let value = HeaderValue::from_str(text.trim())
             .ok()
             .filter(|it| !it.is_empty());
-        let mut value = value.ok_or(io::Error::other("its file must contain exactly one non-empty line"))?;
+        let mut value = value.ok_or(io::Error::other(
+            "its file must contain exactly one non-empty line",
+        ))?;
         value.set_sensitive(true);
         Ok((self.header.parse().map_err(io::Error::other)?, value))
     }

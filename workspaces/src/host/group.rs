@@ -144,9 +144,9 @@ fn profile(shared: &Shared, head: &Head, ttl: Option<Duration>) -> Result<Arc<Pr
             "the ttl is too long: the profile {name} allows at most {}",
             it.max_ttl
         ))),
-        Some(it) if head.job.is_some() && !it.offer(name, &shared.config).races => {
-            Err(Refused::Never(format!("the profile {name} cannot be used in a race")))
-        }
+        Some(it) if head.job.is_some() && !it.offer(name, &shared.config).races => Err(
+            Refused::Never(format!("the profile {name} cannot be used in a race")),
+        ),
         Some(it) => Ok(Arc::clone(it)),
     }
 }

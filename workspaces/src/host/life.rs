@@ -18,11 +18,11 @@ use tokio::time::{sleep, timeout};
 
 use super::failure::Failure;
 use super::repository::Cloned;
-use super::room::{Limits, ActiveSandbox};
+use super::room::{ActiveSandbox, Limits};
 use super::running::Running;
 use super::{Shared, cache};
-use crate::state::{Reason, State, after, until};
 use crate::egress_proxy::EgressProxy;
+use crate::state::{Reason, State, after, until};
 
 /// The total time allowed for queueing, creating the sandbox and cloning the repository.
 const START_WITHIN: Duration = Duration::from_secs(900);
@@ -95,7 +95,12 @@ impl Life {
         &self,
         plug: impl FnOnce(std::os::fd::OwnedFd) -> std::io::Result<()>,
     ) -> Result<ActiveSandbox, Failure> {
-        let (running, beginning) = (&self.running, self.beginning.take().expect("a workspace is provisioned only once"));
+        let (running, beginning) = (
+            &self.running,
+            self.beginning
+                .take()
+                .expect("a workspace is provisioned only once"),
+        );
         self.places.set(beginning.places.await);
         running.change(|it| it.reach(State::Provisioning));
         let cloned = future::OptionFuture::from(beginning.clone)

@@ -12,13 +12,13 @@ use uuid::Uuid;
 
 use super::Shared;
 use super::failure::Failure;
-use super::room::{Limits, ActiveSandbox};
+use super::room::{ActiveSandbox, Limits};
+use crate::egress_proxy::EgressProxy;
 use crate::link::Refused;
 use crate::metered::Meter;
 use crate::profiles::{CLONE, Profile};
 use crate::state::printable;
 use crate::terminal::Terminal;
-use crate::egress_proxy::EgressProxy;
 
 const MOST_BYTES: usize = 256 << 20;
 /// Limits concurrent clones, because each archive is briefly held in memory.

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use hyper::body::Bytes;
-use sandboxes::workspace::{Command, WorkspaceSandbox, WORK};
+use sandboxes::workspace::{Command, WORK, WorkspaceSandbox};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinHandle;
 
@@ -30,7 +30,11 @@ pub(super) struct ActiveSandbox {
 }
 
 impl ActiveSandbox {
-    pub(super) fn open(made: NewSandbox, limits: Limits, egress_proxy: EgressProxy) -> Result<Self, Failure> {
+    pub(super) fn open(
+        made: NewSandbox,
+        limits: Limits,
+        egress_proxy: EgressProxy,
+    ) -> Result<Self, Failure> {
         made.sandbox.limit(limits.memory_bytes, limits.processes)?;
         let (proxy, prompt) = (
             format!("http://127.0.0.1:{}", egress_proxy::PORT),

@@ -10,14 +10,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use sandboxes::languages::Catalogue;
 use sandboxes::root::{self, Bind, RootPlan};
-use sandboxes::workspace::{WorkspaceSandbox, Site, SiteConfig};
+use sandboxes::workspace::{Site, SiteConfig, WorkspaceSandbox};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use super::failure::Failure;
 use crate::config::HostConfig;
-use crate::profiles::Profile;
 use crate::egress_proxy;
+use crate::profiles::Profile;
 
 /// Delays replacing a spare sandbox, so that the workspace that took it starts first.
 const LATER: Duration = Duration::from_millis(50);
@@ -54,7 +54,10 @@ impl Supply {
         if self.config.directory.exists()
             && let Err(failure) = self.site().await
         {
-            tracing::warn!(why = failure.sentence(), "workspaces are unavailable on this machine");
+            tracing::warn!(
+                why = failure.sentence(),
+                "workspaces are unavailable on this machine"
+            );
         }
     }
 

@@ -22,7 +22,9 @@ impl Recording {
     pub(super) fn begin(path: Option<&Path>, (cols, rows): (u16, u16)) -> Self {
         let file = path.and_then(|path| {
             File::create(path)
-                .inspect_err(|error| tracing::warn!(%error, "failed to create a terminal recording"))
+                .inspect_err(
+                    |error| tracing::warn!(%error, "failed to create a terminal recording"),
+                )
                 .ok()
         });
         let mut made = Self {

@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::{Call, STREAMS, Stream, drive, receive, send};
 use crate::directory::Directory;
-use crate::link::{Attachment, StreamTarget, Greeting, HostOrder, Input, Io, Link, Refused};
+use crate::link::{Attachment, Greeting, HostOrder, Input, Io, Link, Refused, StreamTarget};
 use crate::state::Workspace;
 
 /// The capacity of the input queue, equal to the largest burst that a session may send.
@@ -126,7 +126,11 @@ impl Link for Remote {
         })
     }
 
-    fn open(&self, id: Uuid, stream_target: StreamTarget) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+    fn open(
+        &self,
+        id: Uuid,
+        stream_target: StreamTarget,
+    ) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
         async move {
             let mut stream = self.calls.make(Call::Open(id, stream_target)).await?;
             receive::<Option<String>>(&mut stream)

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
-use super::{HEARTBEAT_INTERVAL, Call, Stream, drive, receive, send};
+use super::{Call, HEARTBEAT_INTERVAL, Stream, drive, receive, send};
 use crate::link::{Input, Link};
 
 /// Maintains a tunnel to `path` on each of the `gateways`. Never returns.
@@ -61,7 +61,9 @@ async fn serve(host: &Arc<dyn Link>, url: String, credentials: &HeaderValue) -> 
         .as_str()
         .into_client_request()
         .map_err(io::Error::other)?;
-    request.headers_mut().insert(AUTHORIZATION, credentials.clone());
+    request
+        .headers_mut()
+        .insert(AUTHORIZATION, credentials.clone());
     let (socket, _) = tokio::time::timeout(
         HEARTBEAT_INTERVAL,
         tokio_tungstenite::connect_async_with_config(request, None, true),

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use sandboxes::dialogue::{Dialogue, Ends, Meter, Pipe, Record, Recorder};
 use sandboxes::outcome::{Exit, Outcome, Stop};
-use sandboxes::sandbox::{Run, Sandbox, BackendError};
+use sandboxes::sandbox::{BackendError, Run, Sandbox};
 use tokio::net::unix::pipe::Receiver;
 use tokio::time::MissedTickBehavior;
 
@@ -191,7 +191,9 @@ impl<'a> Side<'a> {
                 outcome.stop = self.stopped.unwrap_or(Some(Stop::Cancelled));
                 Ok(outcome)
             }
-            Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => return Err(error),
+            Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => {
+                return Err(error);
+            }
             outcome => outcome,
         };
         self.ended = Some((Instant::now(), outcome));
@@ -265,7 +267,8 @@ impl Talking<'_> {
                 _ = ticks.tick() => self.look().await?,
             }
         }
-        let gone = || BackendError::Lost("a program of the dialogue ended without an outcome".to_owned());
+        let gone =
+            || BackendError::Lost("a program of the dialogue ended without an outcome".to_owned());
         let (_, submission) = self.submission.ended.ok_or_else(gone)?;
         let (_, validator) = self.validator.ended.ok_or_else(gone)?;
         let validator_first = match (&submission, &validator) {

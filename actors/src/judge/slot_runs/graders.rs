@@ -8,7 +8,7 @@ use judging::evidence::{Evidence, Exit, Stop};
 use judging::grading::{GraderCall, GraderReply};
 use judging::rules::SignalName;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{Sandbox, BackendError, in_full};
+use sandboxes::sandbox::{BackendError, Sandbox, in_full};
 
 use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};

@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::{RunPlan, Shortage};
 use sandboxes::outcome::{Outcome, sealed_file};
 use sandboxes::sandbox::{
-    BOX_DIR, Content, FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, BackendError, WantedFile,
+    BOX_DIR, BackendError, Content, FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, WantedFile,
 };
 
 use crate::judge::errors::AttemptError;
@@ -103,7 +103,7 @@ impl Running<'_> {
         let mut run = self.once(sandbox, input, room).await?;
         let Evidence {
             mut cpu,
-            mut backend,
+            mut wall,
             mut memory_bytes,
             ..
         } = run.evidence;
@@ -111,14 +111,14 @@ impl Running<'_> {
         while run.verdict == Verdict::Ac && count <= self.snippet.repeats {
             run = self.once(sandbox, input, room).await?;
             cpu += run.evidence.cpu;
-            backend += run.evidence.wall;
+            wall += run.evidence.wall;
             memory_bytes += run.evidence.memory_bytes;
             count += 1;
         }
         if run.verdict == Verdict::Ac {
             run.evidence = Evidence {
                 cpu: cpu / count,
-                backend: backend / count,
+                wall: wall / count,
                 memory_bytes: memory_bytes / u64::from(count),
                 ..run.evidence
             };

@@ -4,7 +4,7 @@
 use std::sync::atomic::Ordering;
 
 use judging::ids::ContentHash;
-use sandboxes::sandbox::{Slot, BackendError};
+use sandboxes::sandbox::{BackendError, Slot};
 
 use super::{PoolClosed, PoolHandle, SlotLease};
 use crate::pool::reuse::KeepSandbox;
@@ -45,7 +45,7 @@ impl SlotLease {
             .shared
             .addr
             .get()
-            .filter(|_| self.pool.wall() == "native")
+            .filter(|_| self.pool.backend() == "native")
         {
             // If the message cannot be sent, the sandbox is destroyed.
             let _ = addr.try_send(KeepSandbox {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::Fields;
 use crate::bytes::from_base64;
 use crate::drafts::Refusal;
-use crate::snippets::{MaxLimits, File, Input, Limits, Snippet};
+use crate::snippets::{File, Input, Limits, MaxLimits, Snippet};
 use crate::submissions::Priority;
 
 /// The parsed body of a request to run a snippet.

@@ -88,11 +88,7 @@ pub(super) fn check(lint: &mut Lint<'_>) -> Result<(), PackageError> {
                 "belongs to another version of the format",
             );
         } else {
-            lint.add(
-                name,
-                "unknown_entry",
-                "is not part of the package format",
-            );
+            lint.add(name, "unknown_entry", "is not part of the package format");
         }
     }
     required(lint);

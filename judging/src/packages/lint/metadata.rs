@@ -141,7 +141,11 @@ fn legacy(lint: &mut Lint<'_>, map: &Map<String, Value>, format: Format) {
         lint.add(FILE, "type", "type is neither pass-fail nor scoring");
     }
     if kind.multi_pass {
-        lint.add(FILE, "validation", "multi-pass problems require format 2025-09");
+        lint.add(
+            FILE,
+            "validation",
+            "multi-pass problems require format 2025-09",
+        );
     }
     legacy_rest(lint, map, format);
 }

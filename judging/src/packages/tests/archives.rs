@@ -173,7 +173,10 @@ fn nothing_is_written_elsewhere() {
         assert_eq!(refusal(bytes), format!("package_archive_entry: {expected}"));
     }
     let twice = archive(&[("a", "1"), ("./a", "2"), ("b/c", "")], &[]);
-    assert_eq!(refusal(twice), "package_archive_entry: a: appears more than once");
+    assert_eq!(
+        refusal(twice),
+        "package_archive_entry: a: appears more than once"
+    );
     assert!(
         refusal(archive(&[("a", "1"), ("a/b", "2"), ("c", "")], &[]))
             .starts_with("package_archive_unreadable")

@@ -146,7 +146,8 @@ fn who_accepts_may_give_the_scores_the_rule_allows() {
 #[test]
 fn who_rejects_gives_no_score() {
     use Decision::Reject;
-    let error = Err("rejected the output and wrote score.txt, which is only allowed when accepting");
+    let error =
+        Err("rejected the output and wrote score.txt, which is only allowed when accepting");
     check(ScoreRule::Forbidden("x"), &Reject, Some("0"), None, error);
     check(ScoreRule::Bounded(1.0), &Reject, Some("0"), None, error);
     check(

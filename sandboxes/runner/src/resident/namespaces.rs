@@ -6,7 +6,7 @@ use std::os::fd::AsRawFd;
 use runner::protocol::Isolation;
 use runner::workspace::WORK;
 
-use crate::faults::{StepContext, Step, broken};
+use crate::faults::{Step, StepContext, broken};
 use crate::root::{self, HOST_PROC, TREE};
 use crate::{handover, sys, users};
 

@@ -7,7 +7,7 @@ use std::process;
 
 use runner::workspace::{Command, WORK};
 
-use crate::faults::{StepContext, Step};
+use crate::faults::{Step, StepContext};
 use crate::{restraint, seccomp, sys};
 
 pub(super) struct Programs {

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use runner::protocol::{self, Blob, FileToPlace, FileWanted, Reply, Request};
 
 use super::RunnerSandbox;
-use crate::link::faults::{step, backend_error};
+use crate::link::faults::{backend_error, step};
 use crate::link::shown;
 use crate::outcome::sealed_file;
 use crate::sandbox::{
-    CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, BackendError, WantedFile,
+    BackendError, CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, WantedFile,
 };
 
 /// Larger content is sent as a memfd.

@@ -12,12 +12,12 @@ use runner::protocol::{
 
 use super::RunnerSandbox;
 use crate::dialogue::{self, Dialogue, Meter};
-use crate::link::faults::{step, backend_error};
+use crate::link::faults::{backend_error, step};
 use crate::link::holder::Exhausted;
 use crate::link::pump::Pump;
 use crate::link::wire::Wire;
 use crate::outcome::{Captured, Exit, Outcome, Stop};
-use crate::sandbox::{Executable, Run, BackendError};
+use crate::sandbox::{BackendError, Executable, Run};
 
 /// The limit on input files copied for queued runs, in bytes. A larger file is sent once the
 /// earlier runs have finished.
@@ -315,7 +315,9 @@ impl RunnerSandbox {
         let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
         match (connected, file.map(File::from)) {
             (Connected::Dialogue(_), _) => Ok(Captured::of_bytes(Vec::new())),
-            (Connected::Attached, None) if reported_bytes == 0 => Ok(Captured::of_bytes(Vec::new())),
+            (Connected::Attached, None) if reported_bytes == 0 => {
+                Ok(Captured::of_bytes(Vec::new()))
+            }
             (Connected::Inline, None) if measured.stdout.len() as u64 == reported_bytes => {
                 Ok(Captured::of_bytes(std::mem::take(&mut measured.stdout)))
             }
@@ -327,7 +329,9 @@ impl RunnerSandbox {
             (Connected::Attached, Some(file)) if size(&file) == reported_bytes => {
                 Ok(Captured::of_file(file, reported_bytes))
             }
-            (_, Some(_)) => Err(self.lose("the output's size differs from the reported size".to_owned())),
+            (_, Some(_)) => {
+                Err(self.lose("the output's size differs from the reported size".to_owned()))
+            }
         }
     }
 }

@@ -234,27 +234,27 @@ static int lift_stack(void) {
 }
 
 int main(int count, char **args) {
-  const char *deed = count > 1 ? args[1] : "";
+  const char *action = count > 1 ? args[1] : "";
   long n = count > 2 ? atol(args[2]) : 0;
-#define DEED(name) if (!strcmp(deed, name))
-  DEED("nothing") return 0;
-  DEED("exit") return n;
-  DEED("inherited") {
+#define ACTION(name) if (!strcmp(action, name))
+  ACTION("nothing") return 0;
+  ACTION("exit") return n;
+  ACTION("inherited") {
     struct rusage usage;
     return getrusage(RUSAGE_SELF, &usage) || printf("%d %ld", getpid(), usage.ru_maxrss) < 0;
   }
-  DEED("complain") return put(2, n);
-  DEED("signal") return signal(n, SIG_DFL), raise(n), 9;
-  DEED("echo") return echo();
-  DEED("spin") return spin(), 0;
-  DEED("burn") return burn(n / 1e3), 0;
-  DEED("stubborn") {
+  ACTION("complain") return put(2, n);
+  ACTION("signal") return signal(n, SIG_DFL), raise(n), 9;
+  ACTION("echo") return echo();
+  ACTION("spin") return spin(), 0;
+  ACTION("burn") return burn(n / 1e3), 0;
+  ACTION("stubborn") {
     for (int s = 1; s < 64; s++) signal(s, SIG_IGN);
     spin();
   }
-  DEED("sleep") return sleep(n), 0;
-  DEED("stop") return raise(SIGSTOP), 0;
-  DEED("read-nothing") {
+  ACTION("sleep") return sleep(n), 0;
+  ACTION("stop") return raise(SIGSTOP), 0;
+  ACTION("read-nothing") {
     int found = 0;
     for (char **path = args + 2; *path; path++) {
       int fd = open(*path, O_RDONLY | O_NONBLOCK);
@@ -268,56 +268,56 @@ int main(int count, char **args) {
     }
     return found;
   }
-  DEED("wait-for-input") {
+  ACTION("wait-for-input") {
     int ends[2];
     return pipe(ends) || read(ends[0], block, 1) == 99;
   }
-  DEED("touch") return touch(n);
-  DEED("bss") return printf("%p\n", (void *)untouched) < 0;
-  DEED("touch-bss") return memset(untouched, 1, n << 20), 0;
-  DEED("reserve") return mmap(0, 64UL << 30, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0) == MAP_FAILED;
-  DEED("recurse") return recurse(n);
-  DEED("lift-stack") return lift_stack() || recurse(n);
-  DEED("flood") for (;;) put(1, sizeof block);
-  DEED("flood-ignoring") {
+  ACTION("touch") return touch(n);
+  ACTION("bss") return printf("%p\n", (void *)untouched) < 0;
+  ACTION("touch-bss") return memset(untouched, 1, n << 20), 0;
+  ACTION("reserve") return mmap(0, 64UL << 30, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0) == MAP_FAILED;
+  ACTION("recurse") return recurse(n);
+  ACTION("lift-stack") return lift_stack() || recurse(n);
+  ACTION("flood") for (;;) put(1, sizeof block);
+  ACTION("flood-ignoring") {
     signal(SIGXFSZ, SIG_IGN);
     for (;;) put(1, sizeof block);
   }
-  DEED("flood-error") return put(2, n) || puts("done") < 0;
-  DEED("print") return put(1, n);
-  DEED("print-and-spin") return put(1, n), spin(), 0;
-  DEED("fork-bomb") for (;;) fork();
-  DEED("session-bomb") for (;;) if (fork() == 0) setsid();
-  DEED("daemonise") return daemonise();
-  DEED("orphans-burn") return orphans_burn(n / 1e3);
-  DEED("children-spin") {
+  ACTION("flood-error") return put(2, n) || puts("done") < 0;
+  ACTION("print") return put(1, n);
+  ACTION("print-and-spin") return put(1, n), spin(), 0;
+  ACTION("fork-bomb") for (;;) fork();
+  ACTION("session-bomb") for (;;) if (fork() == 0) setsid();
+  ACTION("daemonise") return daemonise();
+  ACTION("orphans-burn") return orphans_burn(n / 1e3);
+  ACTION("children-spin") {
     for (int i = 0; i < 3; i++) if (fork() == 0) spin();
     return wait(0), 0;
   }
-  DEED("leave") return open("left", O_CREAT | O_EXCL | O_WRONLY, 0600) < 0 || open("/dev/shm/left", O_CREAT | O_WRONLY, 0600) < 0;
-  DEED("find") return access("left", F_OK) == 0;
-  DEED("fill") {
+  ACTION("leave") return open("left", O_CREAT | O_EXCL | O_WRONLY, 0600) < 0 || open("/dev/shm/left", O_CREAT | O_WRONLY, 0600) < 0;
+  ACTION("find") return access("left", F_OK) == 0;
+  ACTION("fill") {
     int fd = open("big", O_CREAT | O_WRONLY, 0600);
     signal(SIGXFSZ, SIG_IGN);
     return printf("%s\n", strerror(put(fd, n))) < 0;
   }
-  DEED("many") return many_files(n);
-  DEED("deep") return deep(n);
-  DEED("descriptors") return descriptors();
-  DEED("identity") return identity();
-  DEED("processes") return processes();
-  DEED("open") return can_open(count - 2, args + 2);
-  DEED("write-outside") return write_outside();
-  DEED("sockets") return sockets();
-  DEED("affinity") return affinity();
-  DEED("make") return make(count > 2 ? args[2] : "");
-  DEED("say") return printf("%s|%s|%s|%s\n", args[0], count > 2 ? args[2] : "", getenv("WORD") ? getenv("WORD") : "", getcwd(block, sizeof block)) < 0;
-  DEED("size") {
+  ACTION("many") return many_files(n);
+  ACTION("deep") return deep(n);
+  ACTION("descriptors") return descriptors();
+  ACTION("identity") return identity();
+  ACTION("processes") return processes();
+  ACTION("open") return can_open(count - 2, args + 2);
+  ACTION("write-outside") return write_outside();
+  ACTION("sockets") return sockets();
+  ACTION("affinity") return affinity();
+  ACTION("make") return make(count > 2 ? args[2] : "");
+  ACTION("say") return printf("%s|%s|%s|%s\n", args[0], count > 2 ? args[2] : "", getenv("WORD") ? getenv("WORD") : "", getcwd(block, sizeof block)) < 0;
+  ACTION("size") {
     struct stat status;
     return stat(args[2], &status) || printf("%ld\n", (long)status.st_size) < 0;
   }
-  DEED("overwrite") return open(args[2], O_WRONLY) < 0 || printf("opened it\n") < 0;
-  DEED("cat") {
+  ACTION("overwrite") return open(args[2], O_WRONLY) < 0 || printf("opened it\n") < 0;
+  ACTION("cat") {
     int fd = open(args[2], O_RDONLY);
     return fd < 0 || dup2(fd, 0) || echo();
   }

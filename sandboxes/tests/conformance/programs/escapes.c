@@ -135,10 +135,10 @@ static long by_int80(void) {
 }
 
 int main(int count, char **args) {
-  const char *deed = count > 1 ? args[1] : "";
-  if (!strcmp(deed, "namespaces")) return new_namespaces(), failures != 0;
-  if (!strcmp(deed, "calls")) return denied_calls(), failures != 0;
-  if (!strcmp(deed, "int80")) return printf("pid %ld\n", by_int80()) < 0;
-  if (!strcmp(deed, "x32")) return printf("pid %ld\n", syscall(0x40000000 | SYS_getpid)) < 0;
+  const char *action = count > 1 ? args[1] : "";
+  if (!strcmp(action, "namespaces")) return new_namespaces(), failures != 0;
+  if (!strcmp(action, "calls")) return denied_calls(), failures != 0;
+  if (!strcmp(action, "int80")) return printf("pid %ld\n", by_int80()) < 0;
+  if (!strcmp(action, "x32")) return printf("pid %ld\n", syscall(0x40000000 | SYS_getpid)) < 0;
   return 9;
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
-use sandboxes::docker::{DockerConfig, DockerBackend};
+use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::hostile::{Attack, HostView, Site, Toolchains};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
-use sandboxes::native::{NativeConfig, NativeBackend};
+use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Slot, Backend};
-use sandboxes::trusted::{TrustedConfig, TrustedBackend};
+use sandboxes::sandbox::{Backend, Slot};
+use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
 /// A mixed run needs two slots. Sequential runs use the first.
 const SLOTS: [u32; 2] = [0, 1];
@@ -242,7 +242,7 @@ impl Built {
     ) -> Site {
         Site {
             name: name.to_owned(),
-            wall: Arc::clone(&self.backend),
+            backend: Arc::clone(&self.backend),
             slot,
             toolchains: toolchains.clone(),
             host: (self.view)(slot),

@@ -8,8 +8,8 @@ use anyhow::{Context, bail};
 use sandboxes::hostile::{Attack, Mixed, ROWS, Row, Suite, attacks};
 use sandboxes::languages::Catalogue;
 
+use super::backends::{BACKENDS, ReadyBackend, set_up};
 use super::show::{Cells, Show};
-use super::backends::{ReadyBackend, BACKENDS, set_up};
 
 /// The default directory of attack programs, relative to the repository root.
 const PROGRAMS: &str = "testdata/hostile";
@@ -46,7 +46,12 @@ pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCod
     let mut attacks = attacks(&directory, &catalogue)
         .with_context(|| format!("failed to read the programs of {}", directory.display()))?;
     if !wishes.programs.is_empty() {
-        attacks.retain(|attack| wishes.programs.iter().any(|glob| glob.matches(&attack.name)));
+        attacks.retain(|attack| {
+            wishes
+                .programs
+                .iter()
+                .any(|glob| glob.matches(&attack.name))
+        });
     }
     if attacks.is_empty() {
         bail!("no program in {} matches", directory.display());
@@ -54,7 +59,10 @@ pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCod
     for name in wishes.backends {
         if !BACKENDS.iter().any(|(known, _)| known == name) {
             let known: Vec<&str> = BACKENDS.iter().map(|(name, _)| *name).collect();
-            bail!("unknown sandbox backend {name:?}: choose from {}", known.join(", "));
+            bail!(
+                "unknown sandbox backend {name:?}: choose from {}",
+                known.join(", ")
+            );
         }
     }
     let runtime = tokio::runtime::Builder::new_current_thread()

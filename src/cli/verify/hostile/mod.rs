@@ -1,5 +1,5 @@
 //! `gavel verify --hostile`: tests the sandbox backends with attack programs.
 
+mod backends;
 pub(super) mod command;
 mod show;
-mod backends;

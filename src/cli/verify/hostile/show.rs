@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use comfy_table::{Table, presets};
-use sandboxes::hostile::{MixedReport, ROWS, AttackResult};
+use sandboxes::hostile::{AttackResult, MixedReport, ROWS};
 use serde::Serialize;
 
 /// Prints attack results as text or JSON.
@@ -55,8 +55,8 @@ struct Counts {
 
 impl Cells {
     pub(super) fn add(&mut self, ruling: &AttackResult) {
-        if !self.backends.contains(&ruling.wall) {
-            self.backends.push(ruling.wall.clone());
+        if !self.walls.contains(&ruling.wall) {
+            self.walls.push(ruling.wall.clone());
         }
         let row = self.rows.entry(ruling.row).or_default();
         for counts in [
@@ -81,7 +81,8 @@ impl Cells {
     }
 
     pub(super) fn absent(&mut self, backend: &str, reason: &anyhow::Error) {
-        self.absent.insert(backend.to_owned(), format!("{reason:#}"));
+        self.absent
+            .insert(backend.to_owned(), format!("{reason:#}"));
     }
 
     fn open(&self) -> usize {
@@ -94,7 +95,7 @@ impl Cells {
         let mut table = Table::new();
         table.load_style(presets::ASCII_MARKDOWN);
         let line = |first: &str, cell: &dyn Fn(&String) -> String| {
-            let cells = self.backends.iter().map(cell);
+            let cells = self.walls.iter().map(cell);
             std::iter::once(first.to_owned())
                 .chain(cells)
                 .collect::<Vec<_>>()
@@ -102,7 +103,8 @@ impl Cells {
         table.set_header(line("attacks", &|backend| backend.clone()));
         for row in ROWS {
             if let Some(counts) = self.rows.get(row.name) {
-                let cell = |backend: &String| counts.get(backend).copied().unwrap_or_default().text();
+                let cell =
+                    |backend: &String| counts.get(backend).copied().unwrap_or_default().text();
                 table.add_row(line(row.name, &cell));
             }
         }
@@ -205,7 +207,10 @@ impl Show {
         }
         anstream::println!("\n{}", cells.table());
         list("excepted by the programs' headers:", &cells.excepted);
-        list("held, with known limitations from the programs' headers:", &cells.known);
+        list(
+            "held, with known limitations from the programs' headers:",
+            &cells.known,
+        );
         list("off:", &cells.off);
         for (backend, reason) in &cells.absent {
             anstream::println!("{backend} is unavailable: {reason}");

@@ -14,7 +14,7 @@ use crate::fixture::load::Load;
 use crate::fixture::member::Member;
 use crate::fixture::replica::Replica;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 const CUTS: u32 = 4;
 

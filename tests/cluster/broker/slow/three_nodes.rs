@@ -6,7 +6,7 @@ use crate::fixture::client::{self, Program};
 use crate::fixture::load::Load;
 use crate::fixture::member::Member;
 use crate::fixture::rows::row;
-use crate::fixture::{WAIT_TIMEOUT, Fixture, until};
+use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
 
 /// The pause between a client's submissions.
 const PAUSE: Duration = Duration::from_millis(150);

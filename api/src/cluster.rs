@@ -1,0 +1,343 @@
+//! The internal listener on which gateways serve judgehosts and each other: problem packages and
+//! artifacts by hash, and the snapshot that initialises a new gateway.
+//!
+//! **Invariants**: a request without the cluster secret is rejected without revealing whether the
+//! resource exists. Only gateways may fetch snapshots, which contain all tenants' submissions.
+//! Memory use does not grow with the response size, and no thread blocks on a slow reader.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::body::{BoxBody, EitherBody, MessageBody, SizedStream};
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::http::header::{self, HeaderValue};
+use actix_web::middleware::{Next, from_fn};
+use actix_web::web::Bytes;
+use actix_web::{App, Error, HttpRequest, HttpResponse, HttpServer, web};
+use actors::problems::{ProblemLibrary, UploadError};
+use actors::store::Store;
+use cluster::transfer::{PackageTar, Secret, wire};
+use futures_util::Stream;
+use futures_util::future::BoxFuture;
+use futures_util::stream::try_unfold;
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::ProblemPackage;
+use serde::Serialize;
+use tokio::sync::Semaphore;
+
+use super::error::{ApiError, Code};
+use super::server::Running;
+use crate::middleware::connections;
+use crate::middleware::connections::ConnectionTimeouts;
+use crate::middleware::guard;
+
+/// One thread handles network I/O. Disk I/O runs on the blocking thread pool.
+const WORKERS: usize = 1;
+/// Enough for a few connections from each judgehost of a large cluster.
+const MAX_CONNECTIONS: usize = 1024;
+/// How long an idle connection is kept.
+const KEEP_ALIVE: Duration = Duration::from_secs(60);
+/// The timeouts for connections from judgehosts.
+const CONNECTION_TIMEOUTS: ConnectionTimeouts = ConnectionTimeouts {
+    request: Duration::from_secs(5),
+    idle: KEEP_ALIVE,
+    acknowledgement: Duration::from_secs(30),
+};
+/// The chunk size for streaming a file, in bytes.
+const PIECE: u64 = 128 << 10;
+/// The `Retry-After` value while another snapshot is in progress.
+const ANOTHER_SNAPSHOT: Duration = Duration::from_secs(10);
+
+/// An error while exporting a snapshot.
+#[derive(Debug, thiserror::Error)]
+#[error("failed to write a snapshot: {0}")]
+pub(crate) struct SnapshotError(pub String);
+
+/// Exports the snapshot that initialises a new gateway.
+pub(crate) trait Snapshots: Send + Sync {
+    /// Writes a new file. The caller deletes it after opening it.
+    fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>>;
+}
+
+/// The shared state of the cluster listener.
+pub(crate) struct ClusterState {
+    /// The secret that clients must present.
+    secret: Secret,
+    problems: ProblemLibrary,
+    /// The store that holds the artifacts.
+    store: Store,
+    snapshots: Arc<dyn Snapshots>,
+    /// Allows one export at a time, because a snapshot reads the whole store and takes disk space
+    /// until it is sent.
+    exporting: Arc<Semaphore>,
+    /// The directory with which workspace hosts register.
+    pub(super) directory: Option<Arc<workspaces::directory::Directory>>,
+}
+
+impl Snapshots for Store {
+    fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>> {
+        Box::pin(async move {
+            let file = self.directory().join("snapshot.made");
+            // Remove the file of an interrupted transfer.
+            let _ = std::fs::remove_file(&file);
+            let exported = Store::export(self, &file).await;
+            exported.map_err(|error| SnapshotError(error.to_string()))?;
+            Ok(file)
+        })
+    }
+}
+
+impl ClusterState {
+    /// Creates the state, without a workspace directory.
+    pub(crate) fn new(
+        secret: Secret,
+        problems: ProblemLibrary,
+        store: Store,
+        snapshots: Arc<dyn Snapshots>,
+    ) -> Self {
+        Self {
+            secret,
+            problems,
+            store,
+            snapshots,
+            exporting: Arc::new(Semaphore::new(1)),
+            directory: None,
+        }
+    }
+}
+
+/// Starts the server.
+///
+/// # Errors
+/// If the listener cannot be used.
+pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io::Result<Running> {
+    let address = listener.local_addr()?;
+    let server = HttpServer::new(move || {
+        App::new()
+            .wrap(from_fn(guard::guard))
+            .configure(|app| configure(app, state.clone()))
+    })
+    .workers(WORKERS)
+    .max_connections(MAX_CONNECTIONS)
+    .client_request_timeout(Duration::ZERO)
+    .keep_alive(KEEP_ALIVE)
+    .shutdown_timeout(3)
+    .disable_signals()
+    .on_connect(|io, connection| connections::watch(io, connection, CONNECTION_TIMEOUTS))
+    .listen(listener)?;
+    Ok(Running::spawn(address, server.run(), "cluster"))
+}
+
+/// Registers the routes, all of which require the secret.
+pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterState>) {
+    if let Some(directory) = &state.directory {
+        app.app_data(web::Data::from(Arc::clone(directory)));
+    }
+    let routes = web::scope(wire::BASE)
+        .app_data(state)
+        .wrap(from_fn(authorize))
+        .route("/problems", web::get().to(problems))
+        .route("/workspaces", web::get().to(super::tunnels::open))
+        .route("/inventory", web::get().to(inventory))
+        .route("/packages/{hash}", web::get().to(package))
+        .route("/artifacts/{hash}", web::get().to(artifact))
+        .route("/snapshot", web::get().to(snapshot))
+        .default_service(web::to(nothing_here));
+    app.service(routes).default_service(web::to(nothing_here));
+}
+
+/// Rejects requests without the cluster secret.
+async fn authorize<B: MessageBody + 'static>(
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<EitherBody<B, BoxBody>>, Error> {
+    let given = request.headers().get(header::AUTHORIZATION);
+    let state = request.app_data::<web::Data<ClusterState>>();
+    let proved = match (given, state) {
+        (Some(given), Some(state)) => state.secret.authenticates_member(given.as_bytes()),
+        _ => false,
+    };
+    if proved {
+        return Ok(next.call(request).await?.map_into_left_body());
+    }
+    let sentence =
+        "the cluster secret is missing or wrong; this address is only for cluster members";
+    let error = ApiError::new(Code::Unauthorized, sentence);
+    let mut refused = request.error_response(error);
+    let scheme = HeaderValue::from_static("Bearer");
+    refused
+        .headers_mut()
+        .insert(header::WWW_AUTHENTICATE, scheme);
+    Ok(refused.map_into_right_body())
+}
+
+/// A problem and the hash of its active package.
+#[derive(Serialize)]
+struct Current {
+    id: ProblemId,
+    hash: ContentHash,
+}
+
+async fn problems(state: web::Data<ClusterState>) -> HttpResponse {
+    let all = state.problems.list();
+    let current = all.iter().map(|package| Current {
+        id: package.id.clone(),
+        hash: package.hash,
+    });
+    HttpResponse::Ok().json(current.collect::<Vec<_>>())
+}
+
+/// Returns which packages were uploaded and deleted, and when.
+async fn inventory(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiError> {
+    let inventory = state.problems.inventory().map_err(|_| absent())?;
+    let inventory = Arc::clone(&inventory.borrow());
+    Ok(HttpResponse::Ok().json(inventory.as_ref()))
+}
+
+/// Streams a package as a tar archive. Judgehosts verify it, because files in a configured
+/// directory can change at any time.
+async fn package(
+    state: web::Data<ClusterState>,
+    hash: web::Path<String>,
+) -> Result<HttpResponse, ApiError> {
+    let hash = parse(&hash)?;
+    let library = state.problems.clone();
+    let packed = web::block(move || pack(&library, hash)).await;
+    let (held, tar) = packed
+        .map_err(|error| ApiError::internal("pack a package", &error))??
+        .ok_or_else(absent)?;
+    let limits = state.problems.limits().get(hash);
+    let mut response = HttpResponse::Ok();
+    response.content_type("application/x-tar");
+    if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
+        response.insert_header((wire::TIME_LIMITS, limits));
+    }
+    let length = tar.length();
+    // Holding the package keeps its files even if this version is deleted during the transfer.
+    let pieces = pieces((held, tar), |(_, tar)| tar.next_piece());
+    Ok(response.body(SizedStream::new(length, pieces)))
+}
+
+type Packed = (Arc<ProblemPackage>, PackageTar);
+
+fn pack(library: &ProblemLibrary, hash: ContentHash) -> Result<Option<Packed>, ApiError> {
+    let package = match library.with_hash(hash) {
+        Ok(Some(package)) => package,
+        Ok(None) => return Ok(None),
+        Err(UploadError::Package(broken)) => {
+            return Err(ApiError::internal("read a package", &broken.message));
+        }
+        Err(error) => return Err(ApiError::internal("find a package", &error)),
+    };
+    let tar = PackageTar::of(&package.root, &package.leniency);
+    let tar = tar.map_err(|error| ApiError::internal("list a package", &error))?;
+    Ok(Some((package, tar)))
+}
+
+/// Returns an artifact. Source and output limits bound its size, so it is verified and sent from
+/// memory.
+async fn artifact(
+    state: web::Data<ClusterState>,
+    hash: web::Path<String>,
+) -> Result<HttpResponse, ApiError> {
+    let hash = parse(&hash)?;
+    let read = web::block(move || state.store.artifact(hash)).await;
+    let bytes = read
+        .map_err(|error| ApiError::internal("read an artifact", &error))?
+        .map_err(|error| ApiError::internal("read an artifact", &error))?
+        .ok_or_else(absent)?;
+    let mut response = HttpResponse::Ok();
+    Ok(response
+        .content_type("application/octet-stream")
+        .body(bytes))
+}
+
+/// Streams a new snapshot with its hash. It contains all tenants' submissions, so the gateway
+/// secret is required if one is configured.
+async fn snapshot(
+    state: web::Data<ClusterState>,
+    request: HttpRequest,
+) -> Result<HttpResponse, ApiError> {
+    let given = request.headers().get(header::AUTHORIZATION);
+    if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
+        let sentence = "fetching a snapshot requires the gateway secret";
+        return Err(ApiError::new(Code::Unauthorized, sentence));
+    }
+    let failed = |error: &dyn std::fmt::Display| ApiError::internal("send a snapshot", error);
+    let Ok(permit) = Arc::clone(&state.exporting).try_acquire_owned() else {
+        let sentence = "another snapshot is in progress; retry later";
+        return Err(ApiError::new(Code::Busy, sentence).retry_after(ANOTHER_SNAPSHOT));
+    };
+    let path = state.snapshots.export().await;
+    let path = path.map_err(|error| failed(&error))?;
+    let opened = web::block(move || open_and_remove(&path)).await;
+    let opened = opened.map_err(|error| failed(&error))?;
+    let (file, length, hash) = opened.map_err(|error| failed(&error))?;
+    let mut response = HttpResponse::Ok();
+    response
+        .content_type("application/octet-stream")
+        .insert_header((wire::BLAKE3, hash.to_string()));
+    let pieces = pieces((file, length, permit), |(file, left, _)| {
+        let mut piece = Vec::new();
+        let mut reader = file.take(PIECE.min(*left));
+        reader.read_to_end(&mut piece)?;
+        *left -= piece.len() as u64;
+        Ok((!piece.is_empty()).then_some(piece))
+    });
+    Ok(response.body(SizedStream::new(length, pieces)))
+}
+
+/// Opens and unlinks a snapshot, so that its space is freed when the transfer or the process ends.
+fn open_and_remove(path: &Path) -> io::Result<(File, u64, ContentHash)> {
+    let file = File::open(path)?;
+    std::fs::remove_file(path)?;
+    let length = file.metadata()?.len();
+    let mut hasher = blake3::Hasher::new();
+    hasher.update_reader(&file)?;
+    io::Seek::rewind(&mut &file)?;
+    Ok((file, length, ContentHash(*hasher.finalize().as_bytes())))
+}
+
+/// Streams the chunks from `next` until it returns `None`. Each chunk is read only after the
+/// previous one was consumed.
+fn pieces<S: Send + 'static>(
+    state: S,
+    next: impl Fn(&mut S) -> io::Result<Option<Vec<u8>>> + Copy + Send + 'static,
+) -> impl Stream<Item = Result<Bytes, io::Error>> {
+    try_unfold(state, move |mut state| async move {
+        let read = web::block(move || next(&mut state).map(|piece| (piece, state))).await;
+        let read = read.map_err(|_| io::Error::other("the task reading a chunk was cancelled"));
+        match read.and_then(|read| read) {
+            Ok((piece, state)) => Ok(piece.map(|piece| (Bytes::from(piece), state))),
+            Err(error) => {
+                tracing::error!(%error, "a transfer to a cluster member failed");
+                Err(error)
+            }
+        }
+    })
+}
+
+fn parse(hash: &str) -> Result<ContentHash, ApiError> {
+    hash.parse().map_err(|error: judging::ids::InvalidHash| {
+        ApiError::new(Code::InvalidRequest, error.to_string())
+    })
+}
+
+fn absent() -> ApiError {
+    ApiError::new(Code::NotFound, "not found on this gateway")
+}
+
+async fn nothing_here() -> Result<HttpResponse, ApiError> {
+    Err(ApiError::new(
+        Code::NotFound,
+        "there is nothing at this address",
+    ))
+}
+
+#[cfg(test)]
+#[path = "cluster_tests.rs"]
+mod tests;

@@ -1,0 +1,360 @@
+//! Tests authentication on the cluster listener, and transfers with the judgehost's client.
+
+use std::net::SocketAddr;
+
+use actix_web::http::StatusCode;
+use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
+use actors::clock::SystemClock;
+use actors::event_log::EventLog;
+use actors::problems::{Inventory, Staged};
+use actors::store::StoreConfig;
+use actors::supervision::{Faults, Supervision};
+use cluster::gateway::{Peer, Sharing};
+use cluster::transfer::{Transfer, TransferConfig, TransferError};
+use futures_util::FutureExt;
+use judging::events::Event;
+use judging::ids::{SubmissionId, Timestamp};
+use judging::packages::{self, MeasuredLimits};
+use judging::submissions::{Priority, SourceFile, Submission};
+use serde_json::{Value, json};
+use tokio::sync::watch;
+
+use super::*;
+
+const SECRET: &str = "a-secret-of-many-letters";
+
+fn listener() -> TcpListener {
+    TcpListener::bind("127.0.0.1:0").unwrap()
+}
+
+/// A fake that exports fixed content as the snapshot.
+struct Written {
+    dir: PathBuf,
+    content: Vec<u8>,
+}
+
+impl Snapshots for Written {
+    fn export(&self) -> BoxFuture<'_, Result<PathBuf, SnapshotError>> {
+        let path = self.dir.join("snapshot");
+        let written = std::fs::write(&path, &self.content);
+        let written = written.map(|()| path);
+        async move { written.map_err(|error| SnapshotError(error.to_string())) }.boxed()
+    }
+}
+
+struct Fixture {
+    dir: tempfile::TempDir,
+    state: web::Data<ClusterState>,
+    content: Vec<u8>,
+}
+
+impl Fixture {
+    fn new() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let bundled = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/problems");
+        let problems = ["hello", "quiz"].map(|name| Path::new(bundled).join(name));
+        let problems = ProblemLibrary::load(problems.to_vec(), dir.path());
+        let uploads = dir.path().join("packages");
+        problems.open_uploads(&uploads).unwrap();
+        let store = StoreConfig::new(dir.path().join("data"));
+        let supervision = Supervision::new(Faults::off(), |_| {});
+        let store = Store::open(store, &supervision, SystemClock::shared()).unwrap();
+        let content = b"facts".repeat(100_000);
+        let snapshots = Arc::new(Written {
+            dir: dir.path().to_owned(),
+            content: content.clone(),
+        });
+        let secret = secret(SECRET);
+        let state = ClusterState::new(secret, problems, store, snapshots);
+        Self {
+            dir,
+            state: web::Data::new(state),
+            content,
+        }
+    }
+
+    /// Uploads the package `sum` whose only testcase has this answer.
+    fn upload(&self, answer: &str) -> ContentHash {
+        let incoming = self.state.problems.incoming().unwrap();
+        let root = incoming.path().join("sum");
+        std::fs::create_dir_all(root.join("data/secret")).unwrap();
+        std::fs::write(root.join("problem.yaml"), "name: Sum\n").unwrap();
+        std::fs::write(root.join("data/secret/1.in"), "1 2\n").unwrap();
+        std::fs::write(root.join("data/secret/1.ans"), answer).unwrap();
+        let problems = &self.state.problems;
+        let uploaded = Staged::read(&incoming, &"sum".into())
+            .and_then(|staged| problems.upload(&incoming, staged, Timestamp(1)));
+        uploaded.unwrap().package.hash
+    }
+
+    fn inventory(&self) -> watch::Receiver<Arc<Inventory>> {
+        self.state.problems.inventory().unwrap()
+    }
+
+    /// Creates a judgehost's client for the gateway at `address`.
+    fn transfer(&self, address: SocketAddr, secret: Secret) -> Transfer {
+        let gateways = watch::channel(vec![format!("http://{address}")]).1;
+        let cache = self.dir.path().join("cache");
+        Transfer::new(TransferConfig::new(gateways, secret, cache)).unwrap()
+    }
+
+    /// Requests a path with the cluster secret. Returns the status, `Retry-After` and the body.
+    async fn ask(&self, path: &str) -> (StatusCode, Option<HeaderValue>, Value) {
+        let routes = |app: &mut web::ServiceConfig| configure(app, self.state.clone());
+        let app = App::new().wrap(from_fn(guard::guard)).configure(routes);
+        let app = init_service(app).await;
+        let credentials = (header::AUTHORIZATION, format!("Bearer {SECRET}"));
+        let request = TestRequest::get().uri(path).insert_header(credentials);
+        let answer = call_service(&app, request.to_request()).await;
+        let retry = answer.headers().get(header::RETRY_AFTER).cloned();
+        (answer.status(), retry, read_body_json(answer).await)
+    }
+}
+
+fn secret(text: &str) -> Secret {
+    Secret::parse(text, "a test").unwrap()
+}
+
+fn submission(source: Vec<u8>) -> Submission {
+    Submission {
+        id: SubmissionId(uuid::Uuid::now_v7()),
+        problem: "hello".into(),
+        language: "cpp".into(),
+        entry_point: None,
+        files: vec![SourceFile {
+            name: "main.cpp".to_owned(),
+            content: source,
+        }],
+        tenant: "tenant".into(),
+        user: "user".into(),
+        contest: None,
+        team: None,
+        priority: Priority::Normal,
+        received_at: Timestamp(1),
+        idempotency_key: None,
+        extras: Default::default(),
+    }
+}
+
+#[actix_web::test]
+async fn nothing_is_answered_without_the_secret() {
+    let fixture = Fixture::new();
+    let routes = |app: &mut web::ServiceConfig| configure(app, fixture.state.clone());
+    let app = init_service(App::new().wrap(from_fn(guard::guard)).configure(routes)).await;
+    let hash = fixture.state.problems.list()[0].hash;
+    for path in [
+        wire::package(hash),
+        wire::package(ContentHash::of(b"another")),
+        wire::artifact(hash),
+        wire::snapshot(),
+        wire::inventory(),
+        "/cluster/v1/problems".to_owned(),
+        "/cluster/v1/nothing".to_owned(),
+    ] {
+        for given in ["", "Bearer a-secret-of-many-lettert", "Basic abc", SECRET] {
+            let mut request = TestRequest::get().uri(&path);
+            if !given.is_empty() {
+                request = request.insert_header((header::AUTHORIZATION, given));
+            }
+            let answer = call_service(&app, request.to_request()).await;
+            assert_eq!(answer.status(), StatusCode::UNAUTHORIZED, "{path} {given}");
+            let scheme = answer.headers().get(header::WWW_AUTHENTICATE);
+            assert_eq!(scheme.unwrap(), "Bearer");
+            let body: Value = read_body_json(answer).await;
+            assert_eq!(body["code"], "unauthorized");
+            assert!(!body["requestId"].as_str().unwrap().is_empty());
+        }
+    }
+    assert!(!fixture.dir.path().join("snapshot").exists());
+}
+
+#[actix_web::test]
+async fn a_judgehosts_secret_opens_no_snapshot() {
+    let mut fixture = Fixture::new();
+    let own = secret(SECRET).with_gateways(&secret("what-only-gateways-know"));
+    let written = Arc::new(Written {
+        dir: fixture.dir.path().to_owned(),
+        content: fixture.content.clone(),
+    });
+    let (problems, store) = (fixture.state.problems.clone(), fixture.state.store.clone());
+    let state = ClusterState::new(own.clone(), problems, store, written);
+    fixture.state = web::Data::new(state);
+    let server = start(listener(), fixture.state.clone()).unwrap();
+    let to = fixture.dir.path().join("fetched");
+    let judgehost = fixture.transfer(server.address, secret(SECRET));
+    let hello = fixture.state.problems.get(&"hello".into()).unwrap();
+    judgehost.package(&hello.id, hello.hash).await.unwrap();
+    let refused = judgehost.snapshot(&to).await.unwrap_err().to_string();
+    assert!(refused.contains("refused the secret"), "{refused}");
+    assert!(!to.exists() && !fixture.dir.path().join("snapshot").exists());
+    drop(judgehost);
+    let gateway = fixture.transfer(server.address, own);
+    gateway.snapshot(&to).await.unwrap();
+    assert!(std::fs::read(&to).unwrap() == fixture.content);
+    server.stop().await;
+}
+
+#[actix_web::test]
+async fn a_judgehost_fetches_what_it_needs() {
+    let fixture = Fixture::new();
+    let source = b"int main() {}\n".repeat(5000);
+    let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
+    let log = fixture.state.store.log();
+    log.append(vec![accepted]).await.unwrap();
+    let server = start(listener(), fixture.state.clone()).unwrap();
+    let quiz = fixture.state.problems.get(&"quiz".into()).unwrap();
+    let hello = fixture.state.problems.get(&"hello".into()).unwrap();
+    let limits = fixture.state.problems.limits();
+    let limit = Duration::from_millis(2500);
+    let limits_of_quiz = MeasuredLimits::all(limit);
+    limits.remember(quiz.hash, limits_of_quiz.clone()).unwrap();
+
+    let transfer = fixture.transfer(server.address, secret(SECRET));
+    for (package, limit) in [(&quiz, Some(&limits_of_quiz)), (&hello, None)] {
+        let fetched = transfer.package(&package.id, package.hash).await.unwrap();
+        let loaded = packages::load(fetched.path()).unwrap();
+        assert_eq!((&loaded.id, loaded.hash), (&package.id, package.hash));
+        assert_eq!(loaded.testcases.len(), package.testcases.len());
+        assert_eq!(fetched.measured_limits(), limit);
+    }
+    let artifact = transfer.artifact(ContentHash::of(&source)).await.unwrap();
+    assert!(artifact == source);
+    let to = fixture.dir.path().join("fetched");
+    transfer.snapshot(&to).await.unwrap();
+    assert!(std::fs::read(&to).unwrap() == fixture.content);
+    assert!(!fixture.dir.path().join("snapshot").exists(), "it was sent");
+    let other = ContentHash::of(b"another");
+    let nowhere = transfer.package(&quiz.id, other).await.unwrap_err();
+    assert!(matches!(nowhere, TransferError::NotFound(_)), "{nowhere:?}");
+    drop(transfer);
+
+    let stranger = fixture.transfer(server.address, secret("another-secret-of-letters"));
+    let refused = stranger.artifact(other).await.unwrap_err().to_string();
+    assert!(refused.contains("refused the secret"), "{refused}");
+    server.stop().await;
+}
+
+#[actix_web::test]
+async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
+    let fixture = Fixture::new();
+    let (status, _, body) = fixture.ask("/cluster/v1/problems").await;
+    let current = fixture.state.problems.list();
+    let expected: Vec<Value> = current
+        .iter()
+        .map(|package| json!({ "id": package.id, "hash": package.hash }))
+        .collect();
+    assert_eq!(
+        (status, body),
+        (StatusCode::OK, Value::Array(expected)),
+        "by id"
+    );
+    let hash = fixture.upload("3\n");
+    let (status, _, body) = fixture.ask(&wire::inventory()).await;
+    let uploaded =
+        json!([{ "problem": "sum", "hash": hash, "at": 1, "number": 0, "fate": "uploaded" }]);
+    assert_eq!((status, body), (StatusCode::OK, uploaded));
+    let unknown = ContentHash::of(b"another");
+    for (path, status, code) in [
+        (wire::package(unknown), 404, "not_found"),
+        (wire::artifact(unknown), 404, "not_found"),
+        ("/cluster/v1/nothing".to_owned(), 404, "not_found"),
+        (
+            "/cluster/v1/packages/hello".to_owned(),
+            400,
+            "invalid_request",
+        ),
+        (
+            "/cluster/v1/artifacts/..%2fx".to_owned(),
+            400,
+            "invalid_request",
+        ),
+    ] {
+        let (answered, _, body) = fixture.ask(&path).await;
+        assert_eq!(answered.as_u16(), status, "{path}");
+        assert_eq!(body["code"], code, "{path}");
+    }
+    let busy = Arc::clone(&fixture.state.exporting);
+    let busy = busy.try_acquire_owned().unwrap();
+    let (status, retry, body) = fixture.ask(&wire::snapshot()).await;
+    assert_eq!((status.as_u16(), &body["code"]), (503, &json!("busy")));
+    assert_eq!(retry.unwrap(), "10");
+    drop(busy);
+}
+
+#[actix_web::test]
+async fn what_is_uploaded_to_one_gateway_comes_to_another() {
+    let (one, other) = (Fixture::new(), Fixture::new());
+    let server = start(listener(), one.state.clone()).unwrap();
+    let (peers, receiver) = watch::channel(Vec::new());
+    let (changed, mut changes) = watch::channel(0);
+    let sharing = Sharing {
+        name: "other".to_owned(),
+        peers: receiver,
+        transfer: other.transfer(server.address, secret(SECRET)),
+        library: other.state.problems.clone(),
+        clock: SystemClock::shared(),
+        speak: Arc::default(),
+        changed: Arc::new(move || changed.send_modify(|count| *count += 1)),
+    };
+    let sharing = actix_web::rt::spawn(sharing.run());
+    let tell = || {
+        let peer = |name: &str, url: String| Peer {
+            name: name.to_owned(),
+            url,
+            inventory: one.inventory().borrow().digest(),
+        };
+        let dead = peer("dead", "http://127.0.0.1:1".to_owned());
+        let all = vec![dead, peer("one", format!("http://{}", server.address))];
+        peers.send(all).unwrap();
+    };
+    let max_wait = Duration::from_secs(30);
+    let active = || Some(other.state.problems.get(&"sum".into())?.hash);
+
+    let first = one.upload("3\n");
+    let second = one.upload("4\n");
+    tell();
+    let both = changes.wait_for(|count| *count == 2);
+    tokio::time::timeout(max_wait, both).await.unwrap().unwrap();
+    assert_eq!(active(), Some(second));
+    let problems = &one.state.problems;
+    problems
+        .delete(&"sum".into(), Some(second), Timestamp(2))
+        .unwrap();
+    tell();
+    let third = changes.wait_for(|count| *count == 3);
+    tokio::time::timeout(max_wait, third)
+        .await
+        .unwrap()
+        .unwrap();
+    assert_eq!(active(), Some(first));
+    assert_eq!(*other.inventory().borrow(), *one.inventory().borrow());
+    sharing.abort();
+    server.stop().await;
+}
+
+#[actix_web::test]
+async fn a_large_package_leaves_in_small_pieces() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().join("large");
+    std::fs::create_dir_all(root.join("data/secret")).unwrap();
+    std::fs::write(root.join("problem.yaml"), "name: Large\n").unwrap();
+    std::fs::write(root.join("data/secret/1.ans"), "3\n").unwrap();
+    let input = File::create(root.join("data/secret/1.in")).unwrap();
+    input.set_len(64 << 20).unwrap();
+    let fixture = Fixture::new();
+    let package = Arc::new(packages::load(&root).unwrap());
+    fixture.state.problems.insert(Arc::clone(&package));
+    let path = web::Path::from(package.hash.to_string());
+    let answer = super::package(fixture.state.clone(), path).await.unwrap();
+    let mut body = Box::pin(answer.into_body());
+    let promised = body.as_ref().size();
+    let (mut sent, mut largest) = (0, 0);
+    while let Some(piece) = std::future::poll_fn(|cx| body.as_mut().poll_next(cx)).await {
+        let bytes = piece.unwrap().len();
+        sent += bytes as u64;
+        largest = largest.max(bytes);
+    }
+    assert_eq!(promised, actix_web::body::BodySize::Sized(sent));
+    assert!(sent > 64 << 20);
+    assert!(largest < 256 << 10, "{largest}");
+}

@@ -1,0 +1,97 @@
+//! Creates submissions, singly (optionally waiting for the result) or in a batch.
+
+use std::time::Duration;
+
+use actix_web::HttpResponse;
+
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::fields::{Wanted, no_text};
+use super::validation::draft;
+use super::{Call, CompatResult, Failure, error, refused};
+use gavel_service::SnippetDraft;
+
+/// After this timeout, `wait=true` returns the current status.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// How long the rest of a partly admitted batch is retried. Clients expect all or nothing.
+const FOR_THE_REST: Duration = Duration::from_secs(4);
+
+pub(super) async fn one(mut call: Call) -> CompatResult {
+    call.check_maintenance()?;
+    let awaited = call.params.text("wait").as_deref() == Some("true");
+    if awaited {
+        call.needs("enable_wait_result", "wait not allowed")?;
+    }
+    check_room(&call, 1)?;
+    let wanted = Wanted::by(&call)?;
+    let draft = SnippetDraft {
+        awaited,
+        ..draft(
+            &call.foreign,
+            std::mem::take(&mut call.params),
+            wanted.is_base64,
+        )?
+    };
+    let (service, token) = (call.foreign.service(), draft.id);
+    service
+        .run_with_retries(&call.caller, draft, Instant::now())
+        .await
+        .map_err(refused)?;
+    call.reservation = None;
+    if !awaited {
+        return Ok(HttpResponse::Created().json(json!({"token": token})));
+    }
+    let ran = crate::v1::runs::waited(&call.foreign.system, &call.caller, token, WAIT_TIMEOUT)
+        .await
+        .map_err(refused)?;
+    let shown = wanted.of(&call, &ran).await?;
+    Ok(HttpResponse::Created().json(
+        shown.unwrap_or_else(|| json!({"token": token, "error": no_text("this submission")})),
+    ))
+}
+
+pub(super) async fn batch(mut call: Call) -> CompatResult {
+    call.check_maintenance()?;
+    let most = call.foreign.settings.number("max_submission_batch_size") as usize;
+    let all = call.params.list("submissions", most).unwrap_or_default();
+    call.check_batch(all.len())?;
+    check_room(&call, all.len())?;
+    let is_base64 = call.is_base64();
+    let take = async |params| {
+        let taken = call
+            .foreign
+            .service()
+            .run_with_retries(
+                &call.caller,
+                draft(&call.foreign, params, is_base64)?,
+                Instant::now() + FOR_THE_REST,
+            )
+            .await;
+        Ok::<_, Failure>(json!({"token": taken.map_err(refused)?.submission}))
+    };
+    let (mut answers, mut has_any, mut of_all) = (Vec::new(), false, None);
+    for taken in call
+        .foreign
+        .service()
+        .together(all.into_iter().map(take))
+        .await
+    {
+        has_any |= taken.is_ok();
+        answers.push(taken.as_ref().unwrap_or_else(|it| &it.body).clone());
+        of_all = of_all.or(taken.err().filter(|it| it.status != 422));
+    }
+    if has_any {
+        return Ok(HttpResponse::Created().json(answers));
+    }
+    Err(of_all.unwrap_or_else(|| Failure::new(422, Value::Array(answers))))
+}
+
+/// Enforces `max_queue_size` per tenant.
+fn check_room(call: &Call, more: usize) -> Result<(), Failure> {
+    let fits = call.foreign.service().outstanding(&call.caller) + more
+        <= call.foreign.settings.number("max_queue_size") as usize;
+    fits.then_some(())
+        .ok_or_else(|| error(503, "queue is full"))
+}

@@ -1,0 +1,145 @@
+//! Judge0's language ids. All ids of one language map to the installed toolchain.
+
+use actix_web::{HttpResponse, web};
+use serde_json::{Value, json};
+
+use super::{Call, CompatResult, not_found};
+use gavel_service::{Offered, Service};
+
+pub(super) const PLAIN_TEXT: u64 = 43;
+pub(super) const MULTI_FILE: u64 = 89;
+
+/// Judge0's ids, Gavel's id, and the name with `@` for the version.
+const KNOWN: &[(&[u64], &str, &str)] = &[
+    (&[MULTI_FILE], "project", "Multi-file program"),
+    (&[44], "scripts", "Executable"),
+    (&[PLAIN_TEXT], "project", "Plain Text"),
+    (&[45], "nasm", "Assembly (NASM @)"),
+    (&[46], "bash", "Bash (@)"),
+    (&[47], "freebasic", "Basic (FBC @)"),
+    (&[50, 48, 49, 75, 103, 104, 110], "c", "C (GCC @)"),
+    (&[54, 52, 53, 76, 105], "cpp", "C++ (GCC @)"),
+    (&[51], "csharp", "C# (Mono @)"),
+    (&[55], "lisp", "Common Lisp (SBCL @)"),
+    (&[56], "d", "D (GDC @)"),
+    (&[57], "elixir", "Elixir (@)"),
+    (&[58], "erlang", "Erlang (@)"),
+    (&[59], "fortran", "Fortran (GFortran @)"),
+    (&[60, 95, 106, 107], "go", "Go (@)"),
+    (&[61], "haskell", "Haskell (GHC @)"),
+    (&[62, 91], "java", "Java (OpenJDK @)"),
+    (&[63, 93, 97, 102], "javascript", "JavaScript (Node.js @)"),
+    (&[64], "lua", "Lua (@)"),
+    (&[65], "ocaml", "OCaml (@)"),
+    (&[66], "octave", "Octave (@)"),
+    (&[67], "pascal", "Pascal (FPC @)"),
+    (&[68, 98], "php", "PHP (@)"),
+    (&[69], "prolog", "Prolog (SWI-Prolog @)"),
+    (&[70], "python2", "Python (@)"),
+    (&[71, 92, 100, 109, 113], "python3", "Python (@)"),
+    (&[72], "ruby", "Ruby (@)"),
+    (&[73, 108], "rust", "Rust (@)"),
+    (&[74, 94, 101], "typescript", "TypeScript (@)"),
+    (&[77], "cobol", "COBOL (GnuCOBOL @)"),
+    (&[78, 111], "kotlin", "Kotlin (@)"),
+    (&[79], "objectivec", "Objective-C (GCC @)"),
+    (&[80, 99], "r", "R (@)"),
+    (&[81, 112], "scala", "Scala (@)"),
+    (&[82], "sqlite", "SQL (SQLite @)"),
+    (&[83], "swift", "Swift (@)"),
+    (&[84], "visualbasic", "Visual Basic.Net (@)"),
+    (&[85], "perl", "Perl (@)"),
+    (&[86], "clojure", "Clojure (@)"),
+    (&[87], "fsharp", "F# (@)"),
+    (&[88], "groovy", "Groovy (@)"),
+    (&[90], "dart", "Dart (@)"),
+    (&[96], "javafx", "JavaFX (@)"),
+];
+
+pub(super) struct Language {
+    pub(super) id: u64,
+    pub(super) name: String,
+    /// `None` if it is archived.
+    pub(super) ours: Option<Offered>,
+}
+
+impl Language {
+    pub(super) fn find(service: &Service, id: u64) -> Option<Self> {
+        let (_, own, name) = KNOWN.iter().find(|(ids, ..)| ids.contains(&id))?;
+        let ours = service.offered(own);
+        // Without a version the two Pythons would have one name.
+        let name = match ours
+            .as_ref()
+            .and_then(|it| it.version.as_deref())
+            .or(own.strip_prefix("python"))
+        {
+            Some(version) => name.replace('@', version),
+            None => name.replace(" (@)", "").replace(" @", ""),
+        };
+        Some(Self { id, name, ours })
+    }
+
+    /// Returns the default Judge0 language for a Gavel language.
+    pub(super) fn of_ours(service: &Service, ours: &str) -> Option<Self> {
+        Self::find(service, KNOWN.iter().find(|(_, own, _)| *own == ours)?.0[0])
+    }
+
+    /// Returns all languages, sorted by name.
+    pub(super) fn all(service: &Service) -> Vec<Self> {
+        let mut all: Vec<_> = KNOWN
+            .iter()
+            .flat_map(|(ids, ..)| *ids)
+            .filter_map(|id| Self::find(service, *id))
+            .collect();
+        all.sort_by(|one, other| one.name.cmp(&other.name));
+        all
+    }
+
+    /// Its name without the toolchain.
+    pub(super) fn family(&self) -> &str {
+        self.name.split(" (").next().unwrap_or_default()
+    }
+
+    pub(super) fn brief(&self) -> Value {
+        json!({"id": self.id, "name": self.name})
+    }
+
+    fn listed(&self) -> Value {
+        json!({"id": self.id, "name": self.name, "is_archived": self.ours.is_none()})
+    }
+}
+
+pub(super) async fn active(call: Call) -> web::Json<Value> {
+    web::Json(
+        Language::all(call.foreign.service())
+            .iter()
+            .filter(|it| it.ours.is_some())
+            .map(Language::brief)
+            .collect(),
+    )
+}
+
+pub(super) async fn all(call: Call) -> web::Json<Value> {
+    web::Json(
+        Language::all(call.foreign.service())
+            .iter()
+            .map(Language::listed)
+            .collect(),
+    )
+}
+
+pub(super) async fn one(call: Call, id: web::Path<String>) -> CompatResult {
+    let found = id
+        .parse()
+        .ok()
+        .and_then(|id| Language::find(call.foreign.service(), id))
+        .ok_or_else(not_found)?;
+    let (ours, mut view) = (found.ours.as_ref().map(|it| &it.language), found.listed());
+    let compile = ours
+        .filter(|it| !it.is_script() && !it.internal)
+        .and_then(|it| it.compile.first());
+    view["source_file"] = json!(ours.map(|it| &it.source.default));
+    view["compile_cmd"] = json!(compile.map(|it| it.args.join(" ").replace("{options}", "%s")));
+    view["run_cmd"] = json!(ours.map(|it| it.run.args.join(" ")));
+    Ok(HttpResponse::Ok().json(view))
+}

@@ -1,0 +1,140 @@
+//! Parses the body of `/execute`, with Piston's error messages.
+
+use std::time::Duration;
+
+use judging::bytes::from_base64;
+use judging::drafts::SnippetBody;
+use judging::snippets::{File, Input, Limits, Snippet};
+use judging::submissions::is_file_name;
+use sandboxes::languages::Language;
+use serde_json::Value;
+
+use super::{Failure, Foreign, Runtime, invalid};
+use gavel_config::runs::Piston;
+
+pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetBody), Failure> {
+    let needed = |name| {
+        json[name]
+            .as_str()
+            .filter(|it| !it.is_empty())
+            .ok_or_else(|| invalid(format!("{name} is required as a string")))
+    };
+    let (name, version) = (needed("language")?, needed("version")?);
+    let files = json["files"]
+        .as_array()
+        .ok_or_else(|| invalid("files is required as an array"))?;
+    let mut files = files
+        .iter()
+        .enumerate()
+        .map(file)
+        .collect::<Result<Vec<_>, _>>()?;
+    let runtime = Runtime::find(foreign.service(), name, version)
+        .ok_or_else(|| invalid(format!("{name:.256}-{version:.256} runtime is unknown")))?;
+    name_sources(&mut files, &runtime.ours.language)?;
+    let mut stdin = json["stdin"].as_str().unwrap_or_default().to_owned();
+    if !stdin.ends_with('\n') {
+        stdin.push('\n');
+    }
+    let args = json["args"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
+    let mut snippet = Snippet {
+        files,
+        inputs: vec![Input {
+            stdin: stdin.into(),
+            expected: None,
+        }],
+        args: args.collect(),
+        limits: limits(json, &foreign.config.piston)?,
+        ..Snippet::default()
+    };
+    snippet.lower_to(foreign.service().ceilings());
+    let language = runtime.ours.language.id.clone();
+    Ok((
+        runtime,
+        SnippetBody {
+            language,
+            snippet,
+            ..SnippetBody::default()
+        },
+    ))
+}
+
+fn file((index, json): (usize, &Value)) -> Result<File, Failure> {
+    let text = json["content"]
+        .as_str()
+        .ok_or_else(|| invalid(format!("files[{index}].content is required as a string")))?;
+    let name = json["name"]
+        .as_str()
+        .filter(|it| !it.is_empty())
+        .map_or_else(|| format!("file{index}.code"), str::to_owned);
+    let content = match json["encoding"].as_str() {
+        Some("base64") => from_base64(text).ok(),
+        Some("hex") => (0..text.len())
+            .step_by(2)
+            .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok())
+            .collect(),
+        _ => return Ok(File::source(&name, text)),
+    };
+    Ok(File::beside(
+        &name,
+        content.ok_or_else(|| invalid(format!("files[{index}].content is not in its encoding")))?,
+    ))
+}
+
+/// Adds the file extensions that compilers need. The first text file is the program, whatever its
+/// name. If the language starts from a file, the other files keep their names so that imports find
+/// them.
+fn name_sources(files: &mut [File], language: &Language) -> Result<(), Failure> {
+    let usual = &language.source.default;
+    let extension = usual.rsplit('.').next().unwrap_or_default();
+    let mut sources = files.iter_mut().filter(|it| it.is_source);
+    let main = sources
+        .next()
+        .ok_or_else(|| invalid("files must include at least one utf8 encoded file"))?;
+    let mut own = language
+        .extensions
+        .iter()
+        .chain(&language.shared_extensions);
+    if !main.path.split('/').all(is_file_name) {
+        main.path.clone_from(usual);
+    } else if !own.any(|it| main.path.ends_with(&format!(".{it}"))) {
+        main.path = format!("{}.{extension}", main.path.replace('.', "_"));
+    }
+    for other in sources {
+        other.is_source = language.entry.kind != sandboxes::languages::EntryKind::File;
+        if other.is_source && (other.path.ends_with(".code") || !other.path.contains('.')) {
+            other.path = format!("{}.{extension}", other.path);
+        }
+    }
+    Ok(())
+}
+
+fn limits(json: &Value, config: &Piston) -> Result<Limits, Failure> {
+    let number = |name: &str| match &json[name] {
+        Value::Null => Ok(0.0),
+        value => value
+            .as_f64()
+            .ok_or_else(|| invalid(format!("If specified, {name} must be a number"))),
+    };
+    let time = |name, most: Duration| match number(name)? {
+        0.0 => Ok(most),
+        ms if ms < 0.0 => Err(invalid(format!("{name} must be non-negative"))),
+        ms if ms > most.as_millis() as f64 => Err(invalid(format!(
+            "{name} cannot exceed the configured limit of {}",
+            most.as_millis()
+        ))),
+        ms => Ok(Duration::from_millis(ms as u64)),
+    };
+    let (run, compile) = (config.run_timeout.0, config.compile_timeout.0);
+    number("compile_memory_limit")?;
+    Ok(Limits {
+        memory_bytes: Some(number("run_memory_limit")? as u64).filter(|it| *it > 0),
+        compile: time("compile_timeout", compile)?.min(time("compile_cpu_time", compile)?),
+        wall: time("run_timeout", run)?,
+        cpu: time("run_cpu_time", run)?,
+        ..Limits::default()
+    })
+}

@@ -1,0 +1,212 @@
+//! SandboxFusion's `/run_code`. RL trainers score any error but 504 as a wrong answer, so requests
+//! wait and limits are lowered instead of being rejected.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use judging::bytes::from_base64;
+use judging::drafts::SnippetBody;
+use judging::evidence::Exit;
+use judging::judgements::RunReport;
+use judging::outputs;
+use judging::snippets::{File, Input, Limits, Snippet, plain_path};
+use judging::verdicts::Verdict;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+
+use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, assertions, results};
+use gavel_service::{RunState, SnippetDraft};
+
+const API: Api = Api::SandboxFusion;
+/// SandboxFusion's languages. Those that Gavel lacks, such as test frameworks, return
+/// `SandboxError`.
+const LANGUAGES: &str = "python cpp nodejs go go_test java php csharp bash typescript sql rust cuda lua R perl D_ut ruby scala julia pytest \
+    junit kotlin_script jest verilog python_gpu lean swift racket";
+/// verl times out after both limits plus ten seconds, and must receive the 504 before that.
+const BEYOND_LIMITS: Duration = Duration::from_secs(8);
+
+pub(super) fn routes(all: &mut Routes) {
+    all.add("POST /run_code", run_code);
+    all.add("GET /v1/ping", async || web::Json("pong"));
+}
+
+pub(super) fn failure(error: &ApiError) -> Failure {
+    let message = error.message();
+    match (error.status_code().as_u16(), error.code()) {
+        (500, _) | (_, "unknown_language" | "language_unavailable") => {
+            Failure::new(200, envelope("SandboxError", message))
+        }
+        (400 | 422, _) => Failure::new(
+            422,
+            json!({"detail": [{"loc": ["body"], "msg": message, "type": "value_error"}]}),
+        ),
+        (429 | 503, _) => Failure::new(504, json!({"detail": message})),
+        (status, _) => Failure::new(status, json!({"detail": message})),
+    }
+}
+
+async fn run_code(
+    foreign: web::Data<Foreign>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> CompatResult {
+    let (caller, mut json, reservation) = foreign
+        .authenticate_and_read(API, &request, payload)
+        .await?;
+    let fetch = fetch_files(&mut json)?;
+    let mut body = body(json)?;
+    assertions::enable(API, &mut body);
+    body.snippet.fetch = fetch.iter().map(|it| plain_path(it)).collect();
+    body.snippet.lower_to(foreign.service().ceilings());
+    let max_wait = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
+    let ran = foreign
+        .service()
+        .run_held(&caller, SnippetDraft::new(body), reservation, max_wait)
+        .await
+        .map_err(|it| API.failure(it))?;
+    let ran =
+        ran.ok_or_else(|| Failure::new(504, json!({"detail": "timed out waiting in the queue"})))?;
+    Ok(HttpResponse::Ok().json(answer(&ran, fetch)))
+}
+
+fn invalid(name: &str, message: impl ToString, kind: &str) -> Failure {
+    Failure::new(
+        422,
+        json!({"detail": [{"loc": ["body", name], "msg": message.to_string(), "type": kind}]}),
+    )
+}
+
+fn field<T: DeserializeOwned>(json: &mut Value, name: &str) -> Result<Option<T>, Failure> {
+    judging::json::from_value(json.get_mut(name).map(Value::take).unwrap_or_default())
+        .map_err(|error| invalid(name, error, "value_error"))
+}
+
+/// The paths to fetch, as the client spells them. They are kept until the run ends, so those that
+/// are never found are left out, and the others are short.
+fn fetch_files(json: &mut Value) -> Result<Vec<String>, Failure> {
+    const FIELD: &str = "fetch_files";
+    let mut paths: Vec<String> = field(json, FIELD)?.unwrap_or_default();
+    paths.retain(|path| !plain_path(path).starts_with('/'));
+    paths.shrink_to_fit();
+    if paths.iter().any(|path| path.len() > 1024) {
+        return Err(invalid(FIELD, "a path is too long", "value_error"));
+    }
+    Ok(paths)
+}
+
+fn body(mut json: Value) -> Result<SnippetBody, Failure> {
+    let mut needed = |name| {
+        field::<String>(&mut json, name)?.ok_or_else(|| invalid(name, "Field required", "missing"))
+    };
+    let (code, name) = (needed("code")?, needed("language")?);
+    if !LANGUAGES.split(' ').any(|it| it == name) {
+        return Err(invalid(
+            "language",
+            format!("Input should be one of: {LANGUAGES}"),
+            "literal_error",
+        ));
+    }
+    let mut time = |name| {
+        field::<f64>(&mut json, name)
+            .map(|it| Duration::from_secs_f64(it.unwrap_or(10.0).clamp(0.0, 1e6)))
+    };
+    let (compile, wall) = (time("compile_timeout")?, time("run_timeout")?);
+    let memory_bytes = field::<f64>(&mut json, "memory_limit_MB")?
+        .filter(|it| *it > 0.0)
+        .map(|it| (it * 1_048_576.0) as u64);
+    let stdin = field::<String>(&mut json, "stdin")?
+        .unwrap_or_default()
+        .into();
+    let mut snippet = Snippet {
+        inputs: vec![Input {
+            stdin,
+            expected: None,
+        }],
+        limits: Limits {
+            cpu: wall,
+            wall,
+            compile,
+            memory_bytes,
+            ..Limits::default()
+        },
+        ..Snippet::default()
+    };
+    let files: BTreeMap<String, Option<String>> = field(&mut json, "files")?.unwrap_or_default();
+    for (path, content) in files {
+        let content = content
+            .as_deref()
+            .map(from_base64)
+            .transpose()
+            .map_err(|error| invalid("files", error, "value_error"))?;
+        snippet
+            .files
+            .extend(content.map(|it| File::beside(&path, it)));
+    }
+    let language = match name.as_str() {
+        "nodejs" => "javascript",
+        "sql" => "sqlite",
+        "R" => "r",
+        "D_ut" => "d",
+        same => same,
+    };
+    Ok(SnippetBody {
+        language: language.to_owned(),
+        source: Some(code.into()),
+        snippet,
+        ..SnippetBody::default()
+    })
+}
+
+fn envelope(status: &str, message: &str) -> Value {
+    json!({"status": status, "message": message, "compile_result": null, "run_result": null, "executor_pod_name": null, "files": {}})
+}
+
+fn answer(ran: &RunState, fetch: Vec<String>) -> Value {
+    let mut answer = match ran.report.as_ref().map(|it| it.verdict) {
+        None | Some(Verdict::Je) => {
+            return envelope(
+                "SandboxError",
+                &format!("the judge failed at run {}", ran.id),
+            );
+        }
+        Some(Verdict::Ac) => envelope("Success", ""),
+        Some(_) => envelope("Failed", ""),
+    };
+    if let Some(compile) = ran.compile() {
+        let (code, said) = results::compiler(compile);
+        answer["compile_result"] = stage(code, compile.wall, "", said);
+    }
+    if let Some(run) = ran.deciding() {
+        let left = |path: String| {
+            let file = run.output(&outputs::file(&plain_path(&path)))?;
+            Some((path, STANDARD.encode(file.content).into()))
+        };
+        answer["files"] = Map::from_iter(fetch.into_iter().filter_map(left)).into();
+        answer["run_result"] = run_stage(run);
+    }
+    answer
+}
+
+fn run_stage(run: &RunReport) -> Value {
+    let [stdout, mut stderr] = results::texts(run);
+    match run.verdict {
+        Verdict::Mle => stderr += "MemoryError: memory limit exceeded\n",
+        Verdict::Ole => stderr += "output limit exceeded\n",
+        _ => {}
+    }
+    let code = match (run.verdict, run.evidence.exit) {
+        (Verdict::Tle, _) => None,
+        (Verdict::Mle | Verdict::Ole, Exit::Code(0)) => Some(-9),
+        (_, Exit::Code(code)) => Some(code),
+        (_, Exit::Signal(signal)) => Some(-signal),
+    };
+    stage(code, run.evidence.wall, &stdout, &stderr)
+}
+
+fn stage(code: Option<i32>, time: Duration, stdout: &str, stderr: &str) -> Value {
+    let status = code.map_or("TimeLimitExceeded", |_| "Finished");
+    json!({"status": status, "execution_time": time.as_secs_f64(), "return_code": code, "stdout": stdout, "stderr": stderr})
+}

@@ -1,0 +1,341 @@
+//! Maps errors to an HTTP status, a stable code and a message. Internal details go only to the log.
+//!
+//! Invariant: every response with a status of 400 or above has the body
+//! `{code, message, requestId}`, wherever the error originated.
+
+use std::time::Duration;
+use std::{fmt, io};
+
+use actix_web::error::{JsonPayloadError, PayloadError};
+use actix_web::http::StatusCode;
+use actix_web::http::header::{CONTENT_TYPE, RETRY_AFTER};
+use actix_web::{HttpResponse, ResponseError};
+use actors::admission::RefusalKind;
+use judging::drafts;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use gavel_service::Refusal;
+
+/// The stable error codes of the HTTP layer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Code {
+    MalformedJson,
+    InvalidRequest,
+    Unauthorized,
+    ForbiddenOrigin,
+    NotFound,
+    ProblemNotFound,
+    InvalidProblemId,
+    VersionNotFound,
+    ProblemInUse,
+    ProblemNotUploaded,
+    PackageTooLarge,
+    MethodNotAllowed,
+    RequestTimeout,
+    BodyTooLarge,
+    UnsupportedMediaType,
+    TooManySessions,
+    TooManyMessages,
+    TooManyBodies,
+    Busy,
+    Draining,
+    /// This process's role does not support the operation.
+    NotHere,
+    Internal,
+}
+
+impl Code {
+    /// Returns the status and the code.
+    const fn row(self) -> (StatusCode, &'static str) {
+        use StatusCode as S;
+        match self {
+            Self::MalformedJson => (S::BAD_REQUEST, "malformed_json"),
+            Self::InvalidRequest => (S::BAD_REQUEST, "invalid_request"),
+            Self::Unauthorized => (S::UNAUTHORIZED, "unauthorized"),
+            Self::ForbiddenOrigin => (S::FORBIDDEN, "forbidden_origin"),
+            Self::NotFound => (S::NOT_FOUND, "not_found"),
+            Self::ProblemNotFound => (S::NOT_FOUND, "problem_not_found"),
+            Self::InvalidProblemId => (S::UNPROCESSABLE_ENTITY, "invalid_problem_id"),
+            Self::VersionNotFound => (S::NOT_FOUND, "version_not_found"),
+            Self::ProblemInUse => (S::CONFLICT, "problem_in_use"),
+            Self::ProblemNotUploaded => (S::CONFLICT, "problem_not_uploaded"),
+            Self::PackageTooLarge => (S::PAYLOAD_TOO_LARGE, "package_too_large"),
+            Self::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "method_not_allowed"),
+            Self::RequestTimeout => (S::REQUEST_TIMEOUT, "request_timeout"),
+            Self::BodyTooLarge => (S::PAYLOAD_TOO_LARGE, "body_too_large"),
+            Self::UnsupportedMediaType => (S::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
+            Self::TooManySessions => (S::SERVICE_UNAVAILABLE, "too_many_sessions"),
+            Self::TooManyMessages => (S::TOO_MANY_REQUESTS, "too_many_messages"),
+            Self::TooManyBodies => (S::SERVICE_UNAVAILABLE, "too_many_bodies"),
+            Self::Busy => (S::SERVICE_UNAVAILABLE, "busy"),
+            Self::Draining => (S::SERVICE_UNAVAILABLE, "draining"),
+            Self::NotHere => (S::NOT_IMPLEMENTED, "not_here"),
+            Self::Internal => (S::INTERNAL_SERVER_ERROR, "internal"),
+        }
+    }
+
+    /// Returns the code for an error that has only a status, such as one from actix.
+    pub(crate) fn of_status(status: StatusCode) -> Self {
+        match status {
+            StatusCode::NOT_FOUND => Self::NotFound,
+            StatusCode::METHOD_NOT_ALLOWED => Self::MethodNotAllowed,
+            StatusCode::PAYLOAD_TOO_LARGE => Self::BodyTooLarge,
+            StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::UnsupportedMediaType,
+            status if status.is_client_error() => Self::InvalidRequest,
+            _ => Self::Internal,
+        }
+    }
+}
+
+/// An error response.
+#[derive(Clone, Debug)]
+pub struct ApiError {
+    status: StatusCode,
+    code: &'static str,
+    message: String,
+    retry_after: Option<Duration>,
+    request_id: String,
+}
+
+impl ApiError {
+    /// Creates an error with a message for the client.
+    #[cold]
+    pub fn new(code: Code, message: impl Into<String>) -> Self {
+        let (status, code) = code.row();
+        Self {
+            status,
+            code,
+            message: message.into(),
+            retry_after: None,
+            request_id: String::new(),
+        }
+    }
+
+    /// Creates an error for an invalid problem package. The package loader has its own stable
+    /// codes.
+    pub fn package(code: &'static str, message: String) -> Self {
+        Self {
+            status: StatusCode::UNPROCESSABLE_ENTITY,
+            code,
+            message,
+            retry_after: None,
+            request_id: String::new(),
+        }
+    }
+
+    /// Logs an internal failure and returns a generic error for the client.
+    pub(crate) fn internal(step: &'static str, cause: &dyn fmt::Display) -> Self {
+        tracing::error!(step, %cause, "request failed");
+        Self::new(
+            Code::Internal,
+            "internal server error; search the server's log for the request id",
+        )
+    }
+
+    /// Sets `Retry-After`.
+    pub fn retry_after(mut self, wait: Duration) -> Self {
+        self.retry_after = Some(wait);
+        self
+    }
+
+    /// Sets the request id.
+    pub(crate) fn for_request(mut self, request_id: &str) -> Self {
+        request_id.clone_into(&mut self.request_id);
+        self
+    }
+
+    pub fn code(&self) -> &'static str {
+        self.code
+    }
+
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+
+    /// Returns the `Retry-After` value, if a retry can succeed.
+    pub(super) fn seconds_to_wait(&self) -> Option<u64> {
+        self.retry_after
+            .map(|wait| crate::middleware::rate_limits::seconds(wait).max(1))
+    }
+
+    /// Serialises the error as JSON.
+    pub(super) fn body(&self) -> Vec<u8> {
+        let body = ErrorBody {
+            code: self.code,
+            message: &self.message,
+            request_id: &self.request_id,
+        };
+        serde_json::to_vec(&body).unwrap_or_default()
+    }
+}
+
+impl fmt::Display for ApiError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.code, self.message)
+    }
+}
+
+impl std::error::Error for ApiError {}
+
+/// The body of every response with a status of 400 or above.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ErrorBody<'a> {
+    /// A stable, machine-readable error code.
+    #[schema(example = "unknown_language")]
+    code: &'a str,
+    /// A human-readable message.
+    message: &'a str,
+    /// Identifies the request in the server's log.
+    request_id: &'a str,
+}
+
+impl ResponseError for ApiError {
+    fn status_code(&self) -> StatusCode {
+        self.status
+    }
+
+    fn error_response(&self) -> HttpResponse {
+        let mut response = HttpResponse::build(self.status_code());
+        if let Some(seconds) = self.seconds_to_wait() {
+            response.insert_header((RETRY_AFTER, seconds));
+        }
+        response
+            .insert_header((CONTENT_TYPE, "application/json"))
+            .body(self.body())
+    }
+}
+
+impl From<&PayloadError> for ApiError {
+    fn from(error: &PayloadError) -> Self {
+        match error {
+            PayloadError::Io(error) if error.kind() == io::ErrorKind::TimedOut => {
+                Self::new(Code::RequestTimeout, "timed out reading the request body")
+            }
+            PayloadError::Overflow => Self::new(
+                Code::BodyTooLarge,
+                "the request body is larger than the server's limit",
+            ),
+            other => Self::new(
+                Code::InvalidRequest,
+                format!("failed to read the request body: {other}"),
+            ),
+        }
+    }
+}
+
+impl From<drafts::Refusal> for ApiError {
+    fn from(refusal: drafts::Refusal) -> Self {
+        Refusal::from(refusal).into()
+    }
+}
+
+/// The service layer has its own stable codes.
+impl From<Refusal> for ApiError {
+    fn from(refusal: Refusal) -> Self {
+        Self {
+            status: status_of(&refusal),
+            code: refusal.code(),
+            message: refusal.to_string(),
+            retry_after: refusal.retry_after(),
+            request_id: String::new(),
+        }
+    }
+}
+
+fn status_of(refusal: &Refusal) -> StatusCode {
+    use StatusCode as S;
+    match refusal {
+        Refusal::Never(refusal) => match refusal.code {
+            drafts::Code::InvalidRequest => S::BAD_REQUEST,
+            drafts::Code::SourceTooLarge => S::PAYLOAD_TOO_LARGE,
+            drafts::Code::ContestNotStarted | drafts::Code::ContestOver => S::FORBIDDEN,
+            _ => S::UNPROCESSABLE_ENTITY,
+        },
+        Refusal::NotNow(refusal) => match refusal.kind {
+            RefusalKind::TooManyRequests => S::TOO_MANY_REQUESTS,
+            RefusalKind::Unavailable => S::SERVICE_UNAVAILABLE,
+            RefusalKind::Conflict => S::CONFLICT,
+        },
+        Refusal::InvalidId => S::BAD_REQUEST,
+        Refusal::Forbidden(_) => S::FORBIDDEN,
+        Refusal::Unauthorized(_) => S::UNAUTHORIZED,
+        Refusal::NoSuch(_) | Refusal::NoSubmission | Refusal::NoContest | Refusal::NoProblem => {
+            S::NOT_FOUND
+        }
+        Refusal::AlreadyJudged | Refusal::Conflict(_) => S::CONFLICT,
+        Refusal::TooManyTopics | Refusal::TooManyLogins(_) => S::TOO_MANY_REQUESTS,
+        Refusal::Behind
+        | Refusal::StoreAway
+        | Refusal::Unconfirmed
+        | Refusal::UpgradeUnfinished(_) => S::SERVICE_UNAVAILABLE,
+        Refusal::Failed => S::INTERNAL_SERVER_ERROR,
+    }
+}
+
+impl From<&JsonPayloadError> for ApiError {
+    fn from(error: &JsonPayloadError) -> Self {
+        match error {
+            JsonPayloadError::Deserialize(error) if error.is_data() => {
+                // Omit the offending value, which may be a secret.
+                let said = error.to_string();
+                let said = match said.rsplit_once(", expected") {
+                    Some((_, rest)) if said.starts_with("invalid") => format!("expected{rest}"),
+                    _ => said,
+                };
+                Self::new(
+                    Code::InvalidRequest,
+                    format!("invalid request body: {said}"),
+                )
+            }
+            other => Self::new(Code::MalformedJson, other.to_string()),
+        }
+    }
+}
+
+impl ApiError {
+    /// The error for a body that is not declared as JSON. Requiring the type forces a CORS
+    /// preflight for cross-site requests.
+    pub(crate) fn wrong_media_type() -> Self {
+        Self::new(
+            Code::UnsupportedMediaType,
+            "send the body with Content-Type: application/json",
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_times_are_rounded_up_to_whole_seconds() {
+        for (wait, header) in [
+            (0, "1"),
+            (1, "1"),
+            (999, "1"),
+            (1_000, "1"),
+            (1_001, "2"),
+            (30_000, "30"),
+        ] {
+            let error =
+                ApiError::new(Code::Busy, "slow down").retry_after(Duration::from_millis(wait));
+            let response = error.error_response();
+            assert_eq!(response.status(), 503);
+            assert_eq!(
+                response.headers().get(RETRY_AFTER).unwrap(),
+                header,
+                "{wait} ms"
+            );
+        }
+    }
+
+    #[test]
+    fn statuses_of_others_get_a_code_too() {
+        let code = |status| ApiError::new(Code::of_status(status), "").code();
+        assert_eq!(code(StatusCode::NOT_FOUND), "not_found");
+        assert_eq!(code(StatusCode::IM_A_TEAPOT), "invalid_request");
+        assert_eq!(code(StatusCode::BAD_GATEWAY), "internal");
+    }
+}

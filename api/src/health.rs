@@ -1,0 +1,33 @@
+//! The liveness (`/healthz`) and readiness (`/readyz`) probes.
+
+use actix_web::{HttpResponse, Responder, web};
+
+use super::error::{ApiError, Code};
+use gavel_server::system::System;
+
+/// Liveness probe. Succeeds whenever the process responds.
+#[utoipa::path(get, path = "/healthz", tag = "system", responses((status = 200, body = String, description = "the process is alive")))]
+pub(crate) async fn healthz() -> impl Responder {
+    HttpResponse::Ok()
+        .content_type("text/plain; charset=utf-8")
+        .body("ok\n")
+}
+
+/// Readiness probe.
+///
+/// Succeeds if the server is not stopping, not all languages are off, and its data is up to date. A
+/// gateway stays ready while the broker is down, because reads still work, although submissions
+/// return 503.
+#[utoipa::path(get, path = "/readyz", tag = "system",
+    responses((status = 200, body = String, description = "the server is ready"), (status = 503, body = super::error::ErrorBody)))]
+pub(crate) async fn readyz(system: web::Data<System>) -> Result<HttpResponse, ApiError> {
+    if system.is_draining() {
+        return Err(ApiError::new(Code::Draining, "the server is stopping"));
+    }
+    if let Some(trouble) = system.trouble() {
+        return Err(ApiError::new(Code::Busy, trouble));
+    }
+    Ok(HttpResponse::Ok()
+        .content_type("text/plain; charset=utf-8")
+        .body("ready\n"))
+}

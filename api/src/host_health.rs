@@ -1,0 +1,44 @@
+//! A judgehost's only HTTP endpoints: liveness, readiness and metrics. They expose no secrets.
+
+use std::io;
+use std::net::TcpListener;
+
+use actix_web::{App, HttpResponse, HttpServer, web};
+use metrics_exporter_prometheus::PrometheusHandle;
+
+use super::error::{ApiError, Code};
+use super::server::Running;
+use super::{health, metrics};
+use gavel_server::system::System;
+
+/// Starts the server.
+///
+/// # Errors
+/// If the listener cannot be used.
+pub(crate) fn start(
+    system: &web::Data<System>,
+    counters: PrometheusHandle,
+    listener: TcpListener,
+) -> io::Result<Running> {
+    let address = listener.local_addr()?;
+    let (system, counters) = (system.clone(), web::Data::new(counters));
+    let server = HttpServer::new(move || {
+        App::new()
+            .app_data(system.clone())
+            .app_data(counters.clone())
+            .route("/healthz", web::get().to(health::healthz))
+            .route("/readyz", web::get().to(ready))
+            .route("/metrics", web::get().to(metrics::render))
+    })
+    .workers(1)
+    .disable_signals()
+    .listen(listener)?;
+    Ok(Running::spawn(address, server.run(), "health"))
+}
+
+async fn ready(system: web::Data<System>) -> Result<HttpResponse, ApiError> {
+    match system.trouble() {
+        Some(reason) => Err(ApiError::new(Code::Busy, reason)),
+        None => Ok(HttpResponse::Ok().body("ready\n")),
+    }
+}

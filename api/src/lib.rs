@@ -1,0 +1,24 @@
+//! Gavel's network interfaces: the HTTP API (`v1`), the APIs of other judges (`compat`), the
+//! WebSocket (`ws`), and what all requests pass through (`middleware`).
+
+#![forbid(unsafe_code)]
+#![expect(missing_docs, reason = "only this workspace uses the crate")]
+
+mod address;
+pub mod admin_socket;
+mod cluster;
+pub mod compat;
+mod error;
+mod health;
+mod host_health;
+pub mod listeners;
+pub mod metrics;
+mod middleware;
+pub mod openapi;
+mod routes;
+mod server;
+mod tls;
+mod tunnels;
+mod v1;
+mod web_ui;
+mod ws;

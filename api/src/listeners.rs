@@ -1,0 +1,215 @@
+//! Opens the listeners that a process's role needs: for clients, for cluster members and for
+//! judgehost health checks.
+
+use std::sync::Arc;
+
+use actix_web::web;
+use anyhow::Context;
+use metrics_exporter_prometheus::PrometheusHandle;
+use rustls::ServerConfig;
+use workspaces::apps::{self, Apps};
+
+use super::address::BoundAddress;
+use super::server::{self, Running};
+use super::{admin_socket, cluster, host_health, metrics, tls};
+use crate::compat::Api;
+use gavel_config::model::Config;
+use gavel_server::amqp;
+use gavel_server::service_manager;
+use gavel_server::system::{Role, System};
+
+/// The bound addresses, before listening starts.
+pub struct Addresses {
+    api: Option<BoundAddress>,
+    apps: Option<BoundAddress>,
+    packages: Option<BoundAddress>,
+    health: Option<BoundAddress>,
+    foreign: Vec<(Api, BoundAddress)>,
+    tls: Option<ServerConfig>,
+}
+
+/// The running servers.
+pub struct Listeners {
+    pub api: Option<Running>,
+    packages: Option<Running>,
+    health: Option<Running>,
+    foreign: Vec<Running>,
+}
+
+impl Addresses {
+    /// Binds all addresses that the role needs.
+    pub fn bind(config: &Config, role: Role) -> anyhow::Result<Self> {
+        let tls = Some(&config.http.tls).filter(|tls| role.keeps() && tls.is_on());
+        let bind = |wanted: bool, address: Option<_>, setting| {
+            let address = address.filter(|_| wanted);
+            address
+                .map(|address| BoundAddress::bind(address, setting))
+                .transpose()
+        };
+        let is_gateway = role.keeps() && config.amqp.is_on();
+        let foreign = Api::ports(config)
+            .filter(|_| role.keeps())
+            .map(|(api, address, key)| anyhow::Ok((api, BoundAddress::bind(address, key)?)));
+        Ok(Self {
+            foreign: foreign.collect::<Result<_, _>>()?,
+            tls: tls.map(tls::open).transpose().context("http.tls")?,
+            api: bind(role.keeps(), Some(config.http.listen), "--listen")?,
+            apps: bind(role.keeps(), Some(config.apps.listen), "apps.listen")?,
+            packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
+            health: bind(!role.keeps(), config.cluster.health, "cluster.health")?,
+        })
+    }
+
+    /// Starts the servers. A gateway that is exposed to the network first waits until an account
+    /// exists.
+    pub async fn listen(
+        self,
+        config: &Config,
+        system: &web::Data<System>,
+        counters: &PrometheusHandle,
+    ) -> anyhow::Result<Listeners> {
+        metrics::keep_up(counters.clone());
+        let packages = serve_packages(config, system, self.packages)?;
+        if self.api.is_some() {
+            check_exposure(config, system).await?;
+        }
+        self.apps
+            .map(|bound| serve_apps(config, system, bound))
+            .transpose()?;
+        let start = |bound: BoundAddress, only| {
+            anyhow::Ok(server::start(
+                config,
+                system,
+                counters.clone(),
+                bound.listen()?,
+                self.tls.clone(),
+                only,
+            )?)
+        };
+        let api = self.api.map(|bound| start(bound, None));
+        let foreign = self.foreign.into_iter().map(|(api, bound)| {
+            start(bound, Some(api))
+                .inspect(|it| tracing::info!(?api, address = %it.address, "listening"))
+        });
+        let health = self.health.map(BoundAddress::listen).transpose()?;
+        let health = health.map(|health| host_health::start(system, counters.clone(), health));
+        Ok(Listeners {
+            api: api.transpose()?,
+            foreign: foreign.collect::<Result<_, _>>()?,
+            packages,
+            health: health.transpose()?,
+        })
+    }
+}
+
+impl Listeners {
+    /// Stops the client listeners, then the system, then the health listener. Clients thus leave
+    /// before the store closes, and a judgehost responds until it has drained.
+    pub async fn stop(self, system: impl Future<Output = ()>) {
+        for running in [self.api, self.packages]
+            .into_iter()
+            .flatten()
+            .chain(self.foreign)
+        {
+            running.stop().await;
+        }
+        system.await;
+        if let Some(health) = self.health {
+            health.stop().await;
+        }
+    }
+}
+
+/// Starts the admin socket, and returns when it is safe to accept clients.
+async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> {
+    let (access, http) = (system.service().access(), &config.http);
+    let served = admin_socket::serve(config.paths.clone(), Arc::clone(system.service()));
+    served.context("failed to create the socket for gavel admin in the data directory")?;
+    let exposed = Api::ports(config)
+        .find(|(_, address, _)| http.listen.ip().is_loopback() && !address.ip().is_loopback());
+    let (listen, key) = exposed.map_or((http.listen, "http.listen"), |(_, address, key)| {
+        (address, key)
+    });
+    let data = config.paths.data.display();
+    let command = format!("gavel admin init --data {data}");
+    let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
+    if !access.is_open()? {
+        if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
+            tracing::warn!(%listen, "passwords and API keys are sent unencrypted: configure http.tls");
+        }
+    } else if is_local {
+        tracing::info!(
+            "there are no accounts: every local user has full access until you run {command}"
+        );
+    } else if http.behind_access_control {
+        tracing::warn!(%listen, "http.behind_access_control is on: anyone who can reach this address may run programs and read everything");
+    } else {
+        let way = if listen.ip().is_loopback() {
+            "http.trusted_proxies: the server is behind a proxy".to_owned()
+        } else {
+            format!("{key}: {listen} is not a loopback address")
+        };
+        let reason = format!(
+            "{way}, and without an account anyone who connects could run programs here. Create the first account: {command}"
+        );
+        anyhow::ensure!(
+            system.gateway().is_some(),
+            "{reason}\nOr, if a reverse proxy authenticates all requests, set http.behind_access_control = true"
+        );
+        tracing::warn!("{reason}");
+        // Report readiness, so that waiting for the first account is not taken for a failed start.
+        service_manager::tell("READY=1");
+        access.closed().await;
+    }
+    Ok(())
+}
+
+/// Serves packages to judgehosts, where an address for them is configured.
+fn serve_packages(
+    config: &Config,
+    system: &web::Data<System>,
+    bound: Option<BoundAddress>,
+) -> anyhow::Result<Option<Running>> {
+    let (Some(gateway), Some(bound)) = (system.gateway(), bound) else {
+        return Ok(None);
+    };
+    let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
+    let store = system.replica().context("there is no store")?.clone();
+    let (problems, snapshots) = (system.problems.clone(), Arc::new(store.clone()));
+    let mut state = cluster::ClusterState::new(secret, problems, store, snapshots);
+    state.directory = Some(Arc::clone(system.service().directory()));
+    let running = cluster::start(bound.listen()?, web::Data::new(state))?;
+    let advertise = &config.cluster.advertise;
+    let url = if advertise.is_empty() {
+        format!("http://{}", running.address)
+    } else {
+        advertise.clone()
+    };
+    tracing::info!(url, "packages are served to judgehosts");
+    *gateway.url.lock() = Some(url);
+    Ok(Some(running))
+}
+
+fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::Result<()> {
+    let (listener, proxies) = (bound.listen()?, system.proxies.clone());
+    listener.set_nonblocking(true)?;
+    let usual = format!("http://*.localhost:{}", listener.local_addr()?.port());
+    let addresses = apps::Addresses::of(&config.apps.url)
+        .or(apps::Addresses::of(&usual))
+        .context("apps.url")?;
+    system.service().serve_apps_at(addresses.clone());
+    let apps = Arc::new(Apps {
+        directory: Arc::clone(system.service().directory()),
+        addresses,
+        is_proxy: Box::new(move |peer| proxies.iter().any(|it| it.contains(&peer))),
+    });
+    system.beside("apps", move || {
+        let (apps, listener) = (Arc::clone(&apps), listener.try_clone());
+        async {
+            match listener.and_then(tokio::net::TcpListener::from_std) {
+                Ok(listener) => apps.serve(listener).await,
+                Err(error) => tracing::error!(%error, "apps are not served"),
+            }
+        }
+    })
+}

@@ -1,0 +1,67 @@
+//! `/metrics` in the Prometheus text format. The exporter keeps every histogram sample until it is
+//! drained, so a timer drains it regularly.
+
+use std::time::Duration;
+
+use actix_web::{HttpResponse, web};
+use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
+
+use super::error::ApiError;
+use crate::middleware::bodies::BUDGET;
+use crate::middleware::identity::Authenticated;
+use gavel_server::system::System;
+use gavel_service::Scope;
+
+/// The interval between drains. A busy server collects a few hundred thousand samples in it.
+const UPKEEP: Duration = Duration::from_secs(5);
+
+/// The histogram buckets for durations, in seconds.
+const SECONDS: [f64; 14] = [
+    0.000_1, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 30.0,
+];
+
+const BUILD_SECONDS: [f64; 8] = [1.0, 5.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0];
+
+/// Installs the global metrics recorder.
+///
+/// # Errors
+/// If a recorder is already installed.
+pub fn install() -> Result<PrometheusHandle, BuildError> {
+    PrometheusBuilder::new()
+        .set_buckets_for_metric(Matcher::Prefix("gavel_build_".to_owned()), &BUILD_SECONDS)?
+        .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)?
+        .install_recorder()
+}
+
+/// Spawns a task that drains the histograms periodically.
+pub(crate) fn keep_up(handle: PrometheusHandle) {
+    actix::spawn(async move {
+        let mut timer = tokio::time::interval(UPKEEP);
+        loop {
+            timer.tick().await;
+            handle.run_upkeep();
+        }
+    });
+}
+
+/// Returns the Prometheus metrics.
+#[utoipa::path(get, path = "/metrics", tag = "system", responses((status = 200, body = String, description = "Prometheus text format")))]
+pub async fn metrics(
+    handle: web::Data<PrometheusHandle>,
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+) -> Result<HttpResponse, ApiError> {
+    caller.operates(Scope::Read)?;
+    if let Some(lag) = system.gateway().and_then(|gateway| gateway.log.lag()) {
+        metrics::gauge!("gavel_replica_lag_seconds").set(lag.as_secs_f64());
+    }
+    metrics::gauge!("gavel_http_body_bytes").set(BUDGET.used_bytes() as f64);
+    Ok(render(handle).await)
+}
+
+/// Renders the metrics without checking permissions.
+pub(super) async fn render(handle: web::Data<PrometheusHandle>) -> HttpResponse {
+    HttpResponse::Ok()
+        .content_type("text/plain; version=0.0.4; charset=utf-8")
+        .body(handle.render())
+}

@@ -1,0 +1,11 @@
+//! What requests pass through before a handler: connection limits, authentication and bodies.
+
+pub(crate) mod bodies;
+pub(crate) mod connections;
+pub(crate) mod cors;
+pub(crate) mod crowding;
+pub(crate) mod guard;
+pub(crate) mod identity;
+pub(crate) mod origin;
+pub(crate) mod proxies;
+pub(crate) mod rate_limits;

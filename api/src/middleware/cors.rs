@@ -1,0 +1,107 @@
+//! CORS. Requests without an `Origin` header bypass the middleware.
+
+use std::rc::Rc;
+
+use actix_cors::Cors;
+use actix_web::Error;
+use actix_web::body::{BoxBody, EitherBody};
+use actix_web::dev::{Service, ServiceRequest, ServiceResponse, Transform, forward_ready};
+use actix_web::http::header::{LOCATION, ORIGIN, RETRY_AFTER};
+use actix_web::web;
+use futures_util::TryFutureExt;
+use futures_util::future::{Either, LocalBoxFuture, MapOk};
+
+use super::{guard, origin, rate_limits};
+use crate::compat::Api;
+use crate::v1::create;
+use gavel_server::system::System;
+
+type Response = ServiceResponse<EitherBody<BoxBody>>;
+
+/// The CORS middleware.
+pub(crate) struct CorsLayer(Cors);
+
+impl CorsLayer {
+    pub(crate) fn new(system: web::Data<System>, only: Option<Api>) -> Self {
+        Self(cors(system, only))
+    }
+}
+
+/// The inner service, with and without CORS handling.
+pub(crate) struct Fork<S> {
+    plain: Rc<S>,
+    for_pages: actix_cors::CorsMiddleware<Rc<S>>,
+}
+
+impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'static>
+    Transform<S, ServiceRequest> for CorsLayer
+{
+    type Response = Response;
+    type Error = Error;
+    type Transform = Fork<S>;
+    type InitError = ();
+    type Future = LocalBoxFuture<'static, Result<Fork<S>, ()>>;
+
+    fn new_transform(&self, service: S) -> Self::Future {
+        let plain = Rc::new(service);
+        Box::pin(
+            self.0
+                .new_transform(Rc::clone(&plain))
+                .map_ok(|for_pages| Fork { plain, for_pages }),
+        )
+    }
+}
+
+impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'static>
+    Service<ServiceRequest> for Fork<S>
+{
+    type Response = Response;
+    type Error = Error;
+    type Future = Either<
+        LocalBoxFuture<'static, Result<Response, Error>>,
+        MapOk<S::Future, fn(ServiceResponse) -> Response>,
+    >;
+
+    forward_ready!(plain);
+
+    fn call(&self, request: ServiceRequest) -> Self::Future {
+        if request.headers().contains_key(ORIGIN) {
+            return Either::Left(self.for_pages.call(request));
+        }
+        // Responses are not cacheable, so they need no `Vary` header.
+        Either::Right(
+            self.plain
+                .call(request)
+                .map_ok(ServiceResponse::map_into_left_body),
+        )
+    }
+}
+
+/// Builds the CORS policy: allowed origins, methods and exposed headers.
+fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
+    // Other origins must not be able to use the cookie of an authenticating proxy.
+    let cors = match system.http.behind_access_control {
+        true => Cors::default(),
+        false => Cors::default().supports_credentials(),
+    };
+    cors.allowed_origin_fn(move |_, head| {
+        // The compatible APIs ignore cookies, so a site gains nothing from a visitor's browser.
+        let is_foreign = only.is_some()
+            || Api::ALL
+                .iter()
+                .any(|api| head.uri.path().starts_with(api.prefix()));
+        is_foreign && !system.service().access().is_open().unwrap_or(true)
+            || origin::check(head.headers(), &system).is_ok()
+    })
+    .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
+    .allow_any_header()
+    .expose_headers([
+        LOCATION,
+        RETRY_AFTER,
+        create::OFFSET,
+        guard::REQUEST_ID,
+        rate_limits::LEFT,
+        rate_limits::POLICY,
+    ])
+    .max_age(3600)
+}

@@ -1,0 +1,127 @@
+//! Authentication: reads a request's credentials and has the service layer turn them into a
+//! [`Caller`]. Handlers have no other way to get one.
+
+use actix_web::dev::Payload;
+use actix_web::http::header::{AUTHORIZATION, COOKIE, HeaderMap, HeaderName, UPGRADE};
+use actix_web::{FromRequest, HttpRequest, web};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use futures_util::future::LocalBoxFuture;
+
+use super::{origin, proxies, rate_limits};
+use crate::error::ApiError;
+use gavel_server::system::System;
+use gavel_service::access::{Credentials, Grant, Secret};
+use gavel_service::{Caller, Refusal};
+
+const USER: HeaderName = HeaderName::from_static("x-gavel-user");
+/// Diagnostic endpoints must respond while the gateway is still catching up.
+const DIAGNOSES: [&str; 2] = ["/api/v1/system", "/metrics"];
+
+/// The caller of a request, as an argument of a handler.
+pub struct Authenticated(pub Caller);
+
+impl FromRequest for Authenticated {
+    type Error = ApiError;
+    type Future = LocalBoxFuture<'static, Result<Self, ApiError>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        let request = request.clone();
+        Box::pin(async move {
+            let system = request.app_data::<web::Data<System>>();
+            let system = system.ok_or_else(|| ApiError::internal("identify", &"no system"))?;
+            Ok(Self(identify(system, &request).await?.0))
+        })
+    }
+}
+
+/// Authenticates a request. Returns the caller and how it was authenticated.
+pub(crate) async fn identify(
+    system: &System,
+    request: &HttpRequest,
+) -> Result<(Caller, Grant), ApiError> {
+    let (access, headers) = (system.service().access(), request.headers());
+    let only_reads = request.method().is_safe();
+    if !DIAGNOSES.contains(&request.path()) {
+        access.informed(only_reads).await?;
+    }
+    if !only_reads || headers.contains_key(UPGRADE) {
+        origin::check(headers, system)?;
+    }
+    let (mut caller, grant) = counted(
+        system,
+        request,
+        access
+            .identify(
+                credentials(headers, system.session_cookie),
+                address(system, request),
+            )
+            .await,
+    )?;
+    if let Some(user) = headers.get(USER) {
+        let spoken = access.speak_for(&mut caller, user.to_str().unwrap_or_default());
+        // The header does not affect reads, so an error is ignored for them.
+        spoken.or_else(|refusal| if only_reads { Ok(()) } else { Err(refusal) })?;
+    }
+    Ok((caller, grant))
+}
+
+pub(crate) fn address(system: &System, request: &HttpRequest) -> Option<std::net::IpAddr> {
+    proxies::client(request, &system.proxies).address
+}
+
+/// Applies the per-address rate limit to an unauthenticated request.
+pub(crate) fn counted(
+    system: &System,
+    request: &HttpRequest,
+    identified: Result<(Caller, Grant), Refusal>,
+) -> Result<(Caller, Grant), Refusal> {
+    if matches!(
+        identified,
+        Ok((_, Grant::Public)) | Err(Refusal::Unauthorized(_))
+    ) && let Some((standing, refusal)) = system
+        .service()
+        .access()
+        .limit_anonymous(address(system, request))
+    {
+        rate_limits::note(request, vec![standing]);
+        refusal.map_or(Ok(()), Err)?;
+    }
+    identified
+}
+
+fn credentials<'a>(headers: &'a HeaderMap, cookie: &str) -> Credentials<'a> {
+    if let Some(value) = headers.get(AUTHORIZATION) {
+        return value
+            .to_str()
+            .ok()
+            .and_then(authorization)
+            .unwrap_or(Credentials::Unreadable);
+    }
+    // Cookies of other applications on this host may not be UTF-8.
+    let cookies = headers
+        .get_all(COOKIE)
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let mut cookies = cookies.filter_map(|one| str::from_utf8(one).ok()?.trim().split_once('='));
+    let own = cookies.find(|(name, _)| *name == cookie);
+    own.map_or(Credentials::Nothing, |(_, value)| {
+        Credentials::Cookie(value)
+    })
+}
+
+fn authorization(value: &str) -> Option<Credentials<'_>> {
+    let (scheme, rest) = value.split_once(' ')?;
+    if scheme.eq_ignore_ascii_case("bearer") {
+        return Some(Credentials::Bearer(rest.trim()));
+    }
+    let pair = STANDARD.decode(rest.trim()).ok();
+    let pair = pair.filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+    // Older clients send Latin-1 (RFC 7617, appendix B.3).
+    let pair = String::from_utf8(pair)
+        .unwrap_or_else(|other| other.into_bytes().into_iter().map(char::from).collect());
+    let (name, password) = pair.split_once(':')?;
+    Some(Credentials::Basic(
+        name.to_owned(),
+        Secret(password.to_owned()),
+    ))
+}

@@ -1,0 +1,227 @@
+//! `/api/openapi.json`: generated from the handlers' annotations, with common responses and headers
+//! added here. `deploy/api-check` validates it against a running server.
+
+use std::sync::LazyLock;
+
+use actix_web::{HttpResponse, Responder};
+use serde_json::{Value, json};
+use utoipa::OpenApi;
+
+use super::{health, metrics};
+use crate::v1::{
+    admin, batches, contests, create, jobs, languages, problems, runs, signing_in, statements,
+    submissions, system, uploads, verification, webhooks, workspaces,
+};
+
+/// The document.
+#[derive(OpenApi)]
+#[openapi(
+    info(
+        title = "Gavel",
+        description = "Compiles and runs programs in sandboxes, and returns verdicts with their resource usage."
+    ),
+    paths(
+        create::create,
+        submissions::list,
+        submissions::read,
+        submissions::source,
+        submissions::cancel,
+        batches::create_submissions,
+        batches::read_submissions,
+        runs::create,
+        batches::create_runs,
+        batches::read_runs,
+        runs::read,
+        webhooks::list,
+        webhooks::add,
+        webhooks::secret,
+        webhooks::dead_letters,
+        webhooks::resend,
+        webhooks::remove,
+        problems::list,
+        problems::read,
+        statements::read,
+        statements::file,
+        uploads::upload,
+        uploads::versions,
+        uploads::delete,
+        uploads::delete_version,
+        verification::verify,
+        languages::list,
+        contests::list,
+        contests::read,
+        contests::scoreboard,
+        system::read,
+        workspaces::profiles,
+        workspaces::list,
+        workspaces::create,
+        workspaces::read,
+        workspaces::end,
+        workspaces::extend,
+        workspaces::recording,
+        workspaces::status,
+        jobs::list,
+        jobs::create,
+        jobs::read,
+        jobs::cancel,
+        signing_in::sign_in,
+        signing_in::sign_out,
+        signing_in::whoami,
+        admin::list_tenants,
+        admin::add_tenant,
+        admin::set_tenant,
+        admin::remove_tenant,
+        admin::adopt,
+        admin::list_users,
+        admin::add_user,
+        admin::set_user,
+        admin::remove_user,
+        admin::set_password,
+        admin::list_keys,
+        admin::add_key,
+        admin::revoke_key,
+        health::healthz,
+        health::readyz,
+        metrics::metrics,
+    )
+)]
+struct Document;
+
+/// The document as JSON.
+pub(crate) async fn document() -> impl Responder {
+    static TEXT: LazyLock<String> = LazyLock::new(|| whole().to_string());
+    HttpResponse::Ok()
+        .content_type("application/json")
+        .body(TEXT.as_str())
+}
+
+/// The default description of each status.
+const STATUSES: [(&str, &str); 17] = [
+    ("200", "success"),
+    ("201", "created"),
+    ("202", "stored durably and queued for judging"),
+    ("204", "success, without a response body"),
+    ("400", "the request is malformed"),
+    ("401", "credentials are missing or invalid"),
+    (
+        "403",
+        "the caller lacks permission, or the origin is not allowed",
+    ),
+    ("404", "not found, or not visible to the caller"),
+    ("408", "timed out reading the request"),
+    ("409", "the request conflicts with the current state"),
+    ("413", "the body or its content is too large"),
+    ("415", "the content type is not supported"),
+    ("422", "validation failed; do not retry unchanged"),
+    ("429", "the caller exceeded a rate limit or quota"),
+    ("500", "internal server error"),
+    ("501", "not supported on a gateway"),
+    ("503", "temporarily unavailable; retry later"),
+];
+
+/// Response headers: the name, the statuses that may have it, and the description.
+const HEADERS: [(&str, &str, &str); 5] = [
+    ("Location", "202", "the URL of the resource"),
+    (
+        "X-Gavel-Offset",
+        "202",
+        "pass it as `min_offset` to read this write from another gateway",
+    ),
+    ("Retry-After", "429 503", "seconds to wait before retrying"),
+    (
+        "RateLimit",
+        "202 429",
+        "the remaining quota of each rate limit",
+    ),
+    ("RateLimit-Policy", "202 429", "the rate limits that apply"),
+];
+
+const TAGS: [(&str, &str); 10] = [
+    ("access", "Signing in and out."),
+    ("admin", "Tenants, accounts and API keys."),
+    ("contests", "Contests and their scoreboards."),
+    ("languages", "Supported programming languages."),
+    ("problems", "Problems and their packages."),
+    ("runs", "Programs with their own input."),
+    ("submissions", "Programs and their verdicts."),
+    ("system", "The state of the server."),
+    ("webhooks", "Notifications about submissions and runs."),
+    ("workspaces", "Sandboxes with terminals: races and apps."),
+];
+
+pub fn whole() -> Value {
+    let mut document = json!(Document::openapi());
+    document["servers"] = json!([{"url": "/"}]);
+    document["tags"] = json!(TAGS.map(|(name, text)| json!({"name": name, "description": text})));
+    document["components"]["securitySchemes"] = json!({
+        "key": {"type": "http", "scheme": "bearer", "description": "An API key, or a JWT."},
+        "password": {"type": "http", "scheme": "basic"},
+        "session": {"type": "apiKey", "in": "cookie", "name": gavel_config::access::SESSION_COOKIE},
+    });
+    // The empty entry allows anonymous access: public data, or everything on a server without
+    // accounts.
+    document["security"] = json!([{"key": []}, {"password": []}, {"session": []}, {}]);
+    for (path, item) in members(&mut document["paths"]) {
+        members(item).for_each(|(_, operation)| complete(path, operation));
+    }
+    plain_tuples(&mut document);
+    document
+}
+
+fn members(object: &mut Value) -> impl Iterator<Item = (&String, &mut Value)> {
+    object.as_object_mut().into_iter().flatten()
+}
+
+fn complete(path: &str, operation: &mut Value) {
+    let is_probe = ["/healthz", "/readyz"].contains(&path);
+    let shared = [
+        (true, "408 500"),
+        (!is_probe, "400 401 403 429 503"),
+        (operation.get("requestBody").is_some(), "413 415"),
+    ];
+    let error = json!({"application/json": {"schema": {"$ref": "#/components/schemas/ErrorBody"}}});
+    for (_, statuses) in shared.iter().filter(|(applies, _)| *applies) {
+        for status in statuses.split(' ') {
+            operation["responses"][status]["content"] = error.clone();
+        }
+    }
+    for (status, response) in members(&mut operation["responses"]) {
+        if response["description"].as_str().is_none_or(str::is_empty) {
+            let usual = STATUSES.iter().find(|(of, _)| of == status);
+            response["description"] = json!(usual.map(|(_, text)| text));
+        }
+        for (name, _, text) in HEADERS.iter().filter(|(_, of, _)| of.contains(status)) {
+            response["headers"][name] = json!({"description": text, "schema": {"type": "string"}});
+        }
+    }
+    // A header is present or absent, but never null.
+    let parameters = operation
+        .get_mut("parameters")
+        .and_then(Value::as_array_mut);
+    for header in parameters
+        .into_iter()
+        .flatten()
+        .filter(|it| it["in"] == "header")
+    {
+        header["schema"] = json!({"type": "string"});
+    }
+    if is_probe {
+        operation["security"] = json!([]);
+    }
+}
+
+/// Describes tuples with `minItems` and `maxItems`, because client generators do not support
+/// `items: false`.
+fn plain_tuples(value: &mut Value) {
+    if let Some(length) = value["prefixItems"].as_array().map(Vec::len)
+        && let Some(tuple) = value.as_object_mut()
+    {
+        tuple.remove("items");
+        tuple.extend(["minItems", "maxItems"].map(|bound| (bound.to_owned(), json!(length))));
+    }
+    match value {
+        Value::Object(all) => all.values_mut().for_each(plain_tuples),
+        Value::Array(all) => all.iter_mut().for_each(plain_tuples),
+        _ => {}
+    }
+}

@@ -1,0 +1,162 @@
+//! Every route of the API. `tests/program/access/routes.rs` parses this list, and fails if it has
+//! no access rule for a route.
+
+use actix_web::http::Method;
+use actix_web::{FromRequest, Handler, Responder, Route, web};
+
+use super::error::{ApiError, Code};
+use super::{health, metrics, openapi};
+use crate::v1::{
+    admin, batches, contests, create, jobs, languages, problems, runs, signing_in, statements,
+    submissions, system, uploads, verification, webhooks, workspaces,
+};
+use crate::ws::{asyncapi, websocket};
+
+/// Registers the routes. An unsupported method returns 405 with the allowed ones.
+pub(super) fn configure(app: &mut web::ServiceConfig) {
+    let mut all = Routes::default();
+    of_judging(&mut all);
+    of_workspaces(&mut all);
+    of_access(&mut all);
+    crate::web_ui::add(&mut all);
+    all.mount(app);
+    app.default_service(web::to(nothing_here));
+}
+
+fn of_judging(all: &mut Routes) {
+    // Routes are matched in order, so the most frequent one comes first.
+    all.add("POST /api/v1/submissions", create::create);
+    all.add("GET /api/v1/submissions", submissions::list);
+    all.add("GET /healthz", health::healthz);
+    all.add("GET /readyz", health::readyz);
+    all.add("GET /metrics", metrics::metrics);
+    all.add("GET /api/openapi.json", openapi::document);
+    all.add("GET /api/asyncapi.json", asyncapi::document);
+    all.add("GET /ws", websocket::open);
+    all.add(
+        "POST /api/v1/submissions/batch",
+        batches::create_submissions,
+    );
+    all.add("GET /api/v1/submissions/batch", batches::read_submissions);
+    all.add("GET /api/v1/submissions/{id}", submissions::read);
+    all.add("GET /api/v1/submissions/{id}/source", submissions::source);
+    all.add("POST /api/v1/submissions/{id}/cancel", submissions::cancel);
+    all.add("POST /api/v1/runs", runs::create);
+    all.add("POST /api/v1/runs/batch", batches::create_runs);
+    all.add("GET /api/v1/runs/batch", batches::read_runs);
+    all.add("GET /api/v1/runs/{id}", runs::read);
+    all.add("GET /api/v1/webhooks", webhooks::list);
+    all.add("POST /api/v1/webhooks", webhooks::add);
+    all.add("GET /api/v1/webhooks/secret", webhooks::secret);
+    all.add("GET /api/v1/webhooks/dead-letters", webhooks::dead_letters);
+    all.add(
+        "POST /api/v1/webhooks/dead-letters/{id}/resend",
+        webhooks::resend,
+    );
+    all.add("DELETE /api/v1/webhooks/{id}", webhooks::remove);
+    all.add("GET /api/v1/problems", problems::list);
+    all.add("POST /api/v1/problems", uploads::upload);
+    all.add("GET /api/v1/problems/{id}", problems::read);
+    all.add("GET /api/v1/problems/{id}/statement", statements::read);
+    all.add(
+        "GET /api/v1/problems/{id}/statement/{file}",
+        statements::file,
+    );
+    all.add("DELETE /api/v1/problems/{id}", uploads::delete);
+    all.add("GET /api/v1/problems/{id}/versions", uploads::versions);
+    all.add(
+        "DELETE /api/v1/problems/{id}/versions/{hash}",
+        uploads::delete_version,
+    );
+    all.add("POST /api/v1/problems/{id}/verify", verification::verify);
+    all.add("GET /api/v1/languages", languages::list);
+    all.add("GET /api/v1/contests", contests::list);
+    all.add("GET /api/v1/contests/{id}", contests::read);
+    all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
+    all.add("GET /api/v1/system", system::read);
+    all.add("POST /api/v1/system/faults", system::plant);
+}
+
+fn of_workspaces(all: &mut Routes) {
+    all.add("GET /api/v1/profiles", workspaces::profiles);
+    all.add("GET /api/v1/workspaces", workspaces::list);
+    all.add("POST /api/v1/workspaces", workspaces::create);
+    all.add("GET /api/v1/workspaces/{id}", workspaces::read);
+    all.add("DELETE /api/v1/workspaces/{id}", workspaces::end);
+    all.add("POST /api/v1/workspaces/{id}/extend", workspaces::extend);
+    all.add(
+        "GET /api/v1/workspaces/{id}/recording",
+        workspaces::recording,
+    );
+    all.add("GET /api/status/{id}", workspaces::status);
+    all.add("GET /api/jobs", jobs::list);
+    all.add("POST /api/jobs", jobs::create);
+    all.add("GET /api/jobs/{id}", jobs::read);
+    all.add("POST /api/jobs/{id}/cancel", jobs::cancel);
+}
+
+fn of_access(all: &mut Routes) {
+    all.add("POST /api/v1/session", signing_in::sign_in);
+    all.add("DELETE /api/v1/session", signing_in::sign_out);
+    all.add("GET /api/v1/whoami", signing_in::whoami);
+    all.add("GET /api/v1/admin/tenants", admin::list_tenants);
+    all.add("POST /api/v1/admin/tenants", admin::add_tenant);
+    all.add("PATCH /api/v1/admin/tenants/{name}", admin::set_tenant);
+    all.add("DELETE /api/v1/admin/tenants/{name}", admin::remove_tenant);
+    all.add("POST /api/v1/admin/tenants/{name}/adopt", admin::adopt);
+    all.add("GET /api/v1/admin/users", admin::list_users);
+    all.add("POST /api/v1/admin/users", admin::add_user);
+    all.add("PATCH /api/v1/admin/users/{tenant}/{name}", admin::set_user);
+    all.add(
+        "DELETE /api/v1/admin/users/{tenant}/{name}",
+        admin::remove_user,
+    );
+    all.add(
+        "POST /api/v1/admin/users/{tenant}/{name}/password",
+        admin::set_password,
+    );
+    all.add("GET /api/v1/admin/keys", admin::list_keys);
+    all.add("POST /api/v1/admin/keys", admin::add_key);
+    all.add("DELETE /api/v1/admin/keys/{id}", admin::revoke_key);
+}
+
+/// Routes grouped by path, in matching order.
+#[derive(Default)]
+pub(super) struct Routes(Vec<(&'static str, Vec<Route>)>);
+
+impl Routes {
+    /// Registers the routes. GET routes also handle `HEAD`.
+    pub(super) fn mount(self, app: &mut web::ServiceConfig) {
+        for (path, routes) in self.0 {
+            app.service(
+                routes
+                    .into_iter()
+                    .fold(web::resource(path), |at, one| at.route(one)),
+            );
+        }
+    }
+
+    pub(super) fn add<F, Args>(&mut self, line: &'static str, handler: F)
+    where
+        F: Handler<Args>,
+        Args: FromRequest + 'static,
+        F::Output: Responder + 'static,
+    {
+        let (method, path) = line.split_once(' ').expect("the lines above have both");
+        let method: Method = method.parse().expect("the lines above name methods");
+        let head = (method == Method::GET && path != "/ws").then_some(Method::HEAD);
+        let routes = [method].into_iter().chain(head);
+        let routes = routes.map(|method| web::method(method).to(handler.clone()));
+        match self.0.iter_mut().find(|(known, _)| *known == path) {
+            Some((_, known)) => known.extend(routes),
+            None => self.0.push((path, routes.collect())),
+        }
+    }
+}
+
+async fn nothing_here() -> Result<actix_web::HttpResponse, ApiError> {
+    Err(ApiError::new(
+        Code::NotFound,
+        "there is nothing at this address",
+    ))
+}

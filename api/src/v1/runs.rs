@@ -1,0 +1,174 @@
+//! Creates, reads and waits for runs: programs executed on their own input, without a problem.
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use std::time::Duration;
+
+use actix_web::http::header::LOCATION;
+use actix_web::{HttpRequest, HttpResponse, web};
+use judging::drafts::{Fields, Names};
+use judging::ids::SubmissionId;
+use judging::submissions::Priority;
+use serde::Deserialize;
+use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
+
+use super::create::{OFFSET, authenticate_and_read, idempotency_key};
+use super::intake::{self, FileBody};
+use super::submissions::ReadQuery;
+use super::unknown_fields;
+use crate::error::{ApiError, Code, ErrorBody};
+use crate::middleware::identity::Authenticated;
+use crate::middleware::rate_limits;
+use gavel_server::system::System;
+use gavel_service::views::shapes::Status;
+use gavel_service::views::snippets::SnippetView;
+use gavel_service::webhooks::WebhookRequest;
+use gavel_service::{Caller, Refusal, RunState, Scope, Service, SnippetDraft, submission_id};
+
+/// A program with its own input. Each `…Base64` field takes arbitrary bytes instead of the
+/// corresponding text field.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what `draft` reads")]
+#[schema(rename_all = "camelCase")]
+#[schema(examples(json!({"language": "python3", "source": "print(input()[::-1])", "stdin": "abc"})))]
+pub(crate) struct RunBody {
+    language: String,
+    /// The source code. If it is set, `files` and `zipBase64` are only placed next to the program.
+    source: Option<String>,
+    source_base64: Option<String>,
+    /// Files, whose names may include directories.
+    files: Option<Vec<FileBody>>,
+    /// Additional files, as a ZIP archive in base64.
+    zip_base64: Option<String>,
+    /// Main file or main class.
+    entry_point: Option<String>,
+    stdin: Option<String>,
+    stdin_base64: Option<String>,
+    args: Option<Vec<String>>,
+    compiler_options: Option<Vec<String>>,
+    /// The expected output. White space at the ends of lines and at the end of the output is
+    /// ignored.
+    expected_output: Option<String>,
+    expected_output_base64: Option<String>,
+    /// The CPU time limit. Defaults to 5000.
+    time_limit_ms: Option<u64>,
+    /// The wall-clock time limit. Defaults to twice the CPU time limit, and at least one second
+    /// more than that limit.
+    wall_time_limit_ms: Option<u64>,
+    /// The memory limit. The default depends on the pool.
+    memory_limit_bytes: Option<u64>,
+    /// The output limit. Defaults to 4 MiB.
+    output_limit_bytes: Option<u64>,
+    priority: Option<Priority>,
+    webhook: Option<WebhookRequest>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct Wait {
+    /// Seconds to wait for the run to finish.
+    #[param(minimum = 0, maximum = 300)]
+    wait: Option<f64>,
+}
+
+impl Wait {
+    pub(crate) fn time(&self) -> Result<Duration, ApiError> {
+        let seconds = Some(self.wait.unwrap_or(0.0)).filter(|it| (0.0..=300.0).contains(it));
+        seconds
+            .map(Duration::from_secs_f64)
+            .ok_or_else(|| ApiError::new(Code::InvalidRequest, "wait must be 0 to 300 seconds"))
+    }
+}
+
+/// Runs a program on its own input. With `wait`, it goes ahead of the tenant's other runs unless
+/// its priority is `low`.
+#[utoipa::path(post, path = "/api/v1/runs", operation_id = "create_run", tag = "runs", request_body = RunBody,
+    params(Wait, ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one run")),
+    responses((status = 200, body = SnippetView, description = "the run finished within `wait`"), (status = 202, body = SnippetView),
+        (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(crate) async fn create(
+    system: web::Data<System>,
+    request: HttpRequest,
+    query: web::Query<Wait>,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let (service, wait) = (system.service(), query.time()?);
+    let (caller, body) =
+        authenticate_and_read(&system, &request, payload, system.max_run_body).await?;
+    let (json, reservation) = body.json()?;
+    caller.needs(Scope::Read)?;
+    let (draft, unknown) = draft(service, json)?;
+    let warnings = unknown_fields::warnings(&request, &unknown)?;
+    let draft = SnippetDraft {
+        awaited: !wait.is_zero(),
+        idempotency_key: idempotency_key(request.headers())?,
+        ..draft
+    };
+    let receipt = service.run(&caller, draft).await;
+    drop(reservation);
+    rate_limits::note(&request, service.allowances(&caller));
+    let receipt = receipt?;
+    let mut view = SnippetView::from(&waited(&system, &caller, receipt.submission, wait).await?);
+    view.warnings = warnings;
+    let mut response = match view.status == Status::Done && !wait.is_zero() {
+        true => HttpResponse::Ok(),
+        false => HttpResponse::Accepted(),
+    };
+    Ok(response
+        .insert_header((LOCATION, format!("/api/v1/runs/{}", view.id)))
+        .insert_header((OFFSET, receipt.seq))
+        .json(view))
+}
+
+/// Returns a run: its result and output, or its progress.
+#[utoipa::path(get, path = "/api/v1/runs/{id}", operation_id = "read_run", tag = "runs",
+    params(("id" = String, Path, description = "a run's id"), Wait, ReadQuery),
+    responses((status = 200, body = SnippetView), (status = 404, body = ErrorBody)))]
+pub(crate) async fn read(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+    wait: web::Query<Wait>,
+    query: web::Query<ReadQuery>,
+) -> Result<web::Json<SnippetView>, ApiError> {
+    system
+        .service()
+        .read_up_to(query.min_offset.unwrap_or(0))
+        .await?;
+    Ok(web::Json(SnippetView::from(
+        &waited(&system, &caller, submission_id(&id)?, wait.time()?).await?,
+    )))
+}
+
+/// Parses the body. Also returns the unknown fields.
+pub(crate) fn draft(
+    service: &Service,
+    json: Value,
+) -> Result<(SnippetDraft, Vec<String>), ApiError> {
+    let mut fields = Fields::of(json, Names::AsGiven)?;
+    let draft = SnippetDraft::new(fields.snippet(service.ceilings())?);
+    Ok((
+        SnippetDraft {
+            webhook: intake::webhook(&mut fields)?,
+            ..draft
+        },
+        fields.unread(),
+    ))
+}
+
+/// Waits for a run, but returns early if the server is stopping. The client can then poll by id.
+pub(crate) async fn waited(
+    system: &System,
+    caller: &Caller,
+    id: SubmissionId,
+    wait: Duration,
+) -> Result<RunState, Refusal> {
+    tokio::select! {
+        biased;
+        ran = system.service().ran(caller, id, wait) => ran,
+        () = system.stopping() => system.service().ran(caller, id, Duration::ZERO).await,
+    }
+}

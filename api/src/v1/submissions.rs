@@ -1,0 +1,165 @@
+//! Reads, lists and cancels submissions. `create.rs` creates them.
+
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use actix_web::web;
+use actors::store::{Filter, Phase};
+use judging::ids::{ContestId, LanguageId, ProblemId, TeamId, TenantId, UserId};
+use judging::verdicts::Verdict;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use crate::error::{ApiError, Code};
+
+use crate::middleware::identity::Authenticated;
+use gavel_service::views::Seen;
+use gavel_service::views::lists::{Sources, SubmissionPage};
+use gavel_service::views::shapes::{Status, SubmissionView};
+use gavel_service::{Service, submission_id};
+
+/// The list filters. An unknown filter is rejected, because ignoring it would match everything.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ListQuery {
+    /// Filter by problem id.
+    #[serde(alias = "problemId")]
+    problem: Option<String>,
+    /// Filter by language id or alias.
+    #[serde(alias = "languageId")]
+    language: Option<String>,
+    /// Filter by contest id.
+    #[serde(alias = "contestId")]
+    contest: Option<String>,
+    /// Filter by team id.
+    #[serde(alias = "teamId")]
+    team: Option<String>,
+    /// Filter by user.
+    #[serde(alias = "userId")]
+    user: Option<String>,
+    /// Filter by tenant. For operators.
+    tenant: Option<String>,
+    /// Filter by verdict.
+    verdict: Option<String>,
+    /// Filter by status: `queued`, `judging` or `done`.
+    #[param(inline)]
+    status: Option<Status>,
+    /// The pagination cursor: `next` from the previous page.
+    before: Option<u64>,
+    /// The page size. Defaults to 50, with a maximum of 200.
+    #[param(minimum = 1, maximum = 200)]
+    limit: Option<usize>,
+    /// Ignored. Browser clients add it to bypass caches.
+    #[serde(rename = "_")]
+    #[param(ignore)]
+    _unique: Option<String>,
+}
+
+/// Lists submissions, newest first.
+#[utoipa::path(get, path = "/api/v1/submissions", operation_id = "list_submissions", tag = "submissions", params(ListQuery),
+    responses((status = 200, body = SubmissionPage), (status = 400, body = crate::error::ErrorBody)))]
+pub(crate) async fn list(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    query: web::Query<ListQuery>,
+) -> Result<web::Json<SubmissionPage>, ApiError> {
+    let ListQuery {
+        problem,
+        language,
+        contest,
+        team,
+        user,
+        tenant,
+        verdict,
+        status,
+        before,
+        limit,
+        _unique: _,
+    } = query.into_inner();
+    let filter = Filter {
+        snippets: Some(false),
+        tenant: tenant.as_deref().map(TenantId::named),
+        user: user.map(UserId),
+        problem: problem.map(ProblemId),
+        contest: contest.map(ContestId),
+        team: team.map(TeamId),
+        language: language.map(LanguageId),
+        verdict: verdict.as_deref().map(parse_verdict).transpose()?,
+        phase: status.map(|status| match status {
+            Status::Queued => Phase::Queued,
+            Status::Judging => Phase::Judging,
+            Status::Done => Phase::Judged,
+        }),
+    };
+    Ok(web::Json(
+        service.list(&caller, filter, before, limit).await?,
+    ))
+}
+
+/// The query for reading one submission.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ReadQuery {
+    /// The `x-gavel-offset` header of an earlier response from any gateway. The request fails
+    /// unless this gateway catches up to that offset.
+    pub(crate) min_offset: Option<u64>,
+}
+
+/// Returns a submission: its verdict and runs, or its progress.
+#[utoipa::path(get, path = "/api/v1/submissions/{id}", operation_id = "read_submission", tag = "submissions",
+    params(("id" = String, Path, description = "a submission's id"), ReadQuery),
+    responses((status = 200, body = SubmissionView), (status = 404, body = crate::error::ErrorBody),
+        (status = 503, body = crate::error::ErrorBody)))]
+pub(crate) async fn read(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+    query: web::Query<ReadQuery>,
+) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
+    let id = submission_id(&id)?;
+    if let Some(offset) = query.min_offset {
+        service.read_up_to(offset).await?;
+    }
+    Ok(web::Json(service.read(&caller, id).await?))
+}
+
+/// Returns the source files of a submission.
+#[utoipa::path(get, path = "/api/v1/submissions/{id}/source", tag = "submissions", params(("id" = String, Path, description = "a submission's id")),
+    responses((status = 200, body = Sources), (status = 404, body = crate::error::ErrorBody)))]
+pub(crate) async fn source(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<Seen<Sources>>, ApiError> {
+    let id = submission_id(&id)?;
+    Ok(web::Json(service.sources(&caller, id).await?))
+}
+
+/// Cancels a queued or running submission.
+///
+/// It ends as `JE` with `cancelled` set, and scoreboards ignore it. The request is idempotent.
+#[utoipa::path(post, path = "/api/v1/submissions/{id}/cancel", tag = "submissions", params(("id" = String, Path, description = "a submission's id")),
+    responses((status = 200, body = SubmissionView, description = "the submission is cancelled"),
+        (status = 404, body = crate::error::ErrorBody, description = "there is no such submission"),
+        (status = 409, body = crate::error::ErrorBody, description = "the submission already has a verdict"),
+        (status = 503, body = crate::error::ErrorBody, description = "the log cannot be written")))]
+pub(crate) async fn cancel(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
+    let id = submission_id(&id)?;
+    Ok(web::Json(service.cancel(&caller, id).await?))
+}
+
+fn parse_verdict(text: &str) -> Result<Verdict, ApiError> {
+    serde_json::from_value(serde_json::Value::from(text.to_uppercase())).map_err(|_| {
+        ApiError::new(
+            Code::InvalidRequest,
+            "verdict must be one of AC, WA, TLE, MLE, OLE, RTE, CE, JE",
+        )
+    })
+}

@@ -1,0 +1,96 @@
+//! The webhooks of the caller's tenant, and its dead letters.
+
+use actix_web::{HttpResponse, web};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::error::{ApiError, ErrorBody};
+use crate::middleware::bodies::Json;
+use crate::middleware::identity::Authenticated;
+use gavel_service::Service;
+use gavel_service::access::Secret;
+use gavel_service::webhooks::dead_letters::{DeadLetter, Resent};
+use gavel_service::webhooks::{WebhookRequest, WebhookView};
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct WebhookList {
+    webhooks: Vec<WebhookView>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct WebhookSecret {
+    secret: Secret,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct DeadLetters {
+    dead_letters: Vec<DeadLetter>,
+}
+
+/// Lists the webhooks.
+#[utoipa::path(get, path = "/api/v1/webhooks", operation_id = "list_webhooks", tag = "webhooks", responses((status = 200, body = WebhookList)))]
+pub(crate) async fn list(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+) -> Result<web::Json<WebhookList>, ApiError> {
+    Ok(web::Json(WebhookList {
+        webhooks: service.webhooks(&caller)?,
+    }))
+}
+
+/// Registers a webhook for all future submissions and runs of the tenant.
+#[utoipa::path(post, path = "/api/v1/webhooks", operation_id = "add_webhook", tag = "webhooks", request_body = WebhookRequest,
+    responses((status = 201, body = WebhookView), (status = 409, body = ErrorBody)))]
+pub(crate) async fn add(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    asked: Json<WebhookRequest>,
+) -> Result<HttpResponse, ApiError> {
+    Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.0).await?))
+}
+
+/// Deletes a webhook and drops its pending events.
+#[utoipa::path(delete, path = "/api/v1/webhooks/{id}", operation_id = "remove_webhook", tag = "webhooks",
+    params(("id" = String, Path, description = "a webhook's id")), responses((status = 204), (status = 404, body = ErrorBody)))]
+pub(crate) async fn remove(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<HttpResponse, ApiError> {
+    service.remove_webhook(&caller, &id).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Returns the secret that signs per-request webhooks that have no secret of their own.
+#[utoipa::path(get, path = "/api/v1/webhooks/secret", operation_id = "webhook_secret", tag = "webhooks", responses((status = 200, body = WebhookSecret)))]
+pub(crate) async fn secret(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+) -> Result<web::Json<WebhookSecret>, ApiError> {
+    Ok(web::Json(WebhookSecret {
+        secret: service.webhook_secret(&caller)?,
+    }))
+}
+
+/// Lists the events that could not be delivered, oldest first.
+#[utoipa::path(get, path = "/api/v1/webhooks/dead-letters", tag = "webhooks", responses((status = 200, body = DeadLetters)))]
+pub(crate) async fn dead_letters(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+) -> Result<web::Json<DeadLetters>, ApiError> {
+    Ok(web::Json(DeadLetters {
+        dead_letters: service.dead_letters(&caller)?,
+    }))
+}
+
+/// Retries the delivery of a dead letter and returns the result.
+#[utoipa::path(post, path = "/api/v1/webhooks/dead-letters/{id}/resend", tag = "webhooks",
+    params(("id" = u64, Path, description = "a dead letter's id")), responses((status = 200, body = Resent), (status = 404, body = ErrorBody)))]
+pub(crate) async fn resend(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<u64>,
+) -> Result<web::Json<Resent>, ApiError> {
+    Ok(web::Json(service.resend(&caller, *id).await?))
+}

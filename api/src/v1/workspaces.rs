@@ -1,0 +1,293 @@
+//! `/api/v1/workspaces`, their profiles, and the short status of an app.
+
+use std::time::Duration;
+
+use actix_web::error::JsonPayloadError;
+use actix_web::http::header::LOCATION;
+use actix_web::{HttpRequest, HttpResponse, web};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use uuid::Uuid;
+use workspaces::link::StartOptions;
+use workspaces::profiles::Offer;
+use workspaces::state::State;
+
+use super::create::idempotency_key;
+use crate::error::{ApiError, Code, ErrorBody};
+use crate::middleware::bodies;
+use crate::middleware::identity::Authenticated;
+use gavel_config::units::parse_span;
+use gavel_service::Service;
+use gavel_service::views::workspaces::WorkspaceView;
+use gavel_service::workspaces::making::WorkspaceRequest;
+
+/// Large enough for the maximum file size in base64.
+const MOST_BODY: usize = 16 << 20;
+
+/// A number of seconds, or a string with a unit, such as `10m`.
+#[derive(Deserialize, ToSchema)]
+#[serde(
+    untagged,
+    expecting = "a duration must be a number of seconds or a string such as 10m"
+)]
+pub(crate) enum Lifetime {
+    Seconds(f64),
+    Text(String),
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct NewWorkspace {
+    /// Defaults to `static-site` if there is a prompt or a file, and otherwise to `shell`.
+    profile: Option<String>,
+    prompt: Option<String>,
+    files: Option<Vec<WorkspaceFile>>,
+    repository_url: Option<String>,
+    ttl: Option<Lifetime>,
+    /// Whether several clients may type into the terminal at the same time.
+    shared_input: Option<bool>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct WorkspaceFile {
+    /// A path relative to the working directory.
+    #[serde(alias = "path")]
+    name: String,
+    content: Option<String>,
+    content_base64: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Extension {
+    /// Defaults to the profile's lifetime.
+    ttl: Option<Lifetime>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct WorkspaceList {
+    workspaces: Vec<WorkspaceView>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Profiles {
+    profiles: Vec<Offer>,
+    /// The default contenders of a race.
+    contenders: Vec<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct AppStatus {
+    status: State,
+    progress: u8,
+    ready: bool,
+    url: Option<String>,
+    logs: Vec<String>,
+    expires_at: Option<String>,
+    reason: Option<workspaces::state::Reason>,
+    message: Option<String>,
+}
+
+pub(crate) fn duration(given: Option<Lifetime>) -> Result<Option<Duration>, ApiError> {
+    let read = match given {
+        None => return Ok(None),
+        Some(Lifetime::Seconds(seconds)) => Duration::try_from_secs_f64(seconds).ok(),
+        // The error of `parse_span` would quote all of it.
+        Some(Lifetime::Text(text)) if text.len() > 256 => None,
+        Some(Lifetime::Text(text)) => parse_span(&text).ok().map(|it| it.0),
+    };
+    read.filter(|it| it.as_secs() > 0).map(Some).ok_or_else(|| {
+        ApiError::new(
+            Code::InvalidRequest,
+            "a duration must be at least one second, such as 90, \"10m\", \"2d\"",
+        )
+    })
+}
+
+/// Reads a JSON body. An empty body counts as an empty object.
+pub(crate) async fn body<T: DeserializeOwned>(
+    request: &HttpRequest,
+    payload: web::Payload,
+    most: usize,
+) -> Result<(T, bodies::Reservation), ApiError> {
+    let body = bodies::read(request, payload, most).await?;
+    let (json, reservation) = match body.bytes[..] {
+        [] => (serde_json::json!({}), body.reservation),
+        _ if bodies::is_of_type(request, "application/json") => body.json()?,
+        _ => return Err(ApiError::wrong_media_type()),
+    };
+    let value = judging::json::from_value(json)
+        .map_err(|error| ApiError::from(&JsonPayloadError::Deserialize(error)))?;
+    Ok((value, reservation))
+}
+
+/// Starts a workspace.
+#[utoipa::path(post, path = "/api/v1/workspaces", operation_id = "create_workspace", tag = "workspaces", request_body = NewWorkspace,
+    responses((status = 202, body = WorkspaceView, description = "the workspace is stored and will start"), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(crate) async fn create(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    service.may_make_workspaces(&caller)?;
+    let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MOST_BODY).await?;
+    let file = |it: WorkspaceFile| {
+        let content = it
+            .content
+            .map(|text| BASE64_STANDARD.encode(text))
+            .xor(it.content_base64);
+        Ok((
+            judging::snippets::plain_path(&it.name),
+            content.ok_or_else(|| {
+                ApiError::new(
+                    Code::InvalidRequest,
+                    "each file must have either content or contentBase64",
+                )
+            })?,
+        ))
+    };
+    let files = new
+        .files
+        .into_iter()
+        .flatten()
+        .map(file)
+        .collect::<Result<_, ApiError>>()?;
+    let wish = StartOptions {
+        prompt: new.prompt,
+        files,
+        repository: new.repository_url,
+        ttl: duration(new.ttl)?,
+        shared_input: new.shared_input == Some(true),
+    };
+    let asked = WorkspaceRequest {
+        profiles: new.profile.map(|it| vec![it]),
+        is_race: false,
+        wish,
+        idempotency_key: idempotency_key(request.headers())?,
+    };
+    let made = service.make_workspaces(&caller, asked).await?;
+    Ok(HttpResponse::Accepted()
+        .insert_header((LOCATION, format!("/api/v1/workspaces/{}", made.id)))
+        .json(made))
+}
+
+/// Lists the active workspaces and the last hundred that have ended.
+#[utoipa::path(get, path = "/api/v1/workspaces", operation_id = "list_workspaces", tag = "workspaces", responses((status = 200, body = WorkspaceList)))]
+pub(crate) async fn list(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+) -> Result<web::Json<WorkspaceList>, ApiError> {
+    Ok(web::Json(WorkspaceList {
+        workspaces: service.workspaces(&caller)?,
+    }))
+}
+
+/// Lists the workspace profiles available to the caller.
+#[utoipa::path(get, path = "/api/v1/profiles", operation_id = "list_profiles", tag = "workspaces", responses((status = 200, body = Profiles)))]
+pub(crate) async fn profiles(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+) -> web::Json<Profiles> {
+    let (profiles, contenders) = service.profiles(&caller);
+    web::Json(Profiles {
+        profiles,
+        contenders,
+    })
+}
+
+/// Returns a workspace.
+#[utoipa::path(get, path = "/api/v1/workspaces/{id}", operation_id = "read_workspace", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
+pub(crate) async fn read(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<WorkspaceView>, ApiError> {
+    Ok(web::Json(service.workspace(&caller, *id)?))
+}
+
+/// Returns the status and progress of an app.
+#[utoipa::path(get, path = "/api/status/{id}", operation_id = "app_status", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200, body = AppStatus), (status = 404, body = ErrorBody)))]
+pub(crate) async fn status(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<AppStatus>, ApiError> {
+    let WorkspaceView {
+        state,
+        progress,
+        url,
+        logs,
+        expires_at,
+        reason,
+        message,
+        ..
+    } = service.workspace(&caller, *id)?;
+    Ok(web::Json(AppStatus {
+        status: state,
+        progress,
+        ready: state == State::Ready,
+        url,
+        logs,
+        expires_at,
+        reason,
+        message,
+    }))
+}
+
+/// Stops a workspace. Its result and recording are kept.
+#[utoipa::path(delete, path = "/api/v1/workspaces/{id}", operation_id = "end_workspace", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
+pub(crate) async fn end(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<Uuid>,
+) -> Result<web::Json<WorkspaceView>, ApiError> {
+    Ok(web::Json(service.cancel_workspace(&caller, *id).await?))
+}
+
+/// Extends the lifetime of a workspace, up to its profile's maximum.
+#[utoipa::path(post, path = "/api/v1/workspaces/{id}/extend", operation_id = "extend_workspace", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")), request_body = Extension,
+    responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn extend(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<Uuid>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<web::Json<WorkspaceView>, ApiError> {
+    let (Extension { ttl }, _) = body(&request, payload, 1024).await?;
+    Ok(web::Json(
+        service
+            .extend_workspace(&caller, *id, duration(ttl)?)
+            .await?,
+    ))
+}
+
+/// Returns the workspace's terminal recording so far, as asciicast v3.
+#[utoipa::path(get, path = "/api/v1/workspaces/{id}/recording", operation_id = "read_recording", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")),
+    responses((status = 200), (status = 404, body = ErrorBody)))]
+pub(crate) async fn recording(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<Uuid>,
+) -> Result<HttpResponse, ApiError> {
+    let pieces = tokio_util::io::ReaderStream::with_capacity(
+        service.recording(&caller, *id).await?,
+        64 << 10,
+    );
+    Ok(HttpResponse::Ok()
+        .content_type("application/x-asciicast")
+        .streaming(pieces))
+}

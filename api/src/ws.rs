@@ -1,0 +1,6 @@
+//! The WebSocket at `/ws`, and its description.
+
+pub(crate) mod asyncapi;
+pub(crate) mod requests;
+pub(crate) mod session;
+pub(crate) mod websocket;

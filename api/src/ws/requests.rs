@@ -1,0 +1,265 @@
+//! Parses and rate-limits WebSocket messages from clients.
+
+use std::time::Instant;
+
+use actors::scoreboard::View;
+use actors::sessions::Topic;
+use judging::ids::ContestId;
+use serde::Deserialize;
+use uuid::Uuid;
+use workspaces::link::Input;
+
+use crate::error::{ApiError, Code};
+use gavel_service::submission_id;
+use gavel_service::workspaces::following::Form;
+
+/// A message from a client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Request {
+    /// Subscribes to a topic, first replaying the events after `since`.
+    Subscribe {
+        topic: Topic,
+        since: Option<u64>,
+        queue: bool,
+    },
+    /// Ends a subscription.
+    Unsubscribe {
+        topic: Topic,
+    },
+    /// Asks for a `pong`.
+    Ping,
+    /// Subscribes to a workspace or a race.
+    Follow(Uuid, Form),
+    Unfollow(Uuid),
+    Type(Typed, Input),
+}
+
+#[derive(Deserialize)]
+struct Message {
+    r#type: String,
+    #[serde(default)]
+    payload: serde_json::Map<String, serde_json::Value>,
+}
+
+/// Input or a new size for a terminal that the session is subscribed to.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Typed {
+    pub(crate) workspace_id: Option<String>,
+    /// Use with `tool`, instead of `workspaceId`.
+    pub(crate) job_id: Option<String>,
+    pub(crate) tool: Option<String>,
+    data: Option<String>,
+    cols: Option<u16>,
+    rows: Option<u16>,
+}
+
+#[derive(Default, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = Subscription)]
+pub(crate) struct Payload {
+    submission_id: Option<String>,
+    contest_id: Option<String>,
+    /// The id of a race or a submission.
+    job_id: Option<String>,
+    /// The id of a run. Runs have the same events as submissions.
+    run_id: Option<String>,
+    since: Option<u64>,
+    /// The scoreboard view: `public` (the default) or `jury`.
+    view: Option<View>,
+    workspace_id: Option<String>,
+    /// Whether terminal output is sent as binary messages.
+    #[serde(default)]
+    binary: bool,
+    /// Set to false to receive workspace states without terminal output.
+    terminals: Option<bool>,
+    /// With `contestId`, subscribes to `submission_changed` instead of the scoreboard. Staff
+    /// receive all submissions, and others their own.
+    #[serde(default)]
+    submissions: bool,
+    /// Whether `queue_position` is sent while a submission waits.
+    #[serde(default)]
+    queue: bool,
+}
+
+/// Reads a message.
+///
+/// # Errors
+/// [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
+pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Request, ApiError> {
+    let malformed = |error| ApiError::new(Code::MalformedJson, format!("invalid message: {error}"));
+    let json = judging::json::parse(text.as_bytes())
+        .map_err(|error| ApiError::new(Code::MalformedJson, format!("invalid message: {error}")))?;
+    let Message { r#type, payload } = judging::json::from_value(json).map_err(malformed)?;
+    if ["terminal_input", "terminal_resize"].contains(&&*r#type) {
+        let mut to = Typed::deserialize(payload).map_err(malformed)?;
+        let input = to.data.take().map(Input::Text).or(to
+            .cols
+            .zip(to.rows)
+            .map(|(cols, rows)| Input::Size(cols, rows)));
+        return Ok(Request::Type(
+            to,
+            input.ok_or_else(|| {
+                invalid("terminal_input needs data, and terminal_resize needs cols and rows")
+            })?,
+        ));
+    }
+    let payload = Payload::deserialize(payload).map_err(malformed)?;
+    let race = payload
+        .job_id
+        .as_ref()
+        .and_then(|id| id.parse().ok())
+        .filter(|id| is_race(*id));
+    let workspace = payload
+        .workspace_id
+        .as_ref()
+        .map(|id| id.parse().unwrap_or_default());
+    match (r#type.as_str(), workspace.or(race)) {
+        ("subscribe", Some(id)) if payload.terminals == Some(false) => {
+            Ok(Request::Follow(id, Form::None))
+        }
+        ("subscribe", Some(id)) => Ok(Request::Follow(
+            id,
+            if payload.binary {
+                Form::Binary
+            } else {
+                Form::Json
+            },
+        )),
+        ("unsubscribe", Some(id)) => Ok(Request::Unfollow(id)),
+        ("subscribe", None) => Ok(Request::Subscribe {
+            since: payload.since,
+            queue: payload.queue,
+            topic: topic(payload)?,
+        }),
+        ("unsubscribe", None) => Ok(Request::Unsubscribe {
+            topic: topic(payload)?,
+        }),
+        ("ping", _) => Ok(Request::Ping),
+        _ => Err(invalid(
+            "type must be one of subscribe, unsubscribe, ping, terminal_input, terminal_resize",
+        )),
+    }
+}
+
+fn topic(payload: Payload) -> Result<Topic, ApiError> {
+    match (
+        payload.submission_id.or(payload.job_id).or(payload.run_id),
+        payload.contest_id,
+    ) {
+        (Some(id), None) => Ok(Topic::Submission(submission_id(&id)?)),
+        (None, Some(id)) if payload.submissions => Ok(Topic::Submissions(ContestId(id))),
+        (None, Some(id)) => Ok(Topic::Board(
+            ContestId(id),
+            payload.view.unwrap_or(View::Public),
+        )),
+        _ => Err(invalid(
+            "specify exactly one topic: submissionId, contestId or jobId",
+        )),
+    }
+}
+
+fn invalid(sentence: &str) -> ApiError {
+    ApiError::new(Code::InvalidRequest, sentence)
+}
+
+/// A token bucket that limits a client's message rate.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Allowance {
+    burst: f64,
+    per_second: f64,
+    left: f64,
+    at: Instant,
+}
+
+impl Allowance {
+    /// Creates a full bucket.
+    pub(crate) fn new(burst: u32, per_second: u32, now: Instant) -> Self {
+        Self {
+            burst: f64::from(burst),
+            per_second: f64::from(per_second),
+            left: f64::from(burst),
+            at: now,
+        }
+    }
+
+    /// Takes a token. Returns false if none is left.
+    pub(crate) fn take(&mut self, now: Instant) -> bool {
+        let passed = now.saturating_duration_since(self.at).as_secs_f64();
+        self.left = (self.left + passed * self.per_second).min(self.burst);
+        self.at = now;
+        let allowed = self.left >= 1.0;
+        if allowed {
+            self.left -= 1.0;
+        }
+        allowed
+    }
+
+    /// Refunds part of the last token.
+    pub(crate) fn refund(&mut self, part: f64) {
+        self.left += part;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn check(text: &str, expected: Result<Request, &str>) {
+        assert_eq!(
+            parse(text, |_| false).map_err(|error| error.code()),
+            expected,
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn messages_are_read_or_refused_with_a_code() {
+        let id = "019a9f5e-0000-7000-8000-000000000001";
+        let submission = Topic::Submission(id.parse().unwrap());
+        check(
+            &format!(r#"{{"type":"subscribe","payload":{{"submissionId":"{id}","since":7}}}}"#),
+            Ok(Request::Subscribe {
+                queue: false,
+                topic: submission.clone(),
+                since: Some(7),
+            }),
+        );
+        check(
+            &format!(r#"{{"type":"unsubscribe","payload":{{"jobId":"{id}"}}}}"#),
+            Ok(Request::Unsubscribe { topic: submission }),
+        );
+        check(
+            r#"{"type":"subscribe","payload":{"contestId":"demo"}}"#,
+            Ok(Request::Subscribe {
+                queue: false,
+                topic: Topic::Board("demo".into(), View::Public),
+                since: None,
+            }),
+        );
+        check(r#"{"type":"ping"}"#, Ok(Request::Ping));
+        check("{", Err("malformed_json"));
+        check(
+            r#"{"type":"subscribe","payload":{"contestId":"demo","since":-1}}"#,
+            Err("malformed_json"),
+        );
+        check(r#"{"type":"subscribe"}"#, Err("invalid_request"));
+        check(r#"{"type":"shout"}"#, Err("invalid_request"));
+        check(
+            r#"{"type":"subscribe","payload":{"submissionId":"x"}}"#,
+            Err("invalid_id"),
+        );
+    }
+
+    #[test]
+    fn an_allowance_comes_back_with_time() {
+        let start = Instant::now();
+        let mut allowance = Allowance::new(2, 1, start);
+        let taken: Vec<bool> = [0, 0, 0, 999, 1_999, 60_000, 60_000, 60_000]
+            .map(|millis| allowance.take(start + Duration::from_millis(millis)))
+            .to_vec();
+        assert_eq!(taken, [true, true, false, false, true, true, true, false]);
+    }
+}

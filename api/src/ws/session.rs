@@ -1,0 +1,345 @@
+//! One `Session` actor per WebSocket. It handles client messages, forwards events from the hub and
+//! stops with its connection.
+//!
+//! **Invariant**: a client cannot make memory use grow without bound. Frames are capped, messages
+//! are rate-limited, and the hub bounds topics and queued events. A client that stops reading also
+//! freezes this actor's timers, because the socket polls its future. The socket's own timeout
+//! therefore disconnects it: see `connections.rs`.
+
+pub(crate) mod frames;
+mod terminals;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use actix::fut::{ActorFutureExt, wrap_future};
+use actix::{Actor, ActorContext, AsyncContext, StreamHandler};
+use actix_http::ws::Item;
+use actix_web::web;
+use actix_web_actors::ws::{CloseCode, CloseReason, Message, ProtocolError, WebsocketContext};
+use actors::sessions::{Delivery, Inbox, Topic};
+use actors::supervision::Adopted;
+
+use futures_util::future::LocalBoxFuture;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::requests::{self, Allowance, Request};
+use crate::error::{ApiError, Code};
+use gavel_server::system::System;
+use gavel_service::access::Grant;
+use gavel_service::views::{feed, times};
+use gavel_service::{Caller, Watch};
+
+/// How long to wait for a submission that another gateway has just accepted to be replicated here.
+const ARRIVAL: Duration = Duration::from_secs(5);
+/// The interval between checks of queue positions.
+const MOVES: Duration = Duration::from_secs(1);
+/// The number of unanswered pings after which the connection is closed.
+const PINGS: u32 = 3;
+
+/// A guard that counts an open session. It is released last.
+pub(crate) struct Place(Arc<AtomicUsize>);
+
+impl Place {
+    /// Takes a slot. Returns `None` if the limit is reached.
+    pub(crate) fn take(open: &Arc<AtomicUsize>, most: usize) -> Option<Self> {
+        let taken = open.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |now| {
+            (now < most).then_some(now + 1)
+        });
+        taken.is_ok().then(|| Self(Arc::clone(open)))
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// The actor of one WebSocket connection.
+pub(crate) struct Session {
+    system: web::Data<System>,
+    watch: Watch,
+    followed: HashMap<uuid::Uuid, terminals::Followed>,
+    inbox: Option<Inbox>,
+    /// Completes when the caller's credentials become invalid.
+    lapsed: Option<LocalBoxFuture<'static, ()>>,
+    allowance: Allowance,
+    /// The buffer for a fragmented message.
+    pieces: Vec<u8>,
+    /// The time of the last ping.
+    asked: Instant,
+    /// Pings since the client's last message.
+    unanswered: u32,
+    reports_positions: bool,
+    adopted: Option<Adopted>,
+    _place: Place,
+}
+
+/// The payload of an `error` message.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Complaint<'a> {
+    code: &'a str,
+    message: &'a str,
+}
+
+/// The payload of a `resync` message: events up to `lastSeq` were dropped because the client read
+/// too slowly.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Dropped {
+    last_seq: u64,
+}
+
+/// The empty payload of `ping` and `pong`.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Nothing {}
+
+impl Session {
+    /// Creates a session that occupies `place`.
+    pub(crate) fn new(
+        system: web::Data<System>,
+        caller: Caller,
+        grant: Grant,
+        place: Place,
+    ) -> Self {
+        let (watch, inbox) = system.service().watch(caller.clone());
+        let access = Arc::clone(system.service().access());
+        let lapsed = Box::pin(async move { access.lapsed(&caller, &grant).await });
+        let limits = &system.websocket;
+        let now = Instant::now();
+        Self {
+            allowance: Allowance::new(limits.inbound_burst, limits.inbound_per_second, now),
+            watch,
+            followed: HashMap::new(),
+            inbox: Some(inbox),
+            lapsed: Some(lapsed),
+            pieces: Vec::new(),
+            asked: now,
+            unanswered: 0,
+            reports_positions: false,
+            adopted: None,
+            system,
+            _place: place,
+        }
+    }
+
+    fn obey(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
+        let request = requests::parse(text, |id| {
+            self.system.service().is_job(self.watch.caller(), id)
+        });
+        let done = request.and_then(|request| match request {
+            Request::Follow(id, form) => self.follow(id, form, ctx),
+            Request::Unfollow(id) => {
+                self.unfollow(id, ctx);
+                Ok(())
+            }
+            Request::Type(to, input) => self.type_in(&to, input),
+            Request::Ping => {
+                ctx.text(feed::envelope("pong", 0, times::now(), Nothing {}));
+                Ok(())
+            }
+            Request::Subscribe {
+                topic,
+                since,
+                queue,
+            } => {
+                self.subscribe(topic.clone(), since, ctx)?;
+                if let (true, Topic::Submission(id)) = (queue, topic) {
+                    self.watch.follow_position(id);
+                    self.report_positions_after(MOVES / 10, ctx);
+                }
+                Ok(())
+            }
+            Request::Unsubscribe { topic } => {
+                self.watch.unsubscribe(&topic);
+                Ok(())
+            }
+        });
+        if let Err(error) = done {
+            complain(&error, ctx);
+        }
+    }
+
+    fn subscribe(
+        &mut self,
+        topic: Topic,
+        since: Option<u64>,
+        ctx: &mut WebsocketContext<Self>,
+    ) -> Result<(), ApiError> {
+        if let Some(awaited) = self.watch.subscribe(topic, since)? {
+            ctx.run_later(ARRIVAL, move |session, ctx| {
+                if let Err(refusal) = session.watch.give_up(awaited) {
+                    complain(&refusal.into(), ctx);
+                }
+            });
+        }
+        Ok(())
+    }
+
+    /// Reports queue positions after `pause`, and repeatedly while a submission is queued.
+    fn report_positions_after(&mut self, pause: Duration, ctx: &mut WebsocketContext<Self>) {
+        if std::mem::replace(&mut self.reports_positions, true) {
+            return;
+        }
+        ctx.run_later(pause, |session, ctx| {
+            session.reports_positions = false;
+            if let Some(moves) = session.watch.moves() {
+                moves.into_iter().for_each(|text| ctx.text(text));
+                session.report_positions_after(MOVES, ctx);
+            }
+        });
+    }
+
+    /// Reassembles a fragmented message, under the same size limit as a single frame.
+    fn gather(&mut self, item: Item, ctx: &mut WebsocketContext<Self>) {
+        let (piece, is_last) = match item {
+            Item::FirstBinary(_) => return Self::end(ctx, CloseCode::Unsupported, "send text"),
+            Item::FirstText(piece) | Item::Continue(piece) => (piece, false),
+            Item::Last(piece) => (piece, true),
+        };
+        if self.pieces.len() + piece.len() > self.system.websocket.max_frame.bytes() {
+            return Self::end(ctx, CloseCode::Size, "the message is too large");
+        }
+        self.pieces.extend_from_slice(&piece);
+        if is_last {
+            match String::from_utf8(std::mem::take(&mut self.pieces)) {
+                Ok(text) => self.obey(&text, ctx),
+                Err(_) => Self::end(ctx, CloseCode::Invalid, "the message is not UTF-8"),
+            }
+        }
+    }
+
+    fn end(ctx: &mut WebsocketContext<Self>, code: CloseCode, reason: &str) {
+        ctx.close(Some(CloseReason {
+            code,
+            description: Some(reason.to_owned()),
+        }));
+        ctx.stop();
+    }
+}
+
+fn complain(error: &ApiError, ctx: &mut WebsocketContext<Session>) {
+    let complaint = Complaint {
+        code: error.code(),
+        message: error.message(),
+    };
+    ctx.text(feed::envelope("error", 0, times::now(), complaint));
+}
+
+impl Actor for Session {
+    type Context = WebsocketContext<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        let inject = ctx.address().downgrade().recipient();
+        self.adopted = Some(
+            self.system
+                .supervision
+                .registry()
+                .adopt("session", Some(inject)),
+        );
+        if let Some(inbox) = self.inbox.take() {
+            ctx.add_stream(inbox);
+        }
+        if let Some(lapsed) = self.lapsed.take() {
+            ctx.spawn(wrap_future::<_, Self>(lapsed).map(|(), _, ctx| {
+                let reason = "the credentials of this connection are no longer valid";
+                complain(&ApiError::new(Code::Unauthorized, reason), ctx);
+                Self::end(ctx, CloseCode::Policy, reason);
+            }));
+        }
+        let stopping = wrap_future::<_, Self>(self.system.stopping());
+        ctx.spawn(stopping.map(|(), session, ctx| session.send_elsewhere(ctx)));
+        let every = self.system.websocket.ping_interval.0;
+        ctx.run_interval(every, move |session, ctx| session.beat(every, ctx));
+    }
+}
+
+impl Session {
+    /// Sends a ping, or closes the connection after too many unanswered ones.
+    fn beat(&mut self, every: Duration, ctx: &mut WebsocketContext<Self>) {
+        // After the server was paused, missed ticks fire in a burst, leaving clients no time to
+        // respond.
+        if self.asked.elapsed() < every / 2 {
+            return;
+        }
+        if self.unanswered >= PINGS {
+            return ctx.stop();
+        }
+        self.asked = Instant::now();
+        self.unanswered += 1;
+        ctx.ping(b"");
+    }
+
+    /// Closes the connection at shutdown, with the sequence number from which to resume on another
+    /// server.
+    fn send_elsewhere(&mut self, ctx: &mut WebsocketContext<Self>) {
+        let seq = self.watch.resumable();
+        let reason = format!("the server is stopping; resume elsewhere with since {seq}");
+        Self::end(ctx, CloseCode::Restart, &reason);
+    }
+}
+
+/// Handles messages from the client.
+impl StreamHandler<Result<Message, ProtocolError>> for Session {
+    fn handle(&mut self, message: Result<Message, ProtocolError>, ctx: &mut Self::Context) {
+        self.unanswered = 0;
+        if !self.allowance.take(Instant::now()) {
+            let refusal = ApiError::new(
+                Code::TooManyMessages,
+                "too many messages; closing the connection",
+            );
+            complain(&refusal, ctx);
+            return Self::end(ctx, CloseCode::Policy, "too many messages");
+        }
+        match message {
+            Ok(Message::Text(text)) => self.obey(&text, ctx),
+            Ok(Message::Ping(bytes)) => ctx.pong(&bytes),
+            Ok(Message::Pong(_) | Message::Nop) => (),
+            Ok(Message::Binary(_)) => Self::end(ctx, CloseCode::Unsupported, "send text"),
+            Ok(Message::Continuation(piece)) => self.gather(piece, ctx),
+            Ok(Message::Close(reason)) => {
+                ctx.close(reason);
+                ctx.stop();
+            }
+            Err(error) if frames::is_overflow(&error) => {
+                Self::end(ctx, CloseCode::Size, "the message is too large")
+            }
+            Err(_) => Self::end(ctx, CloseCode::Protocol, "invalid WebSocket frame"),
+        }
+    }
+}
+
+/// Forwards events from the hub.
+impl StreamHandler<Delivery> for Session {
+    fn handle(&mut self, delivery: Delivery, ctx: &mut Self::Context) {
+        match delivery {
+            Delivery::Frame(frame) => {
+                if let Some(text) = self.watch.text(&frame) {
+                    ctx.text(text);
+                }
+            }
+            Delivery::Resync { last_seq } => {
+                ctx.text(feed::envelope(
+                    "resync",
+                    0,
+                    times::now(),
+                    Dropped { last_seq },
+                ));
+            }
+        }
+    }
+
+    fn finished(&mut self, _: &mut Self::Context) {}
+}
+
+impl actix::Handler<actors::supervision::InjectPanic> for Session {
+    type Result = ();
+
+    fn handle(&mut self, message: actors::supervision::InjectPanic, ctx: &mut Self::Context) {
+        message.fire::<Self>(ctx);
+    }
+}

@@ -1,0 +1,47 @@
+//! `GET /ws`: authenticates WebSocket connections and limits their number.
+
+use actix_web::http::header::SEC_WEBSOCKET_KEY;
+use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web_actors::ws::WsResponseBuilder;
+
+use super::session::{Place, Session, frames};
+use crate::error::{ApiError, Code};
+use crate::middleware::identity;
+
+use gavel_server::system::System;
+
+/// Opens a session.
+pub(crate) async fn open(
+    system: web::Data<System>,
+    request: HttpRequest,
+
+    stream: web::Payload,
+) -> Result<HttpResponse, actix_web::Error> {
+    let (caller, grant) = identity::identify(&system, &request).await?;
+    if !request.headers().contains_key(SEC_WEBSOCKET_KEY) {
+        return Err(ApiError::new(
+            Code::InvalidRequest,
+            "this endpoint requires a WebSocket upgrade",
+        )
+        .into());
+    }
+    if system.is_draining() {
+        return Err(ApiError::new(Code::Draining, "the server is stopping").into());
+    }
+    let limits = &system.websocket;
+    // Reserve a tenth of all connections for ordinary requests.
+    let all = system.http.max_connections;
+    let most = (all - all.div_ceil(10)).clamp(1, limits.max_sessions);
+    let place = Place::take(&system.open_sessions, most).ok_or_else(|| {
+        ApiError::new(
+            Code::TooManySessions,
+            "too many WebSocket sessions; retry later",
+        )
+        .retry_after(limits.ping_interval.0)
+    })?;
+    let frame = limits.max_frame.bytes();
+    let stream = frames::limited(stream, frame);
+    WsResponseBuilder::new(Session::new(system, caller, grant, place), &request, stream)
+        .frame_size(frame)
+        .start()
+}

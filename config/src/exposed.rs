@@ -1,0 +1,89 @@
+//! Checks that contestants cannot read testcases or submissions through the host directories that a
+//! sandbox backend mounts.
+
+use std::path::{Path, PathBuf};
+
+use super::layers::{ConfigError, ConfigErrors};
+use super::model::Config;
+
+/// Checks the package and data directories against the directories visible in sandboxes, after
+/// resolving symlinks.
+///
+/// # Errors
+/// Returns an error, with the line to change, for each directory that is visible in a sandbox.
+pub fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), ConfigErrors> {
+    let problems = config.paths.problems.iter();
+    let secret = problems.map(|path| ("paths.problems", path));
+    let exposed = secret
+        .chain([("paths.data", &config.paths.data)])
+        .filter_map(|(key, path)| {
+            let real = real(path);
+            let tree = shown.iter().find(|tree| real.starts_with(tree))?;
+            let problem = format!(
+                "{} is inside {}, which is visible in sandboxes, so contestants could read the answers; move it elsewhere",
+                real.display(),
+                tree.display()
+            );
+            Some(ConfigError {
+                key: key.to_owned(),
+                source: config.places.place(key).to_owned(),
+                problem,
+            })
+        });
+    let exposed: Vec<ConfigError> = exposed.collect();
+    if exposed.is_empty() {
+        Ok(())
+    } else {
+        Err(ConfigErrors(exposed))
+    }
+}
+
+/// Resolves symlinks in the part of `path` that exists, and appends the remainder.
+fn real(path: &Path) -> PathBuf {
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let there = path
+        .ancestors()
+        .find_map(|above| Some((above.canonicalize().ok()?, path.strip_prefix(above).ok()?)));
+    there.map_or_else(|| path.clone(), |(real, rest)| real.join(rest))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::layers::{Sources, load};
+
+    #[test]
+    fn answers_do_not_lie_where_programs_can_read_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let top = dir.path().canonicalize().unwrap();
+        let shown = [top.join("usr/share"), top.join("opt/toolchain")];
+        std::fs::create_dir_all(&shown[0]).unwrap();
+        std::fs::create_dir(top.join("srv")).unwrap();
+        std::os::unix::fs::symlink(&shown[0], top.join("link")).unwrap();
+        let check = |problems: &str, data: &str, expected: &[&str]| {
+            let file = top.join("gavel.toml");
+            let below = |path: &str| top.join(path).display().to_string();
+            let (problems, data) = (below(problems), below(data));
+            let text = format!("[paths]\nproblems = ['{problems}']\ndata = '{data}'\n");
+            std::fs::write(&file, text).unwrap();
+            let sources = Sources {
+                file: Some(file),
+                ..Sources::default()
+            };
+            let ConfigErrors(found) = answers(&load(&sources).unwrap(), &shown)
+                .err()
+                .unwrap_or(ConfigErrors(Vec::new()));
+            let found = found.iter().map(|error| {
+                let line = error.source.rsplit('/').next().unwrap();
+                format!("{} {line}", error.key)
+            });
+            assert_eq!(found.collect::<Vec<_>>(), expected, "{problems} {data}");
+        };
+        let (problems, data) = ("paths.problems gavel.toml:2", "paths.data gavel.toml:3");
+        check("srv/problems", "var/gavel", &[]);
+        check("usr/shared", "usr", &[]);
+        check("usr/share", "var", &[problems]);
+        check("usr/share/no/such", "link/data", &[problems, data]);
+        check("usr/share/../../srv", "srv/../usr/share/x", &[data]);
+    }
+}

@@ -1,0 +1,26 @@
+//! Configuration, layered as defaults < `gavel.toml` < `GAVEL_*` < flags. All errors are reported
+//! together.
+
+#![forbid(unsafe_code)]
+#![expect(missing_docs, reason = "only this workspace uses the crate")]
+
+pub mod access;
+pub mod check;
+mod check_pools;
+pub mod cluster;
+pub mod exposed;
+pub mod judge0;
+pub mod layers;
+mod lines;
+pub mod machine;
+#[cfg(test)]
+mod manual;
+pub mod model;
+mod places;
+pub mod pools;
+mod renamed;
+pub mod runs;
+#[cfg(test)]
+mod shipped;
+pub mod units;
+pub mod workspaces;

@@ -1,0 +1,86 @@
+//! The memory and CPUs of this machine, against which budgets are validated.
+
+use actors::pool::allowed_cpus;
+
+/// Bounds on the memory reserved for this process, the kernel and the page cache. The reserve is
+/// one eighth of the total.
+const RESERVE: (u64, u64) = (256 << 20, 2 << 30);
+
+/// The resources of a machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Machine {
+    /// Total memory, or this process's cgroup limit if that is lower.
+    pub memory_bytes: u64,
+    /// The CPUs this process may use.
+    pub cpus: Vec<u32>,
+}
+
+impl Machine {
+    /// Detects the resources of this machine.
+    pub fn this() -> Self {
+        let mut memory_bytes = total_memory(&read("/proc/meminfo")).unwrap_or(u64::MAX);
+        for limit in [
+            "/sys/fs/cgroup/memory.max",
+            "/sys/fs/cgroup/memory/memory.limit_in_bytes",
+        ] {
+            if let Ok(limit) = read(limit).trim().parse::<u64>() {
+                memory_bytes = memory_bytes.min(limit);
+            }
+        }
+        Self {
+            memory_bytes,
+            cpus: allowed_cpus(),
+        }
+    }
+
+    /// Creates a machine with the given resources.
+    #[cfg(test)]
+    pub fn of(memory_bytes: u64, cpus: u32) -> Self {
+        Self {
+            memory_bytes,
+            cpus: (0..cpus).collect(),
+        }
+    }
+
+    /// The memory all programs together may use.
+    pub fn for_programs(&self) -> u64 {
+        let reserve = (self.memory_bytes / 8).clamp(RESERVE.0, RESERVE.1);
+        self.memory_bytes.saturating_sub(reserve)
+    }
+
+    /// How many CPUs there are.
+    pub(crate) fn cpu_count(&self) -> u32 {
+        u32::try_from(self.cpus.len()).unwrap_or(u32::MAX)
+    }
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(path).unwrap_or_default()
+}
+
+/// `MemTotal` of proc_meminfo(5), in bytes.
+fn total_memory(text: &str) -> Option<u64> {
+    let line = text
+        .lines()
+        .find_map(|line| line.strip_prefix("MemTotal:"))?;
+    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib * 1024)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_of_the_memory_is_not_for_programs() {
+        const GIB: u64 = 1 << 30;
+        assert_eq!(Machine::of(8 * GIB, 1).for_programs(), 7 * GIB);
+        assert_eq!(Machine::of(64 * GIB, 1).for_programs(), 62 * GIB);
+        assert_eq!(Machine::of(GIB, 1).for_programs(), GIB - (256 << 20));
+        assert_eq!(
+            total_memory("MemTotal:   16 kB\nMemFree: 1 kB"),
+            Some(16_384)
+        );
+        assert!(Machine::this().for_programs() > 0);
+    }
+}

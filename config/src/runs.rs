@@ -1,0 +1,164 @@
+//! Settings for runs, webhooks and the compatible APIs.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use super::access::network;
+use super::check::Found;
+use super::cluster::{address, address_or_nothing};
+use super::judge0::Settings;
+use super::model::{Config, one_or_many};
+use super::units::{Size, Span};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Runs {
+    /// Maximum CPU or wall-clock time limit.
+    pub max_time: Span,
+    /// Maximum memory limit.
+    pub max_memory: Size,
+    /// Maximum request size for a run or a batch, up to 16 MiB.
+    pub max_body: Size,
+}
+
+impl Default for Runs {
+    fn default() -> Self {
+        Self {
+            max_time: Span::secs(60),
+            max_memory: Size(2 << 30),
+            max_body: Size(16 << 20),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Webhooks {
+    /// Non-public receivers to allow: hostnames, addresses and networks.
+    #[serde(deserialize_with = "one_or_many")]
+    pub allow: Vec<String>,
+    /// Timeout for one delivery attempt.
+    pub timeout: Span,
+    /// How long an event is retried before it becomes a dead letter.
+    pub give_up_after: Span,
+}
+
+impl Default for Webhooks {
+    fn default() -> Self {
+        Self {
+            allow: Vec::new(),
+            timeout: Span::secs(10),
+            give_up_after: Span::secs(6 * 3600),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Judge0 {
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub listen: Option<SocketAddr>,
+    /// Account used for requests without an API key. Empty: such requests are rejected.
+    pub account: String,
+    /// Settings in `judge0.conf` syntax, such as `MAX_CPU_TIME_LIMIT=30`.
+    #[serde(deserialize_with = "one_or_many")]
+    pub settings: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Piston {
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub listen: Option<SocketAddr>,
+    /// Account used for requests without an API key. Empty: such requests are rejected.
+    pub account: String,
+    /// Default and maximum of `run_timeout` and `run_cpu_time`.
+    pub run_timeout: Span,
+    /// Default and maximum time limit for compiling.
+    pub compile_timeout: Span,
+    /// Maximum request body size.
+    pub max_body: Size,
+}
+
+impl Default for Piston {
+    fn default() -> Self {
+        Self {
+            listen: None,
+            account: String::new(),
+            run_timeout: Span::secs(3),
+            compile_timeout: Span::secs(10),
+            max_body: Size(100 << 10),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct SandboxFusion {
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub listen: Option<SocketAddr>,
+    /// Account used for requests without an API key. Empty: such requests are rejected.
+    pub account: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Dify {
+    /// Separate address that serves this API without the path prefix. Empty: disabled.
+    #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
+    pub listen: Option<SocketAddr>,
+    /// Time limit of a program.
+    pub timeout: Span,
+}
+
+impl Default for Dify {
+    fn default() -> Self {
+        Self {
+            listen: None,
+            timeout: Span::secs(5),
+        }
+    }
+}
+
+pub(super) fn problems(config: &Config, found: &mut Found) {
+    let Config { runs, webhooks, .. } = config;
+    found.must(
+        (1..=600).contains(&runs.max_time.0.as_secs()),
+        "runs.max_time",
+        "must be between 1s and 10m",
+    );
+    found.must(
+        runs.max_memory.0 >= 1 << 20,
+        "runs.max_memory",
+        "must be at least 1MiB",
+    );
+    found.must(
+        runs.max_body.0 <= 16 << 20,
+        "runs.max_body",
+        "must be at most 16MiB, because a run is sent as one message",
+    );
+    found.must(
+        !webhooks.timeout.0.is_zero(),
+        "webhooks.timeout",
+        "must be more than zero",
+    );
+    found.must(
+        (1..=30 * 86_400).contains(&webhooks.give_up_after.0.as_secs()),
+        "webhooks.give_up_after",
+        "must be between a second and 30 days",
+    );
+    let is_host =
+        |entry: &String| network(entry).is_some() || !entry.contains(['/', ':', '*', ' ']);
+    found.must(
+        webhooks.allow.iter().all(is_host),
+        "webhooks.allow",
+        "expected hostnames, addresses or networks without a port, such as backend, 10.0.0.0/8",
+    );
+    if let Err(error) = Settings::read(&config.judge0.settings) {
+        found.add("judge0.settings".to_owned(), error);
+    }
+}

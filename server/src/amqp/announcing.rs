@@ -1,0 +1,145 @@
+//! Builds the announcements that describe this process to the other cluster members.
+
+use std::sync::Arc;
+
+use actors::event_log::EventLog;
+use actors::judge::misses_language;
+use actors::pool::{PoolKind, Pools};
+use actors::problems::ProblemLibrary;
+use actors::store::Store;
+use actors::toolchains::ToolchainState;
+use cluster::gateway::Announcement;
+use cluster::judgehost::{AmqpJobs, Lacks};
+use cluster::rules::presence::Role;
+use judging::packages::ProblemPackage;
+use judging::records;
+
+use super::gateway::Gateway;
+
+const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
+
+/// Builds a current announcement. The argument is true if the process is draining.
+pub(crate) type Announcer = Box<dyn Fn(bool) -> Announcement + Send + Sync>;
+
+fn nobody(role: Role, name: &str) -> Announcement {
+    Announcement {
+        role,
+        name: name.to_owned(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        url: None,
+        seq: None,
+        inventory: None,
+        reads: Vec::new(),
+        records: None,
+        leads: false,
+        slots: 0,
+        walls: Vec::new(),
+        serves: Vec::new(),
+        broken: Vec::new(),
+        languages: Vec::new(),
+        testing: false,
+        running: Vec::new(),
+        resting: Vec::new(),
+        load: load(),
+        draining: false,
+        unfit: None,
+    }
+}
+
+/// Returns the announcement builder of a gateway.
+pub(crate) fn gateway_announcer(
+    gateway: &Gateway,
+    store: Store,
+    problems: &ProblemLibrary,
+) -> Announcer {
+    let (name, url) = (gateway.wire.name.clone(), Arc::clone(&gateway.url));
+    let (leads, inventory) = (gateway.leads_now(), problems.inventory().ok());
+    Box::new(move |draining| Announcement {
+        // A draining gateway withholds its URL so that it receives no more requests.
+        url: url.lock().clone().filter(|_| !draining),
+        seq: Some(store.log().last_seq()),
+        inventory: inventory.as_ref().map(|own| own.borrow().digest()),
+        reads: records::KINDS.iter().map(ToString::to_string).collect(),
+        records: store.records_digest().ok(),
+        leads: leads(),
+        draining,
+        ..nobody(Role::Gateway, &name)
+    })
+}
+
+/// Returns the announcement builder of a judgehost.
+pub(crate) fn host_announcer(name: String, pools: Pools, jobs: AmqpJobs) -> Announcer {
+    Box::new(move |draining| {
+        let backends = pools.all().iter();
+        let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
+        Announcement {
+            slots: pools.slots(),
+            walls: backends.collect(),
+            serves: served_kinds(&pools),
+            broken: KINDS
+                .into_iter()
+                .filter_map(|kind| {
+                    Some((
+                        kind,
+                        pools.back_in(kind, None)?.as_millis().try_into().ok()?,
+                    ))
+                })
+                .collect(),
+            languages: languages(&pools),
+            testing: is_testing(&pools),
+            running: jobs.running(),
+            resting: jobs.preparing(),
+            draining,
+            unfit: jobs.unfit(),
+            ..nobody(Role::Judgehost, &name)
+        }
+    })
+}
+
+/// Returns the pool kinds that this host can serve: those whose fallback chain reaches an enabled
+/// pool.
+pub(crate) fn served_kinds(pools: &Pools) -> Vec<PoolKind> {
+    let served = |kind: &PoolKind| {
+        let mut path = pools.path(*kind).into_iter();
+        path.any(|pool| pools.get(pool).is_some())
+    };
+    KINDS.into_iter().filter(served).collect()
+}
+
+/// Returns a function that reports what this host lacks to judge a job. It is called for each job.
+pub(crate) fn lacks(pools: &Pools) -> Lacks {
+    let pools = pools.clone();
+    Arc::new(move |user, language, package| {
+        // Submit-answer problems do not need the submission's language.
+        if !package.is_some_and(|package| package.kind.submit_answer) {
+            let memory = package.and_then(ProblemPackage::memory_given);
+            if !pools.can_judge(user, language.as_str(), memory) {
+                return Some(format!("{language}, or enough memory to run it"));
+            }
+        }
+        misses_language(&pools, package?)
+    })
+}
+
+/// Whether any language self-test is still running.
+fn is_testing(pools: &Pools) -> bool {
+    let mut all = pools.catalogue().languages();
+    all.any(|language| matches!(pools.language(&language.id), Some(ToolchainState::Testing)))
+}
+
+fn languages(pools: &Pools) -> Vec<String> {
+    let all = pools.catalogue().languages();
+    let on = all.filter(|language| {
+        matches!(
+            pools.language(&language.id),
+            Some(ToolchainState::On { .. })
+        )
+    });
+    on.map(|language| language.id.clone()).collect()
+}
+
+fn load() -> f64 {
+    let text = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
+    let first = text.split(' ').next().and_then(|first| first.parse().ok());
+    first.unwrap_or(0.0)
+}

@@ -1,0 +1,277 @@
+//! The gateway's part of the cluster. It uses the stream as its event log, accepts submissions from
+//! the broker, and recovers lost jobs and events.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::admission::AdmissionGate;
+use actors::clock::Clock;
+use actors::pool::Routing;
+use actors::problems::ProblemLibrary;
+use actors::records::Records;
+use actors::store::Store;
+use cluster::broker::BrokerState;
+use cluster::gateway::{Housekeeping, Leading, Sharing};
+use cluster::intake::answering::{VerdictSender, VerdictSenderParts};
+use cluster::intake::service::Intake;
+use cluster::intake::{IntakeBounds, Producer};
+use cluster::stream_log::{self, Destination, LogParts, StreamLog};
+use cluster::transfer::Transfer;
+use judging::packages::MAX_SUBMISSION_BYTES;
+use judging::submissions::Submission;
+use parking_lot::Mutex;
+
+use super::acceptor::Orders;
+use super::wire::ClusterLink;
+use gavel_config::model::Config;
+use gavel_service::Service;
+
+/// The maximum lag behind the stream at which a gateway is still ready.
+const MAX_LAG: Duration = Duration::from_secs(5);
+
+/// The cluster components of a gateway.
+pub struct Gateway {
+    pub wire: Arc<ClusterLink>,
+    pub log: StreamLog,
+    pub(crate) leading: Leading,
+    clock: Arc<dyn Clock>,
+    answering: VerdictSender,
+    stop_intake: tokio::sync::watch::Sender<bool>,
+    /// The URL at which packages are served to judgehosts.
+    pub url: Arc<Mutex<Option<String>>>,
+}
+
+/// The gateway's dependencies on the rest of the process.
+pub struct GatewayParts<'a> {
+    pub config: &'a Config,
+    pub service: Arc<Service>,
+    pub problems: &'a ProblemLibrary,
+    pub records: &'a Records,
+    pub(crate) gate: Arc<AdmissionGate>,
+    /// Called after packages are received from another gateway or deleted there.
+    pub problems_changed: Arc<dyn Fn() + Send + Sync>,
+}
+
+impl Gateway {
+    /// Creates the gateway and its log without starting them.
+    pub fn new(
+        wire: Arc<ClusterLink>,
+        store: &Store,
+        clock: Arc<dyn Clock>,
+        problems: &ProblemLibrary,
+        routing: Routing,
+    ) -> Self {
+        let leading = Leading::default();
+        let answering = VerdictSender::new(VerdictSenderParts {
+            publisher: wire.publisher.clone(),
+            store: store.clone(),
+            members: Arc::clone(&wire.members),
+            leading: leading.clone(),
+            faults: wire.supervision.faults().clone(),
+            clock: Arc::clone(&clock),
+            name: wire.name.clone(),
+        });
+        let told = answering.clone();
+        let log = StreamLog::new(LogParts {
+            broker: wire.broker.clone(),
+            topology: wire.topology.clone(),
+            publisher: wire.publisher.clone(),
+            store: store.clone(),
+            clock: Arc::clone(&clock),
+            route: route(problems, routing),
+            name: wire.name.clone(),
+            hook: Arc::new(move |said, at, is_new| told.heard(said, at, is_new)),
+        });
+        Self {
+            wire,
+            log,
+            leading,
+            clock,
+            answering,
+            stop_intake: tokio::sync::watch::Sender::new(false),
+            url: Arc::default(),
+        }
+    }
+
+    /// Starts stream replication and cluster housekeeping.
+    ///
+    /// # Errors
+    /// Fails if a thread cannot be started or the download cache cannot be used.
+    pub fn start(&self, parts: GatewayParts<'_>) -> anyhow::Result<()> {
+        let wire = &self.wire;
+        let (log, peers) = (self.log.clone(), wire.transfer(parts.config)?);
+        self.share_packages(&parts, peers.as_ref())?;
+        wire.part("stream", move || {
+            stream_log::run(log.clone(), peers.clone())
+        })?;
+        let house = Housekeeping {
+            log: self.log.clone(),
+            leading: self.leading.clone(),
+            members: Arc::clone(&wire.members),
+            sweep_after: Some(parts.config.debug.sweep_after.0).filter(|after| !after.is_zero()),
+            reseed_after: Some(parts.config.debug.reseed_after.0).filter(|after| !after.is_zero()),
+        };
+        let own = house.clone();
+        wire.part("leader", move || own.clone().lead())?;
+        wire.part("housekeeping", move || {
+            let (sweep, settle) = (house.clone(), house.clone());
+            let (dead_letters, heal) = (house.clone(), house.clone());
+            let release = house.clone();
+            async move {
+                tokio::join!(
+                    sweep.sweep(),
+                    settle.settle(),
+                    dead_letters.handle_dead_letters(),
+                    heal.heal(),
+                    release.release()
+                );
+            }
+        })?;
+        let answering = self.answering.clone();
+        wire.part("answering", move || {
+            let own = answering.clone();
+            async move { own.run().await }
+        })?;
+        self.watch_broker(Arc::clone(&parts.gate))?;
+        self.start_intake(&parts)
+    }
+
+    /// Replicates uploaded packages between gateways.
+    fn share_packages(
+        &self,
+        parts: &GatewayParts<'_>,
+        peers: Option<&Transfer>,
+    ) -> anyhow::Result<()> {
+        let Some(transfer) = peers else {
+            tracing::warn!(
+                "cluster.secret_file is not set: packages uploaded to other gateways are not replicated here"
+            );
+            return Ok(());
+        };
+        if parts.config.cluster.listen.is_none() {
+            tracing::warn!(
+                "cluster.listen is not set: packages uploaded here are not replicated to other gateways"
+            );
+        }
+        let wire = &self.wire;
+        let sharing = Sharing {
+            name: wire.name.clone(),
+            peers: wire.members.peers(),
+            transfer: transfer.clone(),
+            library: parts.problems.clone(),
+            clock: Arc::clone(&self.clock),
+            speak: Arc::clone(&wire.speak),
+            changed: Arc::clone(&parts.problems_changed),
+        };
+        let (records, gateways) = (parts.records.clone(), wire.members.gateways());
+        wire.part("packages", move || {
+            sharing.clone().run_with(records.clone(), gateways.clone())
+        })
+    }
+
+    /// Makes admission reject submissions immediately while the broker is unreachable or blocked.
+    fn watch_broker(&self, gate: Arc<AdmissionGate>) -> anyhow::Result<()> {
+        let broker = self.wire.broker.clone();
+        self.wire.part("broker-watch", move || {
+            let (broker, gate) = (broker.clone(), Arc::clone(&gate));
+            async move {
+                let mut state = broker.state();
+                loop {
+                    let now = state.borrow_and_update().clone();
+                    gate.hold(match &now {
+                        BrokerState::Up => None,
+                        BrokerState::Blocked { reason } => {
+                            Some(format!("the broker is not accepting messages ({reason})"))
+                        }
+                        BrokerState::Down { .. } => Some("the broker is unreachable".to_owned()),
+                    });
+                    if now != BrokerState::Up {
+                        tracing::warn!(?now, "submissions are refused until the broker is back");
+                    }
+                    if state.changed().await.is_err() {
+                        return;
+                    }
+                }
+            }
+        })
+    }
+
+    fn start_intake(&self, parts: &GatewayParts<'_>) -> anyhow::Result<()> {
+        let orders = Orders {
+            service: parts.service.clone(),
+            log: self.log.clone(),
+            answering: self.answering.clone(),
+        };
+        let wire = &self.wire;
+        let intake = Intake::new(
+            wire.topology.clone(),
+            wire.publisher.clone(),
+            Arc::new(orders),
+            bounds(parts.config),
+            wire.name.clone(),
+        );
+        let (broker, stop) = (wire.broker.clone(), self.stop_intake.subscribe());
+        wire.part("intake", move || {
+            intake.clone().run(broker.clone(), stop.clone())
+        })
+    }
+
+    /// Whether this replica is up to date. Time during which the broker was unreachable does not
+    /// count as lag, because no gateway received newer events then.
+    pub(crate) fn is_current(&self) -> bool {
+        let behind = |lag: Duration| lag.saturating_sub(self.wire.broker.away_within(lag));
+        self.log.lag().is_some_and(|lag| behind(lag) <= MAX_LAG)
+    }
+
+    /// Stops accepting submissions from the broker.
+    pub(crate) fn stop_intake(&self) {
+        self.stop_intake.send_replace(true);
+    }
+
+    /// Returns a function that reports whether this gateway is currently the leader.
+    pub fn leads_now(&self) -> impl Fn() -> bool + Send + Sync + use<> {
+        let (clock, leading) = (Arc::clone(&self.clock), self.leading.clone());
+        move || {
+            let now = clock.monotonic_ms();
+            leading.is_leader(now)
+        }
+    }
+}
+
+/// Returns a function that routes a submission using what is known before its package is opened for
+/// judging.
+fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
+    let problems = problems.clone();
+    Arc::new(move |submission: &Submission| {
+        let package = problems.get(&submission.problem);
+        let memory = submission.memory_asked(package.as_deref());
+        let language = submission.language.as_str();
+        Destination {
+            pool: routing.wanted(&submission.full_user(), language, memory),
+            package: package.map(|package| package.hash),
+        }
+    })
+}
+
+fn bounds(config: &Config) -> IntakeBounds {
+    let most = usize::try_from(MAX_SUBMISSION_BYTES).unwrap_or(usize::MAX);
+    let mut bounds = IntakeBounds {
+        // The problem's own size limit is checked when the message is processed.
+        source_bytes: config.http.max_source.bytes().max(most),
+        files: config.http.max_files,
+        ..IntakeBounds::default()
+    };
+    let producers = &mut bounds.producers;
+    for user in &config.amqp.trusted_producers {
+        let producer: &mut Producer = producers.entry(user.clone()).or_default();
+        producer.may_impersonate = true;
+    }
+    for (user, highest) in config.amqp.highest_priorities().unwrap_or_default() {
+        producers.entry(user).or_default().highest = highest;
+    }
+    for (user, beginning) in config.amqp.reply_queues().unwrap_or_default() {
+        let producer = producers.entry(user).or_default();
+        producer.reply_prefixes.push(beginning);
+    }
+    bounds
+}

@@ -1,0 +1,254 @@
+//! A process's connection to the cluster: the broker, the topology, the publisher and the
+//! background threads.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use actors::clock::Clock;
+use actors::supervision::Supervision;
+use anyhow::Context;
+use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
+use cluster::gateway::{Announcement, LiveParts, Members, News, announce_and_listen};
+use cluster::publisher::Publisher;
+use cluster::threads::{self, Closing};
+use cluster::topology::Topology;
+use cluster::transfer::{self, Transfer, TransferConfig};
+
+use parking_lot::Mutex;
+use tokio::runtime::Runtime;
+use tokio::sync::Notify;
+
+use gavel_config::model::Config;
+
+/// How long shutdown waits for pending replies to be published.
+const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long shutdown waits for the threads to stop.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The connection to the cluster.
+pub struct ClusterLink {
+    pub broker: Broker,
+    pub topology: Topology,
+    pub(crate) publisher: Publisher,
+    pub members: Arc<Members>,
+    /// Triggers an immediate announcement to the other members.
+    pub speak: Arc<Notify>,
+    pub name: String,
+    pub(crate) closing: Closing,
+    /// The runtime for publishing and acknowledging, separate from judging and request handling.
+    runtime: Mutex<Option<Runtime>>,
+    threads: Mutex<Vec<JoinHandle<()>>>,
+    /// Created only once, because its cache directory must have a single owner.
+    transfer: Mutex<Option<Transfer>>,
+    pub(super) supervision: Supervision,
+}
+
+impl ClusterLink {
+    /// Checks the broker and starts connecting. An unreachable broker is only logged, because it
+    /// may become available later.
+    ///
+    /// # Errors
+    /// Fails on permanent errors: invalid URLs, credentials or certificates, a conflicting
+    /// topology, or a broker without streams.
+    pub async fn open(
+        config: &Config,
+        role: &str,
+        name: String,
+        clock: Arc<dyn Clock>,
+        supervision: &Supervision,
+    ) -> anyhow::Result<Self> {
+        let broker = Broker::new(broker_config(config, role, &name)?);
+        let topology = Topology::new(config.amqp.prefix.clone());
+        match topology.check(&broker).await {
+            Ok(events) => tracing::info!(
+                version = events.version,
+                node = events.node,
+                queues = events.queues,
+                "connected to the broker"
+            ),
+            Err(error) if may_pass(&error) => tracing::error!(
+                error = %format!("{:#}", anyhow::Error::from(error)),
+                "the broker cannot be used yet; local data can be read, and other work waits for the broker"
+            ),
+            Err(error) => return Err(error).context("the broker cannot be used (amqp.urls)"),
+        }
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .thread_name("amqp")
+            .enable_all()
+            .build()
+            .context("failed to start the publisher threads")?;
+        let publisher = {
+            let _entered = runtime.enter();
+            runtime.spawn(broker.clone().monitor_partitions(topology.clone()));
+            Publisher::start(&broker, &topology)
+        };
+        let members = Members::new(clock, config.cluster.gateways.clone());
+        Ok(Self {
+            broker,
+            topology,
+            publisher,
+            members,
+            speak: Arc::default(),
+            name,
+            closing: Closing::default(),
+            runtime: Mutex::new(Some(runtime)),
+            threads: Mutex::default(),
+            transfer: Mutex::default(),
+            supervision: supervision.clone(),
+        })
+    }
+
+    /// Starts a task on its own supervised thread.
+    ///
+    /// # Errors
+    /// Fails if the thread cannot be created.
+    pub fn part<F>(
+        &self,
+        name: &'static str,
+        work: impl Fn() -> F + Send + 'static,
+    ) -> anyhow::Result<()>
+    where
+        F: Future<Output = ()>,
+    {
+        let thread = threads::start(&self.supervision, name, &self.closing, work);
+        let thread = thread.with_context(|| format!("failed to start thread {name}"))?;
+        self.threads.lock().push(thread);
+        Ok(())
+    }
+
+    /// Runs `make` in the context of the publisher's runtime.
+    pub(crate) fn enter<T>(&self, make: impl FnOnce() -> T) -> T {
+        let runtime = self.runtime.lock();
+        let _entered = runtime.as_ref().map(Runtime::enter);
+        make()
+    }
+
+    /// Starts announcing this process and listening to the other members.
+    ///
+    /// # Errors
+    /// See [`ClusterLink::part`].
+    pub(crate) fn start_announcing(
+        &self,
+        announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
+        hears_all: bool,
+        news: Arc<dyn Fn(News) + Send + Sync>,
+    ) -> anyhow::Result<()> {
+        let parts = LiveParts {
+            broker: self.broker.clone(),
+            topology: self.topology.clone(),
+            publisher: self.publisher.clone(),
+            members: Arc::clone(&self.members),
+            announce,
+            now: Arc::clone(&self.speak),
+            hears_all,
+            news,
+        };
+        self.part("live", move || announce_and_listen(parts.clone()))
+    }
+
+    /// Returns the client that downloads from gateways, if a cluster secret is configured.
+    ///
+    /// # Errors
+    /// Fails if the secret or the cache cannot be used.
+    pub fn transfer(&self, config: &Config) -> anyhow::Result<Option<Transfer>> {
+        let Some(secret) = secret(config)? else {
+            return Ok(None);
+        };
+        let mut made = self.transfer.lock();
+        if made.is_some() {
+            return Ok(made.clone());
+        }
+        let cache = config.paths.data.join("fetched");
+        let mut settings = TransferConfig::new(self.members.gateways(), secret, cache);
+        settings.cache_bytes = config.cluster.package_cache.0;
+        let transfer = Transfer::new(settings);
+        let transfer = transfer.context("failed to open the cache of fetched packages")?;
+        *made = Some(transfer);
+        Ok(made.clone())
+    }
+
+    /// Stops all tasks and closes the connections. Blocks briefly.
+    pub fn close(&self) {
+        self.closing.close();
+        let began = std::time::Instant::now();
+        let threads = std::mem::take(&mut *self.threads.lock());
+        while began.elapsed() < STOP_TIMEOUT && !threads.iter().all(JoinHandle::is_finished) {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        if let Some(runtime) = self.runtime.lock().take() {
+            // Publish pending replies before the process exits.
+            let told =
+                async { tokio::time::timeout(REPLY_FLUSH_TIMEOUT, self.publisher.told()).await };
+            if runtime.block_on(told).is_err() {
+                tracing::warn!("the broker did not confirm all replies in time");
+            }
+            runtime.shutdown_background();
+        }
+    }
+}
+
+impl Drop for ClusterLink {
+    fn drop(&mut self) {
+        self.closing.close();
+        if let Some(runtime) = self.runtime.lock().take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// Loads the cluster secret, if configured, together with the gateway-only secret.
+///
+/// # Errors
+/// Fails if a secret file cannot be used.
+pub fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
+    let cluster = &config.cluster;
+    let read = |file: &Path, key: &'static str| {
+        let is_named = !file.as_os_str().is_empty();
+        let secret = is_named.then(|| transfer::Secret::from_file(file));
+        secret.transpose().context(key)
+    };
+    let shared = read(&cluster.secret_file, "cluster.secret_file")?;
+    let gateways = read(&cluster.gateway_secret_file, "cluster.gateway_secret_file")?;
+    Ok(match (shared, gateways) {
+        (Some(shared), Some(gateways)) => Some(shared.with_gateways(&gateways)),
+        (shared, _) => shared,
+    })
+}
+
+/// Builds the broker configuration, including credentials and certificates.
+///
+/// # Errors
+/// Fails if a URL or a file cannot be used.
+pub fn broker_config(config: &Config, role: &str, name: &str) -> anyhow::Result<BrokerConfig> {
+    let amqp = &config.amqp;
+    let client = format!("gavel-{role}@{name}");
+    let mut broker = BrokerConfig::new(&amqp.urls, &client).context("amqp.urls")?;
+    if !amqp.password_file.as_os_str().is_empty() {
+        let text = judging::text::read(&amqp.password_file).with_context(|| {
+            format!(
+                "amqp.password_file: failed to read {}",
+                amqp.password_file.display()
+            )
+        })?;
+        broker.password = Some(Secret::new(text.trim_end_matches(['\r', '\n'])));
+    }
+    if !amqp.ca_file.as_os_str().is_empty() {
+        broker.ca_file = Some(amqp.ca_file.clone());
+    }
+    Ok(broker)
+}
+
+/// Whether an error may be transient, so that it can clear without a configuration change.
+fn may_pass(error: &BrokerError) -> bool {
+    matches!(
+        error,
+        BrokerError::Refused { .. }
+            | BrokerError::Timeout { .. }
+            | BrokerError::Host { .. }
+            | BrokerError::Missing { .. }
+            | BrokerError::Protocol { .. }
+    )
+}

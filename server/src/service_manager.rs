@@ -1,0 +1,89 @@
+//! Notifications for a systemd service with `Type=notify`, one datagram each (sd_notify(3)).
+
+use std::ffi::OsStr;
+use std::io::Result;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+
+/// Notifies the service manager if `NOTIFY_SOCKET` is set. Nothing else depends on this, so a
+/// failure is only logged.
+pub fn tell(message: &str) {
+    let Some(address) = std::env::var_os("NOTIFY_SOCKET") else {
+        return;
+    };
+    if let Err(error) = send(&address, message) {
+        tracing::warn!(%error, message, "failed to notify the service manager");
+    }
+}
+
+/// Returns a function that sends a keep-alive if the watchdog is enabled (`WatchdogSec=`,
+/// sd_watchdog_enabled(3)). If the calls stop, systemd kills and restarts the process.
+pub(crate) fn watchdog() -> impl Fn() + Send + 'static {
+    let variable = |name| std::env::var(name).ok();
+    let is_waited_for = waits(
+        variable("WATCHDOG_USEC").as_deref(),
+        variable("WATCHDOG_PID").as_deref(),
+    );
+    move || {
+        if is_waited_for {
+            tell("WATCHDOG=1");
+        }
+    }
+}
+
+/// Whether the watchdog is enabled for this process rather than for its parent.
+fn waits(time: Option<&str>, process: Option<&str>) -> bool {
+    let own = std::process::id().to_string();
+    time.is_some() && process.is_none_or(|process| process == own)
+}
+
+fn send(address: &OsStr, message: &str) -> Result<()> {
+    let address = match address.as_bytes() {
+        [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
+        _ => SocketAddr::from_pathname(address)?,
+    };
+    let socket = UnixDatagram::unbound()?;
+    socket.send_to_addr(message.as_bytes(), &address)?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn heard(manager: &UnixDatagram) -> String {
+        let mut bytes = [0; 64];
+        let length = manager.recv(&mut bytes).unwrap();
+        String::from_utf8(bytes[..length].to_vec()).unwrap()
+    }
+
+    #[test]
+    fn events_arrive_at_either_kind_of_address() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("notify");
+        let manager = UnixDatagram::bind(&path).unwrap();
+        send(path.as_os_str(), "READY=1").unwrap();
+        assert_eq!(heard(&manager), "READY=1");
+
+        let name = format!("gavel-notify-{}", std::process::id());
+        let address = SocketAddr::from_abstract_name(&name).unwrap();
+        let manager = UnixDatagram::bind_addr(&address).unwrap();
+        send(OsStr::new(&format!("@{name}")), "STOPPING=1").unwrap();
+        assert_eq!(heard(&manager), "STOPPING=1");
+    }
+
+    #[test]
+    fn the_watchdog_is_told_where_it_waits_for_this_process() {
+        let own = std::process::id().to_string();
+        assert!(waits(Some("30000000"), Some(&own)));
+        assert!(waits(Some("30000000"), None));
+        assert!(!waits(Some("30000000"), Some("1")));
+        assert!(!waits(None, None));
+    }
+
+    #[test]
+    fn an_absent_manager_is_an_error_and_no_more() {
+        assert!(send(OsStr::new("/nonexistent/notify"), "READY=1").is_err());
+    }
+}

@@ -1,0 +1,359 @@
+//! Wires the actors together and defines their startup and shutdown order. No other module does
+//! this.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::time::{Duration, Instant};
+
+use actors::clock::{Clock, SystemClock};
+use actors::pool::Pools;
+use actors::problems::ProblemLibrary;
+use actors::store::Store;
+use actors::supervision::{RootConfig, Supervision, install_panic_hook};
+use actors::toolchains::ToolchainState;
+use anyhow::Context;
+use cluster::broker::BrokerState;
+use ipnet::IpNet;
+use sandboxes::languages::Catalogue;
+use tokio::sync::{Notify, watch};
+
+use crate::amqp::{ClusterLink, Gateway};
+use crate::service_manager;
+use gavel_config::access::network;
+use gavel_config::model::{Config, Http, WebSocket};
+use gavel_service::{RunState, Service};
+
+mod judging;
+mod keeping;
+mod live;
+pub mod pools;
+mod settings;
+mod workspaces;
+
+pub use judging::Judging;
+use judging::SubsystemBuilder;
+use keeping::Storage;
+pub use settings::{catalogue, linking_to, name, problems, supervision};
+
+/// Time for actors to stop after a failed startup.
+const FAILED_START_DELAY: Duration = Duration::from_millis(100);
+
+/// The role of a process, which determines whether it stores submissions, judges them, or both.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// Stores and judges. Runs standalone, or in a cluster if a broker is configured.
+    Serve,
+    /// Accepts submissions and serves verdicts, but does not judge.
+    Gateway,
+    /// Judges for a cluster. Has no store and no API.
+    Judgehost,
+}
+
+impl Role {
+    /// Whether this role has a store and a service layer.
+    pub fn keeps(self) -> bool {
+        self != Self::Judgehost
+    }
+
+    /// Whether this role has pools and a scheduler.
+    fn judges(self) -> bool {
+        self != Self::Gateway
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Serve => "serve",
+            Self::Gateway => "gateway",
+            Self::Judgehost => "judgehost",
+        }
+    }
+}
+
+/// Startup options that are not part of the configuration.
+pub struct Launch {
+    /// The role of the process.
+    pub role: Role,
+    /// The directory for measured time limits.
+    pub cache: PathBuf,
+    /// The directory for compiled programs and precompiled toolchain files.
+    pub compiled: PathBuf,
+    /// A CPU time limit that overrides the problems' limits.
+    pub time_limit: Option<Duration>,
+    /// Whether languages are tested and time limits are measured in the background, before they are
+    /// needed.
+    pub in_background: bool,
+    /// Builds the body of a Judge0 callback.
+    pub judge0_callback: fn(&RunState) -> serde_json::Value,
+}
+
+/// The running system, as used by the API and the commands.
+pub struct System {
+    /// Limits of the HTTP server.
+    pub http: Http,
+    /// Proxies that are trusted to report a client's address.
+    pub proxies: Vec<IpNet>,
+    /// Limits of WebSocket sessions.
+    pub websocket: WebSocket,
+    /// Largest request for a run or a batch.
+    pub max_run_body: usize,
+    /// The name of the session cookie.
+    pub session_cookie: &'static str,
+
+    /// The problems.
+    pub problems: ProblemLibrary,
+    /// The definitions of all languages.
+    pub catalogue: Catalogue,
+    /// The configured location of `testlib.h`.
+    pub testlib: Option<PathBuf>,
+
+    /// The number of open WebSocket sessions.
+    pub open_sessions: Arc<AtomicUsize>,
+    /// Tracks the liveness and restarts of actors.
+    pub supervision: Supervision,
+    /// The start time.
+    pub since: Instant,
+    /// The judging subsystem. A gateway has none.
+    judging: Option<Judging>,
+    /// The storage subsystem. A judgehost has neither this nor `service`.
+    keeping: Option<Storage>,
+    service: Option<Arc<Service>>,
+    /// The connection to the cluster.
+    wire: Option<Arc<ClusterLink>>,
+    workspaces: workspaces::Workspaces,
+    stopping: watch::Sender<bool>,
+    given_up: Arc<Notify>,
+}
+
+impl System {
+    /// Starts the system on the current arbiter and returns when it is ready. Languages are tested
+    /// in the background.
+    ///
+    /// # Errors
+    /// Fails if the store, a sandbox backend or a directory cannot be used. The message says which
+    /// and why.
+    pub async fn start(config: &Config, launch: Launch) -> anyhow::Result<Self> {
+        install_panic_hook();
+        let started = Self::start_all(config, launch).await;
+        if started.is_err() {
+            // Actors stop when their addresses are dropped, but only while the arbiter is still
+            // running.
+            tokio::time::sleep(FAILED_START_DELAY).await;
+        }
+        started
+    }
+
+    async fn start_all(config: &Config, launch: Launch) -> anyhow::Result<Self> {
+        let since = Instant::now();
+        let given_up = Arc::new(Notify::new());
+        let supervision = supervision(config, &given_up);
+        let clock: Arc<dyn Clock> = SystemClock::shared();
+        let role = launch.role;
+        anyhow::ensure!(
+            role == Role::Serve || config.amqp.is_on(),
+            "a {} needs a broker: pass --amqp amqp://user:password@host:5672/",
+            role.name()
+        );
+        settings::data(config)?;
+        let catalogue = catalogue(config)?;
+        // Backends fail most often, so create them before starting anything that would need to be
+        // stopped.
+        let backends = role
+            .judges()
+            .then(|| pools::backends(config, &catalogue, &launch));
+        let backends = backends.transpose()?;
+        let problems = problems(config, &launch)?;
+        let wire = wire(config, &launch, &clock, &supervision).await?;
+
+        let half = SubsystemBuilder {
+            config,
+            launch: &launch,
+            supervision: &supervision,
+            clock: &clock,
+            problems: &problems,
+        };
+        let keeping = role
+            .keeps()
+            .then(|| half.keeping(wire.clone()))
+            .transpose()?;
+        let judging =
+            |backends| half.judging(keeping.as_ref(), wire.as_deref(), backends, &catalogue);
+        let judging = backends.map(judging).transpose()?;
+        let http = settings::http(config, wire.is_some());
+        let service = |keeping| half.service(keeping, judging.as_ref(), &catalogue, &http);
+        let proxies = config.http.trusted_proxies.iter();
+        let mut system = Self {
+            workspaces: workspaces::Workspaces::default(),
+            service: keeping.as_ref().map(service).transpose()?,
+            http,
+            proxies: proxies.filter_map(|it| network(it)).collect(),
+            websocket: config.websocket.clone(),
+            max_run_body: config.runs.max_body.bytes(),
+            catalogue,
+            open_sessions: Arc::default(),
+            session_cookie: config.session_cookie(),
+            problems,
+            testlib: settings::testlib(config),
+            supervision,
+            since,
+            judging,
+            keeping,
+            wire,
+            stopping: watch::Sender::new(false),
+            given_up,
+        };
+        if launch.in_background {
+            system.start_workspaces(config).await?;
+        }
+        if let Some(wire) = &system.wire {
+            system.start_announcing(wire)?;
+        }
+        system
+            .supervision
+            .start_root(RootConfig::default(), service_manager::watchdog())
+            .context("failed to start the root supervisor")?;
+        tracing::info!(after = ?since.elapsed(), problems = system.problems.list().len(), "ready");
+        Ok(system)
+    }
+
+    /// Returns the service layer, which handles all requests.
+    ///
+    /// # Panics
+    /// Panics in a judgehost.
+    pub fn service(&self) -> &Arc<Service> {
+        let service = self.service.as_ref();
+        service.expect("only a judgehost has no service, and it has no edge that would ask")
+    }
+
+    /// Returns the gateway, if this process is one in a cluster.
+    pub fn gateway(&self) -> Option<&Gateway> {
+        self.keeping.as_ref()?.cluster.as_ref()
+    }
+
+    /// Returns the store, for the endpoints that a gateway serves to other members of its cluster.
+    pub fn replica(&self) -> Option<&Store> {
+        Some(&self.keeping.as_ref()?.store)
+    }
+
+    /// Returns the reason why this process is not ready, if any.
+    pub fn trouble(&self) -> Option<String> {
+        if self.is_draining() {
+            return Some("the server is stopping".to_owned());
+        }
+        if self.judging().is_some_and(|half| all_off(&half.pools)) {
+            return Some("no language works here; run gavel doctor for details".to_owned());
+        }
+        if let Some(gateway) = self.gateway() {
+            let sentence = "this gateway is behind the others: it cannot read the stream";
+            return (!gateway.is_current()).then(|| sentence.to_owned());
+        }
+        if let BrokerState::Down { reason } = &*self.wire.as_ref()?.broker.state().borrow() {
+            return Some(format!("the broker is unreachable: {reason}"));
+        }
+        self.judging()?.jobs.as_ref()?.unfit()
+    }
+
+    /// Records that shutdown was requested, so that interrupted attempts do not count against their
+    /// submissions.
+    pub fn excuse(&self) {
+        if let Some(keeping) = &self.keeping {
+            keeping.store.excuse();
+        }
+    }
+
+    /// Returns the judging subsystem. A gateway has none.
+    pub fn judging(&self) -> Option<&Judging> {
+        self.judging.as_ref()
+    }
+
+    /// Returns the judging subsystem, for commands that always start one.
+    ///
+    /// # Panics
+    /// Panics in a gateway.
+    pub fn judges(&self) -> &Judging {
+        self.judging
+            .as_ref()
+            .expect("only a gateway has no half that judges, and no such command starts one")
+    }
+
+    /// Whether the system has stopped accepting work.
+    pub fn is_draining(&self) -> bool {
+        *self.stopping.borrow()
+    }
+
+    /// Measures unknown time limits in the background. Call this after problems are added or
+    /// removed.
+    pub fn problems_changed(&self) {
+        judging::measure(self.judging())();
+    }
+
+    /// Stops accepting work.
+    pub fn begin_draining(&self) {
+        self.stopping.send_replace(true);
+    }
+
+    /// Waits until the system stops accepting work.
+    pub fn stopping(&self) -> impl Future<Output = ()> + 'static + use<> {
+        let mut stopping = self.stopping.subscribe();
+        async move {
+            // If the system was dropped, there is nothing to wait for.
+            let _ = stopping.wait_for(|stopping| *stopping).await;
+        }
+    }
+
+    /// Waits until supervision gives up on an essential actor.
+    pub async fn gave_up(&self) {
+        self.given_up.notified().await;
+    }
+
+    /// Lets running judgements finish, requeues the rest and closes the store. Accepted submissions
+    /// without a verdict remain on disk.
+    pub async fn stop(&self, deadline: Duration) {
+        self.begin_draining();
+        if let Some(gateway) = self.gateway() {
+            gateway.stop_intake();
+        }
+        self.stop_workspaces().await;
+        if let Some(judging) = &self.judging {
+            judging.stop(deadline).await;
+        }
+        self.keeping.iter().for_each(|half| half.closing.close());
+        let store = self.keeping.as_ref().map(|half| half.store.clone());
+        let wire = self.wire.clone();
+        let closed = tokio::task::spawn_blocking(move || {
+            if let Some(wire) = wire {
+                wire.close();
+            }
+            if let Some(store) = store {
+                store.close();
+            }
+        });
+        if closed.await.is_err() {
+            tracing::error!("closing the store panicked");
+        }
+    }
+}
+
+/// Connects to the cluster, if one is configured.
+async fn wire(
+    config: &Config,
+    launch: &Launch,
+    clock: &Arc<dyn Clock>,
+    supervision: &Supervision,
+) -> anyhow::Result<Option<Arc<ClusterLink>>> {
+    if !config.amqp.is_on() {
+        return Ok(None);
+    }
+    let role = launch.role.name();
+    let clock = Arc::clone(clock);
+    let wire = ClusterLink::open(config, role, name(config), clock, supervision).await?;
+    Ok(Some(Arc::new(wire)))
+}
+
+/// Whether every language is disabled in every pool of this machine.
+fn all_off(pools: &Pools) -> bool {
+    let languages = pools.all().iter().flat_map(|pool| pool.toolchains().list());
+    languages
+        .into_iter()
+        .all(|(_, state)| matches!(state, ToolchainState::Off { .. }))
+}

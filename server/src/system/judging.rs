@@ -1,0 +1,258 @@
+//! The judging subsystem: the pools, the scheduler and the job source.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix::Addr;
+use actors::autoscaler::Autoscaler;
+use actors::clock::Clock;
+use actors::event_log::EventLog;
+use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
+use actors::judge::measure::{LimitMeasurer, MeasureLimits};
+use actors::judge::{Environment, Measuring, OptionsBySubmission, PrecompiledPackages};
+use actors::language_tester::{LanguageTester, StopBackgroundWork};
+use actors::pool::Pools;
+use actors::problems::ProblemLibrary;
+use actors::scheduler::{Drain, Scheduler};
+use actors::store::Store;
+use actors::supervision::Supervision;
+use anyhow::Context;
+use cluster::judgehost::{AmqpJobs, HostLog, HostParts, SelfTest};
+use futures_util::FutureExt;
+use sandboxes::languages::Catalogue;
+
+use super::settings::{compile_cache, name, testlib};
+use super::{Launch, Storage, pools};
+use crate::amqp::{self, ClusterLink, LocalShelf};
+use gavel_config::model::Config;
+
+/// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
+/// the outbox.
+const OUTBOX_DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The judging subsystem.
+pub struct Judging {
+    /// The pools that provide slots.
+    pub pools: Pools,
+    /// The scheduler, for status reports and draining.
+    pub scheduler: Addr<Scheduler>,
+    /// Judging options that override the defaults for individual submissions.
+    pub options: OptionsBySubmission,
+    /// The environment in which package checks run.
+    pub environment: Arc<Environment>,
+    _autoscaler: Addr<Autoscaler>,
+    background: Option<(Addr<LanguageTester>, Addr<LimitMeasurer>)>,
+    /// The jobs pulled from the broker, in a cluster.
+    pub jobs: Option<AmqpJobs>,
+}
+
+impl Judging {
+    /// Lets running judgements finish within `deadline`, requeues the rest and destroys all
+    /// sandboxes.
+    pub async fn stop(&self, deadline: Duration) {
+        if let Some(jobs) = &self.jobs {
+            jobs.stop_pulling();
+        }
+        if let Some((tester, measurer)) = &self.background {
+            // A send error means that the actor has already stopped.
+            let _ = tokio::join!(
+                tester.send(StopBackgroundWork),
+                measurer.send(StopBackgroundWork)
+            );
+        }
+        let asked = self.scheduler.send(Drain { deadline });
+        match tokio::time::timeout(deadline + Duration::from_secs(2), asked).await {
+            Ok(Ok(report)) => tracing::info!(
+                finished = report.finished,
+                given_back = report.given_back,
+                "drained"
+            ),
+            Ok(Err(error)) => tracing::error!(%error, "the scheduler could not drain"),
+            Err(_) => tracing::error!("the scheduler did not drain in time"),
+        }
+        if let Some(jobs) = &self.jobs
+            && tokio::time::timeout(deadline.min(OUTBOX_DRAIN_TIMEOUT), jobs.drained())
+                .await
+                .is_err()
+        {
+            tracing::warn!(
+                "the broker has not confirmed all verdicts; the rest remain in the outbox"
+            );
+        }
+        if tokio::time::timeout(Duration::from_secs(5), self.pools.shut())
+            .await
+            .is_err()
+        {
+            tracing::error!("timed out while destroying sandboxes");
+        }
+    }
+}
+
+/// Returns a function that starts measuring unknown time limits in the background. It does nothing
+/// if this process does not judge.
+pub(super) fn measure(judging: Option<&Judging>) -> Arc<dyn Fn() + Send + Sync> {
+    let background = judging.and_then(|half| half.background.as_ref());
+    let measurer = background.map(|(_, measurer)| measurer.clone());
+    Arc::new(move || {
+        if let Some(measurer) = &measurer {
+            // A full mailbox already contains this message.
+            let _ = measurer.try_send(MeasureLimits);
+        }
+    })
+}
+
+/// The shared inputs for starting the storage and judging subsystems.
+pub(crate) struct SubsystemBuilder<'a> {
+    pub config: &'a Config,
+    pub launch: &'a Launch,
+    pub supervision: &'a Supervision,
+    pub clock: &'a Arc<dyn Clock>,
+    pub problems: &'a ProblemLibrary,
+}
+
+impl SubsystemBuilder<'_> {
+    /// Starts the judging subsystem. Jobs come from the broker in a cluster, and otherwise from the
+    /// local store.
+    pub(super) fn judging(
+        &self,
+        keeping: Option<&Storage>,
+        wire: Option<&ClusterLink>,
+        backends: Vec<pools::StartedBackend>,
+        catalogue: &Catalogue,
+    ) -> anyhow::Result<Judging> {
+        let (config, cache) = (self.config, &self.launch.cache);
+        let pools = pools::start(
+            config,
+            backends,
+            catalogue,
+            cache,
+            self.clock,
+            self.supervision,
+        )?;
+        if let Some(wire) = wire {
+            return self.in_cluster(wire, pools, keeping.map(|half| half.store.clone()));
+        }
+        let keeping = keeping.context("judging requires a store or a broker")?;
+        let classify = classify(self.problems, &pools);
+        let jobs = EmbeddedJobSource::open(&keeping.store, Weights::default(), classify)
+            .context("failed to open the queue")?;
+        self.start(pools, Arc::clone(&keeping.log), Arc::new(jobs), None)
+    }
+
+    /// Starts judging jobs from the broker.
+    fn in_cluster(
+        &self,
+        wire: &ClusterLink,
+        pools: Pools,
+        store: Option<Store>,
+    ) -> anyhow::Result<Judging> {
+        let transfer = wire.transfer(self.config)?;
+        let shelf = LocalShelf::new(self.problems.clone(), store);
+        let parts = HostParts {
+            broker: wire.broker.clone(),
+            topology: wire.topology.clone(),
+            publisher: wire.publisher.clone(),
+            clock: Arc::clone(self.clock),
+            name: wire.name.clone(),
+            slots: pools.slots(),
+            kinds: amqp::served_kinds(&pools),
+            outbox: self.config.paths.data.join("outbox"),
+            transfer,
+            shelf: Arc::new(shelf),
+            lacks: amqp::lacks(&pools),
+            self_test: self_test(&pools),
+            faults: self.supervision.faults().clone(),
+        };
+        let jobs = wire.enter(|| AmqpJobs::open(parts));
+        let jobs = jobs.context("failed to open the outbox")?;
+        let pulled = jobs.clone();
+        wire.part("jobs", move || cluster::judgehost::run(pulled.clone()))?;
+        let log = Arc::new(HostLog::new(&jobs));
+        self.start(pools, log, Arc::new(jobs.clone()), Some(jobs))
+    }
+
+    /// Starts the scheduler, the autoscaler and the background actors.
+    fn start(
+        &self,
+        pools: Pools,
+        events: Arc<dyn EventLog>,
+        jobs: Arc<dyn JobSource>,
+        amqp: Option<AmqpJobs>,
+    ) -> anyhow::Result<Judging> {
+        let (config, supervision) = (self.config, self.supervision);
+        let options = OptionsBySubmission::default();
+        let environment = Arc::new(Environment {
+            judgehost: name(config),
+            library: self.problems.clone(),
+            cache: compile_cache(&self.launch.compiled, config)?,
+            pools: pools.clone(),
+            events,
+            jobs,
+            clock: Arc::clone(self.clock),
+            testlib: testlib(config),
+            measuring: Measuring::default(),
+            precompiled_packages: PrecompiledPackages::default(),
+            options: options.clone(),
+            transcripts: config.judging.transcripts.into(),
+        });
+        let autoscaler = Autoscaler::start(
+            pools::autoscale(&config.pools.autoscale),
+            &pools,
+            Arc::clone(&environment.jobs),
+            Arc::clone(&environment.clock),
+            supervision,
+        );
+        let scheduler = Scheduler::start(Arc::clone(&environment), supervision);
+        if !config.pools.judging {
+            tracing::warn!("judging is off: accepted submissions stay queued");
+            let deadline = Duration::ZERO;
+            scheduler.try_send(Drain { deadline })?;
+        }
+        let background = self.launch.in_background.then(|| {
+            let tester = LanguageTester::start(pools.all().to_vec(), supervision);
+            (
+                tester,
+                LimitMeasurer::start(Arc::clone(&environment), supervision),
+            )
+        });
+        Ok(Judging {
+            pools,
+            scheduler,
+            options,
+            environment,
+            _autoscaler: autoscaler,
+            background,
+            jobs: amqp,
+        })
+    }
+}
+
+/// Returns a self-test that passes if any backend on this machine can run a program.
+fn self_test(pools: &Pools) -> SelfTest {
+    let pools = pools.clone();
+    Arc::new(move || {
+        let pools = pools.clone();
+        Box::pin(async move {
+            // A pool with a failed backend responds only after it recovers, so take the first
+            // success.
+            let tests = pools.all().iter().map(|pool| pool.self_test().boxed());
+            let first = futures_util::future::select_ok(tests);
+            first.await.map(|((), _)| ())
+        })
+    })
+}
+
+/// Returns a function that chooses a submission's pool from what is known before its package is
+/// opened for judging.
+fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
+    let (problems, pools) = (problems.clone(), pools.clone());
+    Arc::new(move |submission| {
+        let package = problems.get(&submission.problem);
+        let memory = submission.memory_asked(package.as_deref());
+        pools.wanted(
+            &submission.full_user(),
+            submission.language.as_str(),
+            memory,
+        )
+    })
+}

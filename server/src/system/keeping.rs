@@ -1,0 +1,238 @@
+//! The storage subsystem: the store, the actors that follow its event log, and the service layer.
+
+use std::sync::Arc;
+
+use actix::Addr;
+use actors::admission::{Admission, AdmissionGate, Reception};
+use actors::event_log::EventLog;
+use actors::janitor::Janitor;
+use actors::problems::ProblemLibrary;
+use actors::records::Records;
+use actors::scoreboard::{Boards, ScoreboardActor};
+use actors::sessions::{Hub, SessionHub};
+use actors::store::{Store, StoreConfig, StoreError};
+use anyhow::Context;
+use cluster::broker::BrokerState;
+use cluster::gateway::StreamRecords;
+use cluster::threads;
+use sandboxes::languages::Catalogue;
+use workspaces::directory::Directory;
+
+use super::judging::{self, Judging, SubsystemBuilder};
+use super::{live, pools, settings};
+use crate::amqp::{ClusterLink, Gateway, GatewayParts};
+use gavel_config::model::Http;
+use gavel_service::access::{Access, Issuers, SyncState};
+use gavel_service::contest_files;
+use gavel_service::contest_files::Contests;
+use gavel_service::workspaces::Workspaces;
+use gavel_service::{LanguageAvailability, Parts, Service};
+
+/// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
+const FOLLOWER_MAILBOX: usize = 16;
+
+/// The storage subsystem.
+pub(super) struct Storage {
+    pub(super) store: Store,
+    pub(super) log: Arc<dyn EventLog>,
+    pub(super) hub: Arc<Hub>,
+    pub(super) cluster: Option<Gateway>,
+    pub(super) gate: Arc<AdmissionGate>,
+    /// Stops webhook delivery.
+    pub(super) closing: threads::Closing,
+    boards: Arc<Boards>,
+    contests: Arc<Contests>,
+    _followers: Followers,
+}
+
+/// Keeps alive the actors that receive no messages. An actor stops when its last address is
+/// dropped.
+struct Followers {
+    _admission: Addr<Admission>,
+    _scoreboard: Addr<ScoreboardActor>,
+    _sessions: Addr<SessionHub>,
+    _janitor: Addr<Janitor>,
+}
+
+impl SubsystemBuilder<'_> {
+    /// Starts the store and the actors that follow its event log.
+    pub(super) fn keeping(&self, wire: Option<Arc<ClusterLink>>) -> anyhow::Result<Storage> {
+        let SubsystemBuilder {
+            config,
+            supervision,
+            clock,
+            problems,
+            ..
+        } = *self;
+        let contests = Arc::new(contest_files::load(
+            &config.paths.contests,
+            &config.paths.data,
+            clock.now(),
+        ));
+        for (contest, warning) in contests.warnings(|problem| problems.get(problem).is_some()) {
+            tracing::warn!(%contest, "{warning}");
+        }
+        warn_of_scores(&contests, problems);
+        let mut settings = StoreConfig::new(&config.paths.data);
+        settings.cache_bytes = config.store.cache.0;
+        settings.is_replica = wire.is_some();
+        if !self.launch.in_background {
+            // This store is temporary and is deleted after the last verdict.
+            settings.reserve_bytes = 0;
+        }
+        let store = Store::open(settings, supervision, Arc::clone(clock))
+            .context("failed to open the store")?;
+        let cluster = wire
+            .map(|wire| {
+                let routing = pools::routing(config)?;
+                let clock = Arc::clone(clock);
+                anyhow::Ok(Gateway::new(wire, &store, clock, problems, routing))
+            })
+            .transpose()?;
+        let log: Arc<dyn EventLog> = match &cluster {
+            Some(gateway) => Arc::new(gateway.log.clone()),
+            None => Arc::new(store.log()),
+        };
+        let gate = Arc::new(AdmissionGate::new(
+            config.admission.clone(),
+            &store,
+            Arc::clone(clock),
+        ));
+        let admission = Admission::new(Arc::clone(&gate), Arc::clone(&log));
+        let boards = Boards::new(Arc::clone(clock));
+        let all = contests.by_id.values().cloned().collect();
+        let scoreboard = ScoreboardActor::new(Arc::clone(&boards), all, &store, Arc::clone(&log));
+        let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
+        let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
+        let janitor = Janitor::new(config.retention.clone(), &store, Arc::clone(clock));
+        Ok(Storage {
+            _followers: Followers {
+                _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
+                _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
+                _sessions: supervision.supervise("sessions", FOLLOWER_MAILBOX, |_| sessions),
+                _janitor: supervision.supervise("janitor", FOLLOWER_MAILBOX, |_| janitor),
+            },
+            contests,
+            store,
+            log,
+            gate,
+            boards,
+            hub,
+            cluster,
+            closing: threads::Closing::default(),
+        })
+    }
+
+    /// Creates the service layer and starts accepting submissions from the broker.
+    pub(super) fn service(
+        &self,
+        keeping: &Storage,
+        judging: Option<&Judging>,
+        catalogue: &Catalogue,
+        http: &Http,
+    ) -> anyhow::Result<Arc<Service>> {
+        let Storage {
+            store, log, gate, ..
+        } = keeping;
+        let gateway = keeping.cluster.as_ref();
+        let records = match gateway {
+            Some(gateway) => {
+                let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.wire.members));
+                Records::new(store, StreamRecords { log, members })
+            }
+            None => Records::new(store, store.clone()),
+        };
+        let issuers = Issuers::open(&self.config.access.issuers).context("access.issuers")?;
+        let informed = informed(store, gateway).context("failed to read the store")?;
+        let service = Service::new(Parts {
+            access: Access::new(self.config, records.clone(), issuers, informed),
+            public_problems: self.config.access.public_problems || http.practice,
+            reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
+            store: store.clone(),
+            log: Arc::clone(log),
+            boards: Arc::clone(&keeping.boards),
+            hub: Arc::clone(&keeping.hub),
+            problems: self.problems.clone(),
+            catalogue: catalogue.clone(),
+            contests: Arc::clone(&keeping.contests),
+            availability: LanguageAvailability {
+                routing: pools::routing(self.config)?,
+                pools: judging.map(|half| half.pools.clone()),
+                members: gateway.map(|gateway| Arc::clone(&gateway.wire.members)),
+            },
+            stop: gateway.map_or_else(
+                || live::stop_here(judging),
+                |it| live::stop_anywhere(&it.wire),
+            ),
+            usual: settings::bounds(http),
+            ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
+            records: records.clone(),
+            webhooks: settings::webhooks(self.config, self.launch)?,
+            workspaces: Workspaces {
+                directory: Directory::open(records.clone())
+                    .context("failed to read the workspaces")?,
+                config: self.config.workspaces.clone(),
+                addresses: Default::default(),
+                admitting: Default::default(),
+            },
+        });
+        if self.launch.in_background {
+            self.deliver(keeping, Arc::clone(&service))
+                .context("failed to start the webhooks")?;
+        }
+        if let Some(gateway) = gateway {
+            gateway.start(GatewayParts {
+                config: self.config,
+                service: Arc::clone(&service),
+                problems: self.problems,
+                records: &records,
+                gate: Arc::clone(gate),
+                problems_changed: judging::measure(judging),
+            })?;
+        }
+        Ok(service)
+    }
+
+    /// Starts the thread that delivers webhooks.
+    fn deliver(&self, keeping: &Storage, service: Arc<Service>) -> std::io::Result<()> {
+        let leads = keeping
+            .cluster
+            .as_ref()
+            .map(|gateway| Arc::new(gateway.leads_now()));
+        let work = move || {
+            let leads = leads.clone();
+            Arc::clone(&service).deliver(move || leads.as_ref().is_none_or(|leads| leads()))
+        };
+        threads::start(self.supervision, "webhooks", &keeping.closing, work).map(drop)
+    }
+}
+
+/// Returns a function that reports whether a new replica, or one filled by an older version, has
+/// caught up with the stream.
+fn informed(
+    store: &Store,
+    gateway: Option<&Gateway>,
+) -> Result<impl Fn() -> SyncState + use<>, StoreError> {
+    let is_new = store.position()?.is_none() || store.has_skipped_entries()?;
+    let reading = gateway
+        .filter(|_| is_new)
+        .map(|it| (it.log.clone(), it.wire.broker.state()));
+    Ok(move || match &reading {
+        Some((log, broker)) if log.lag().is_none() => match *broker.borrow() {
+            BrokerState::Down { .. } => SyncState::No,
+            BrokerState::Up | BrokerState::Blocked { .. } => SyncState::Soon,
+        },
+        _ => SyncState::Yes,
+    })
+}
+
+/// Warns about scoring problems in contests, which count only solved problems and ignore scores.
+fn warn_of_scores(contests: &Contests, problems: &ProblemLibrary) {
+    let listed = contests.by_id.values().flat_map(|one| &one.problems);
+    for problem in listed {
+        let package = problems.get(&problem.id);
+        if package.is_some_and(|package| package.kind.scoring) {
+            tracing::warn!(problem = %problem.id, "a contest has a scoring problem: any score counts as solving it");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Publishes this process's announcements on the live exchange and handles the messages received
+//! there.
+
+use std::sync::Arc;
+
+use actors::scheduler::CancelSubmission;
+use cluster::gateway::{News, cancellation};
+use judging::events::Event;
+
+use super::keeping::Storage;
+use super::{Judging, System};
+use crate::amqp::{self, ClusterLink};
+use gavel_service::Stop;
+
+/// Returns a function that cancels a judgement in this process's scheduler, if there is one.
+pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
+    let scheduler = judging.map(|half| half.scheduler.clone());
+    Arc::new(move |judgement| {
+        if let Some(scheduler) = &scheduler {
+            tokio::spawn(scheduler.send(CancelSubmission(judgement)));
+        }
+    })
+}
+
+/// Returns a function that broadcasts a cancellation to all judgehosts. A judgehost that misses it
+/// is notified again when it reports the judgement.
+pub(super) fn stop_anywhere(wire: &ClusterLink) -> Stop {
+    let (publisher, topology) = (wire.publisher.clone(), wire.topology.clone());
+    let name = wire.name.clone();
+    Arc::new(move |judgement| publisher.transient(cancellation(&topology, &name, judgement)))
+}
+
+impl System {
+    /// Starts announcing this process's roles and listening to the other members.
+    pub(super) fn start_announcing(&self, wire: &ClusterLink) -> anyhow::Result<()> {
+        let mut halves = Vec::new();
+        if let (Some(keeping), Some(gateway)) = (&self.keeping, self.gateway()) {
+            halves.push(amqp::gateway_announcer(
+                gateway,
+                keeping.store.clone(),
+                &self.problems,
+            ));
+        }
+        if let Some(half) = &self.judging
+            && let Some(jobs) = half.jobs.clone()
+        {
+            halves.push(amqp::host_announcer(
+                wire.name.clone(),
+                half.pools.clone(),
+                jobs,
+            ));
+        }
+        let stopping = self.stopping.subscribe();
+        let announce = move || {
+            let draining = *stopping.borrow();
+            halves.iter().map(|says| says(draining)).collect()
+        };
+        let stop = stop_here(self.judging());
+        let show = self
+            .keeping
+            .as_ref()
+            .map(|half| showing(half, stop_anywhere(wire)));
+        let news = move |news| match (news, &show) {
+            (News::Cancelled(judgement), _) => stop(judgement),
+            (news, Some(show)) => show(news),
+            (_, None) => {}
+        };
+        wire.start_announcing(Arc::new(announce), self.keeping.is_some(), Arc::new(news))
+    }
+}
+
+/// Returns a handler that publishes judgehosts' progress and stops work on cancelled judgements.
+fn showing(keeping: &Storage, stop: Stop) -> impl Fn(News) + use<> {
+    let (store, hub) = (keeping.store.clone(), Arc::clone(&keeping.hub));
+    let gate = Arc::clone(&keeping.gate);
+    move |news| match news {
+        News::Held(judgement)
+        | News::Progress(
+            Event::JudgingStarted { judgement, .. }
+            | Event::Compiled { judgement, .. }
+            | Event::RunJudged { judgement, .. },
+            _,
+        ) if store.is_cancelled(judgement) => stop(judgement),
+        News::Progress(event, at) => {
+            if let Event::JudgingStarted {
+                judgement, attempt, ..
+            } = &event
+            {
+                store.note_begun(*judgement, *attempt);
+                gate.begun(judgement.submission);
+            }
+            hub.publish_live(event, at);
+        }
+        News::Held(_) | News::Cancelled(_) => {}
+    }
+}

@@ -1,0 +1,411 @@
+//! Creates the configured sandbox backends and starts their pools.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use actors::autoscaler::AutoscaleConfig;
+use actors::clock::Clock;
+use actors::pool::{
+    Fallbacks, Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing,
+    WarmTarget,
+};
+use actors::supervision::Supervision;
+use actors::toolchains::{Kept, Toolchains};
+use anyhow::Context;
+use judging::ids::{ContentHash, UserId};
+use sandboxes::docker::{DockerBackend, DockerConfig};
+use sandboxes::languages::{Catalogue, CompileBounds, Prepared, SelfTestCache};
+use sandboxes::microvm::{Acceleration, MicroVmBackend, MicroVmConfig};
+use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
+use sandboxes::root::{Account, Host, RootPlan};
+use sandboxes::sandbox::{Backend, Slot};
+use sandboxes::trusted::{TrustedBackend, TrustedConfig};
+
+use super::Launch;
+use gavel_config::exposed;
+use gavel_config::machine;
+use gavel_config::model::Config;
+use gavel_config::pools::{
+    AccelerationMode, Autoscale, AutoscaleMode, BackendKind, KINDS, Pool as Settings,
+};
+
+/// The first UID of the first pool's slots. Each pool has its own range of `UIDS_PER_POOL` UIDs.
+const FIRST_UID: u32 = 70_000;
+const UIDS_PER_POOL: u32 = 2_048;
+
+/// A sandbox backend, with the file system in which its toolchains are found and the origin of that
+/// file system.
+pub struct StartedBackend {
+    pub backend: Arc<dyn Backend>,
+    pub host: Host,
+    pub origin: String,
+    /// Host directories that are visible in the sandboxes.
+    pub shown: Vec<PathBuf>,
+    /// The directory of precompiled toolchain files, if the backend can mount it.
+    prepared: Option<Prepared>,
+}
+
+/// Creates the sandbox backend of a pool.
+///
+/// # Errors
+/// Fails if a required mechanism is unavailable. If a setting can fix that, the message names its
+/// key.
+pub fn backend(
+    kind: PoolKind,
+    settings: &Settings,
+    catalogue: &Catalogue,
+    cache: &Path,
+    compiled: &Path,
+) -> anyhow::Result<StartedBackend> {
+    let first_uid = first_uid(kind);
+    let on_host = |backend: Arc<dyn Backend>, shown, prepared| StartedBackend {
+        backend,
+        host: Host::this(),
+        origin: "host".to_owned(),
+        shown,
+        prepared,
+    };
+    match settings.wall {
+        BackendKind::Native => {
+            let accounts: Vec<Account> = slots(kind, "", &[])
+                .iter()
+                .map(|slot| Account {
+                    name: format!("gavel{}", slot.index),
+                    id: first_uid + slot.index,
+                })
+                .collect();
+            let mut root = RootPlan::of_host(&Host::this(), catalogue, &accounts);
+            let prepared = prepared(kind, compiled);
+            root.binds.extend(prepared.as_ref().map(Prepared::bind));
+            let shown = root.binds.iter().map(|bind| bind.host.clone()).collect();
+            let mut native = NativeConfig::new(root);
+            native.first_uid = first_uid;
+            let backend = NativeBackend::new(native).context(
+                "failed to start the native sandbox backend; run gavel doctor for details",
+            )?;
+            Ok(on_host(Arc::new(backend), shown, prepared))
+        }
+        BackendKind::Trusted => {
+            tracing::warn!(
+                pool = kind.name(),
+                "programs of this pool run without isolation"
+            );
+            let trusted = TrustedConfig {
+                first_uid,
+                ..TrustedConfig::default()
+            };
+            let backend = TrustedBackend::new(trusted)
+                .context("failed to start the trusted sandbox backend")?;
+            // The host's file permissions determine what programs can read.
+            Ok(on_host(Arc::new(backend), Vec::new(), None))
+        }
+        BackendKind::Docker => docker(kind, settings),
+        BackendKind::Microvm => microvm(kind, settings, cache),
+        BackendKind::Off => anyhow::bail!("the {} pool is off", kind.name()),
+    }
+}
+
+/// Opens the directory of a pool's precompiled toolchain files. Without it, compiling is only
+/// slower.
+fn prepared(kind: PoolKind, compiled: &Path) -> Option<Prepared> {
+    let directory = compiled.join("prepared").join(kind.name());
+    Prepared::new(&directory)
+        .inspect_err(|error| {
+            let directory = directory.display();
+            tracing::warn!(%directory, %error, "cannot store precompiled toolchain files; compiling will be slower");
+        })
+        .ok()
+}
+
+/// Returns the first UID of a pool's slots.
+fn first_uid(kind: PoolKind) -> u32 {
+    let before = KINDS.into_iter().take_while(|known| *known != kind);
+    before.fold(FIRST_UID, |uid, _| uid + UIDS_PER_POOL)
+}
+
+/// Builds the Docker configuration of a pool.
+pub fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
+    DockerConfig {
+        endpoint: (!settings.docker.is_empty()).then(|| settings.docker.clone()),
+        runtime: settings.runtime.clone(),
+        image: settings.image.clone(),
+        // The sandbox limit is higher than the run's, so that the run reaches its own limit first.
+        memory_bytes: settings.whole_sandbox(),
+        first_uid: first_uid(kind),
+        ..DockerConfig::new()
+    }
+}
+
+fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<StartedBackend> {
+    let backend = DockerBackend::new(containers(kind, settings))
+        .context("failed to start the docker sandbox backend; run gavel doctor for details")?;
+    Ok(StartedBackend {
+        host: backend.host().clone(),
+        origin: backend.image_id().to_owned(),
+        shown: Vec::new(),
+        prepared: None,
+        backend: Arc::new(backend),
+    })
+}
+
+/// Builds the virtual machine configuration of a pool, except for the root plan.
+pub fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> MicroVmConfig {
+    let mut config = MicroVmConfig::new(cache, RootPlan::default());
+    config.keys = format!("pools.{}", kind.name());
+    config.qemu = settings.qemu.clone().into();
+    config.kernel.clone_from(&settings.kernel);
+    config.initramfs.clone_from(&settings.initramfs);
+    config.root_image.clone_from(&settings.root);
+    config.manifest = settings.manifest();
+    config.memory_bytes = settings.sandbox_memory();
+    config.acceleration = match settings.acceleration {
+        AccelerationMode::Auto => Acceleration::Auto,
+        AccelerationMode::Kvm => Acceleration::Kvm,
+        AccelerationMode::Tcg => Acceleration::Tcg,
+    };
+    config.time_factor = (settings.time_factor > 0.0).then_some(settings.time_factor);
+    config.first_uid = first_uid(kind);
+    config.cache = cache.join("microvm");
+    config
+}
+
+fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<StartedBackend> {
+    let mut config = machines(kind, settings, cache);
+    let read = |path: &Path| {
+        std::fs::read_to_string(path).with_context(|| {
+            format!(
+                "failed to read {}; change {}.manifest",
+                path.display(),
+                config.keys
+            )
+        })
+    };
+    let listing = read(&config.listing())?;
+    // The manifest contains the root image's hash, so its own hash identifies the image.
+    let origin = ContentHash::of(read(&config.manifest)?.as_bytes()).to_string();
+    let host = Host::of_listing(&listing, &origin);
+    config.root = RootPlan::of_image(&host);
+    let backend = MicroVmBackend::new(&config)
+        .context("failed to start the microvm sandbox backend; run gavel doctor for details")?;
+    Ok(StartedBackend {
+        backend: Arc::new(backend),
+        host,
+        origin,
+        shown: Vec::new(),
+        prepared: None,
+    })
+}
+
+/// Creates the sandbox backend of every enabled pool.
+///
+/// # Errors
+/// Fails if a backend cannot start or would expose answers to contestants. The message names the
+/// line to change.
+pub fn backends(
+    config: &Config,
+    catalogue: &Catalogue,
+    launch: &Launch,
+) -> anyhow::Result<Vec<StartedBackend>> {
+    let stand = |(kind, settings): (PoolKind, &Settings)| {
+        let standing = backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
+        standing.map_err(|error| {
+            let to_change = config.places.to_change(kind, &format!("{error:#}"));
+            error.context(format!(
+                "the {} pool cannot start; to change: {to_change}",
+                kind.name()
+            ))
+        })
+    };
+    let backends: Vec<StartedBackend> = config
+        .pools
+        .on()
+        .map(stand)
+        .collect::<anyhow::Result<_>>()?;
+    // Skip the check for one-off commands, whose user knows where the programs come from.
+    if launch.in_background {
+        let shown: Vec<PathBuf> = backends
+            .iter()
+            .flat_map(|backend| backend.shown.clone())
+            .collect();
+        exposed::answers(config, &shown)?;
+    }
+    Ok(backends)
+}
+
+/// Starts every enabled pool with its backend.
+///
+/// # Errors
+/// Fails if no pool is enabled.
+pub(super) fn start(
+    config: &Config,
+    backends: Vec<StartedBackend>,
+    catalogue: &Catalogue,
+    cache: &Path,
+    clock: &Arc<dyn Clock>,
+    supervision: &Supervision,
+) -> anyhow::Result<Pools> {
+    let machine =
+        Machine::new(machine::Machine::this().for_programs() - config.workspaces.memory.0);
+    let mut pools = Vec::new();
+    for ((kind, settings), standing) in config.pools.on().zip(backends) {
+        pools.push(start_one(
+            kind,
+            settings,
+            standing,
+            config,
+            &machine,
+            catalogue,
+            cache,
+            clock,
+            supervision,
+        ));
+    }
+    let mut pools = pools.into_iter();
+    let first = pools.next().context("every pool is off")?;
+    Ok(Pools::new(
+        machine,
+        first,
+        pools.collect(),
+        routing(config)?,
+    ))
+}
+
+#[expect(
+    clippy::too_many_arguments,
+    reason = "called only from the function above"
+)]
+fn start_one(
+    kind: PoolKind,
+    settings: &Settings,
+    standing: StartedBackend,
+    config: &Config,
+    machine: &Machine,
+    catalogue: &Catalogue,
+    cache: &Path,
+    clock: &Arc<dyn Clock>,
+    supervision: &Supervision,
+) -> PoolHandle {
+    let slots = slots(kind, &config.cluster.name, &config.workspaces.own_cpus());
+    let max_leases = max_leases(settings, slots.len());
+    log_slot_limit(kind, settings, max_leases);
+    let remembered = SelfTestCache::new(
+        cache.join("languages").join(kind.name()),
+        &format!("{} {}", standing.backend.name(), standing.origin),
+    );
+    let kept = Kept {
+        remembered: Some(remembered),
+        prepared: standing.prepared,
+    };
+    let toolchains = Toolchains::remembering(catalogue.clone(), standing.host, kept);
+    let most = u32::try_from(max_leases).unwrap_or(u32::MAX);
+    let min = match config.pools.autoscale.mode {
+        AutoscaleMode::Local => settings.least(most),
+        AutoscaleMode::External | AutoscaleMode::Off => most,
+    };
+    let pool = PoolConfig {
+        kind,
+        slots,
+        max_leases,
+        bounds: bounds(settings, machine),
+        breaker: config.admission.breaker,
+        host: machine.clone(),
+        memory_bytes: settings.memory_budget.0,
+        target: WarmTarget {
+            min: min as usize,
+            spare: settings.spare as usize,
+        },
+        health_check: config.pools.health_check.0,
+        toolchains,
+        origin: standing.origin,
+        sandbox_bytes: (settings.wall == BackendKind::Microvm).then(|| settings.whole_sandbox()),
+    };
+    Pool::start(pool, standing.backend, Arc::clone(clock), supervision)
+}
+
+/// Returns the configured limits of a run, capped at the pool's memory budget.
+fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
+    let budget = match settings.memory_budget.0 {
+        0 => machine.memory_bytes(),
+        bytes => bytes,
+    };
+    PoolBounds {
+        default_memory_bytes: settings.run_memory.0.min(budget),
+        max_memory_bytes: settings.max_run_memory.0.min(budget),
+        max_cpu: settings.max_run_cpu.0,
+        max_compile_memory_bytes: settings.max_compile_memory.0.min(budget),
+        max_program_bytes: match settings.wall {
+            BackendKind::Native => NATIVE_PROGRAM_BYTES,
+            _ => CompileBounds::default().output_bytes,
+        },
+    }
+}
+
+pub(super) fn routing(config: &Config) -> anyhow::Result<Routing> {
+    let pools = &config.pools;
+    // These settings were validated when the configuration was loaded.
+    let wrong = |problem: String| anyhow::anyhow!(problem);
+    Ok(Routing {
+        fallbacks: Fallbacks(pools.chain().map_err(wrong)?),
+        verified_users: pools
+            .verified_users
+            .iter()
+            .map(|user| UserId::from(user.as_str()))
+            .collect(),
+        cpu_demand: pools.demands().unwrap_or_default(),
+        compiler: pools.compiler().map_err(wrong)?,
+    })
+}
+
+/// Converts the autoscaler settings.
+pub(super) fn autoscale(settings: &Autoscale) -> AutoscaleConfig {
+    AutoscaleConfig {
+        mode: match settings.mode {
+            AutoscaleMode::Local => actors::autoscaler::AutoscaleMode::Local,
+            AutoscaleMode::External => actors::autoscaler::AutoscaleMode::External,
+            AutoscaleMode::Off => actors::autoscaler::AutoscaleMode::Off,
+        },
+        slo: settings.slo.0,
+        every: settings.every.0,
+    }
+}
+
+/// Creates a slot on every CPU, so that a pool can find an idle CPU whichever ones other pools use.
+///
+/// The first slots are kept ready, so each pool starts at a different CPU. The order also depends
+/// on the process name, because processes on one machine do not know about each other's programs.
+fn slots(kind: PoolKind, name: &str, of_workspaces: &[u32]) -> Vec<Slot> {
+    let mut cpus = actors::pool::allowed_cpus();
+    cpus.retain(|cpu| !of_workspaces.contains(cpu));
+    let half = cpus.len() / 2;
+    let own = name.bytes().map(usize::from).sum::<usize>() % cpus.len().max(1);
+    cpus.rotate_left(own);
+    match kind {
+        PoolKind::Container => {}
+        PoolKind::Microvm => cpus.reverse(),
+        PoolKind::Trusted => cpus.rotate_left(half),
+    }
+    actors::pool::slots(&cpus, u32::MAX)
+}
+
+/// Returns the number of concurrent programs on `cpus` CPUs.
+fn max_leases(settings: &Settings, cpus: usize) -> usize {
+    let most = match settings.cpu_budget {
+        0 => settings.max_concurrent,
+        budget => settings.max_concurrent.min(budget),
+    };
+    cpus.min(most as usize)
+}
+
+/// Logs a message if fewer programs can run concurrently than the configuration allows.
+fn log_slot_limit(kind: PoolKind, settings: &Settings, max_leases: usize) {
+    if (max_leases as u64) < u64::from(settings.max_concurrent) {
+        tracing::info!(
+            name: "routine",
+            pool = kind.name(),
+            slots = max_leases,
+            max_concurrent = settings.max_concurrent,
+            "fewer programs run concurrently than pools.{}.max_concurrent allows: each program needs its own CPU for accurate timing",
+            kind.name()
+        );
+    }
+}

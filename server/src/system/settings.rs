@@ -1,0 +1,177 @@
+//! Converts the configuration into the settings of individual components.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use actors::compile_cache::CompileCache;
+use actors::problems::ProblemLibrary;
+use actors::supervision::{Escalation, Faults, KillSwitch, Supervision};
+use anyhow::Context;
+use judging::drafts::Bounds;
+use judging::packages::{Leniency, MAX_SUBMISSION_BYTES};
+use judging::snippets::MaxLimits;
+use sandboxes::languages::Catalogue;
+use tokio::sync::Notify;
+
+use super::Launch;
+use gavel_config::model::{Config, Http};
+use gavel_config::units::Size;
+use gavel_service::webhooks::{KeySource, Webhooks};
+
+/// Creates the data directory if it does not exist.
+pub(super) fn data(config: &Config) -> anyhow::Result<()> {
+    let data = &config.paths.data;
+    actors::store::ensure_complete(data)?;
+    std::fs::create_dir_all(data).with_context(|| format!("failed to create {}", data.display()))
+}
+
+/// Returns the HTTP limits. In a cluster, sources are sent as messages, which RabbitMQ 4 and later
+/// limits to 16 MiB.
+pub(super) fn http(config: &Config, in_cluster: bool) -> Http {
+    let mut http = config.http.clone();
+    if in_cluster && http.max_source.0 > MAX_SUBMISSION_BYTES {
+        http.max_source = Size(MAX_SUBMISSION_BYTES);
+        let most = MAX_SUBMISSION_BYTES >> 20;
+        tracing::warn!(
+            "http.max_source is capped at {most} MiB: the broker rejects larger messages"
+        );
+    }
+    http
+}
+
+/// Returns the submission limits that apply unless a package raises them.
+pub(super) fn bounds(http: &Http) -> Bounds {
+    Bounds {
+        source_bytes: http.max_source.bytes(),
+        files: http.max_files,
+    }
+}
+
+/// Loads the problem packages.
+pub fn problems(config: &Config, launch: &Launch) -> anyhow::Result<ProblemLibrary> {
+    let directories = config.paths.problems.clone();
+    let leniency = linking_to(&config.paths.linked)?;
+    let problems = ProblemLibrary::load_with(directories, leniency, &launch.cache);
+    problems.scale_time_limits(config.judging.time_factor);
+    let uploads = config.paths.data.join("packages");
+    problems
+        .open_uploads(&uploads)
+        .with_context(|| format!("failed to open {}", uploads.display()))?;
+    if let Some(limit) = launch.time_limit {
+        problems.impose_time_limit(limit);
+    }
+    Ok(problems)
+}
+
+/// Returns package loading options that allow symlinks into `directories`.
+///
+/// # Errors
+/// Fails if a directory does not exist.
+pub fn linking_to(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
+    let resolved = |path: &PathBuf| {
+        let real = path.canonicalize();
+        real.with_context(|| {
+            format!(
+                "failed to open {}, an allowed symlink target",
+                path.display()
+            )
+        })
+    };
+    let linked = directories.iter().map(resolved);
+    Ok(Leniency {
+        linked: linked.collect::<anyhow::Result<_>>()?,
+        ..Leniency::default()
+    })
+}
+
+/// Loads the languages, with the configured definitions and time factors.
+pub fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
+    let directory = &config.languages.dir;
+    let mut catalogue = if directory.as_os_str().is_empty() {
+        Catalogue::load()
+    } else {
+        Catalogue::load_with(directory, judging::text::read)
+    }
+    .context("failed to read the languages")?;
+    for (language, factor) in config.judging.factors().unwrap_or_default() {
+        if !catalogue.set_time_factor(&language, factor) {
+            anyhow::bail!("judging.language_factors: unknown language {language:?}");
+        }
+    }
+    if !config.languages.only.is_empty()
+        && let Err(name) = catalogue.keep_only(&config.languages.only)
+    {
+        anyhow::bail!("languages.only: unknown language {name:?}");
+    }
+    Ok(catalogue)
+}
+
+pub fn supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
+    let faults = if config.debug.faults {
+        tracing::warn!("fault injection is enabled: debug.faults is on");
+        Faults::with(KillSwitch {
+            at: config.debug.die_at.clone(),
+            poison: config.debug.poison.clone(),
+        })
+    } else {
+        Faults::off()
+    };
+    let notify = Arc::clone(given_up);
+    Supervision::new(faults, move |escalation: Escalation| {
+        tracing::error!(
+            actor = escalation.actor,
+            reason = escalation.reason,
+            "giving up"
+        );
+        notify.notify_one();
+    })
+}
+
+pub(super) fn compile_cache(data: &Path, config: &Config) -> anyhow::Result<CompileCache> {
+    let root = data.join("compiled");
+    CompileCache::open(&root, config.pools.compile_cache.0)
+        .with_context(|| format!("failed to open {}", root.display()))
+}
+
+/// Returns this process's name in the cluster: the configured name, or else the hostname.
+pub fn name(config: &Config) -> String {
+    let name = &config.cluster.name;
+    if name.is_empty() {
+        hostname()
+    } else {
+        name.clone()
+    }
+}
+
+fn hostname() -> String {
+    std::fs::read_to_string("/proc/sys/kernel/hostname")
+        .map_or_else(|_| "unnamed".to_owned(), |name| name.trim().to_owned())
+}
+
+/// Returns the configured location of `testlib.h`.
+pub(super) fn testlib(config: &Config) -> Option<PathBuf> {
+    let path = &config.judging.testlib;
+    (!path.as_os_str().is_empty()).then(|| path.clone())
+}
+
+/// Returns the configured maximum limits of runs. On a standalone server, the pools also cap the
+/// memory.
+pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLimits {
+    let pools = alone.iter().flat_map(|half| half.pools.all());
+    let of_pools = pools.map(|pool| pool.bounds().max_memory_bytes).max();
+    MaxLimits {
+        time: config.runs.max_time.0,
+        memory_bytes: config.runs.max_memory.0.min(of_pools.unwrap_or(u64::MAX)),
+    }
+}
+
+/// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
+pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<Webhooks> {
+    let key = match config.amqp.is_on() {
+        true => crate::amqp::secret(config)?.map_or(KeySource::Nowhere, |it| {
+            KeySource::Known(it.key_for("gavel webhooks 1"))
+        }),
+        false => KeySource::Directory(config.paths.data.clone()),
+    };
+    Ok(Webhooks::new(config, key, launch.judge0_callback))
+}

@@ -1,0 +1,141 @@
+//! Starts the workspace host if workspaces run here, the directory if there is a store, and the
+//! connection between them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix::Arbiter;
+use anyhow::Context;
+use cluster::threads::{self, Closing};
+use workspaces::config::HostConfig;
+use workspaces::host::Host;
+use workspaces::tunnel;
+
+use super::{System, name};
+use gavel_config::machine::Machine;
+use gavel_config::model::Config;
+
+/// Timeout for stopping all workspaces and storing their final state.
+const STOP_TIMEOUT: Duration = Duration::from_secs(8);
+
+#[derive(Default)]
+pub(super) struct Workspaces {
+    host: Option<Arc<Host>>,
+    closing: Closing,
+}
+
+impl System {
+    pub(super) async fn start_workspaces(&mut self, config: &Config) -> anyhow::Result<()> {
+        if self.judging.is_some() && (self.wire.is_none() || config.workspaces.host) {
+            // A standalone server uses a fixed name, so that a hostname change does not hide
+            // earlier workspaces.
+            let name = if self.wire.is_some() {
+                name(config)
+            } else {
+                "local".to_owned()
+            };
+            let thread = Arbiter::new().handle();
+            let host = Host::start(
+                host_config(config, name),
+                self.catalogue.clone(),
+                self.supervision.clone(),
+                &thread,
+            )
+            .await?;
+            self.workspaces.host = Some(Arc::clone(&host));
+            if let Some(wire) = &self.wire {
+                let (gateways, credentials) = (
+                    wire.members.gateways(),
+                    crate::amqp::secret(config)?
+                        .context("cluster.secret_file is not set")?
+                        .bearer(),
+                );
+                let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
+                wire.part("tunnels", move || {
+                    tunnel::dial(
+                        host.clone(),
+                        gateways.clone(),
+                        path.clone(),
+                        credentials.clone(),
+                    )
+                })?;
+            } else {
+                thread.spawn(self.service().directory().hear(host));
+            }
+        }
+        let Some(service) = &self.service else {
+            return Ok(());
+        };
+        let (directory, keep) = (Arc::clone(service.directory()), config.workspaces.keep.0);
+        let cluster = self
+            .gateway()
+            .map(|it| (Arc::clone(&it.wire.members), it.log.clone()));
+        let may_live = move |host: &str| {
+            cluster.as_ref().is_some_and(|(members, log)| {
+                let mut may = !members.are_known() || log.lag().is_none_or(|it| it > STOP_TIMEOUT);
+                members.each(|it| may |= it.state.name == host && it.state.slots > 0);
+                may
+            })
+        };
+        self.beside("workspace-records", move || {
+            Arc::clone(&directory).keep(keep, may_live.clone())
+        })
+    }
+
+    /// Runs a task on a supervised thread until the workspaces have stopped.
+    pub fn beside<F: Future<Output = ()>>(
+        &self,
+        name: &'static str,
+        work: impl Fn() -> F + Send + 'static,
+    ) -> anyhow::Result<()> {
+        threads::start(&self.supervision, name, &self.workspaces.closing, work)
+            .map(drop)
+            .with_context(|| format!("failed to start the thread {name}"))
+    }
+
+    /// Stops all workspaces. Any state that is not stored in time is recovered at the next start.
+    pub(super) async fn stop_workspaces(&self) {
+        let stopping = async {
+            if self.workspaces.host.as_ref()?.stop().await > 0 {
+                // Allow time for the final events to arrive.
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+            self.service.as_ref()?.directory().store_all().await.ok()
+        };
+        if tokio::time::timeout(STOP_TIMEOUT, stopping).await.is_err() {
+            tracing::warn!("workspaces did not end in time");
+        }
+        self.workspaces.closing.close();
+    }
+}
+
+fn host_config(config: &Config, name: String) -> HostConfig {
+    let (keys, machine) = (config.workspaces.clone(), Machine::this());
+    HostConfig {
+        name,
+        directory: config.paths.data.join("workspaces"),
+        shares_cpus: keys.cpus.is_empty() && config.pools.judging,
+        cpus: if keys.cpus.is_empty() {
+            machine.cpus
+        } else {
+            keys.own_cpus()
+        },
+        memory_bytes: if keys.memory.0 == 0 {
+            machine.memory_bytes / 4
+        } else {
+            keys.memory.0
+        },
+        profiles: Some(keys.profiles).filter(|it| !it.as_os_str().is_empty()),
+        docker: Some(keys.docker).filter(|it| !it.is_empty()),
+        tools: keys
+            .tools
+            .iter()
+            .filter_map(|it| it.canonicalize().ok())
+            .collect(),
+        at_once: keys.at_once,
+        repositories: keys.repositories,
+        allow: keys.allow,
+        secrets: keys.secrets,
+        keep: keys.keep.0,
+    }
+}

@@ -1,0 +1,19 @@
+//! Package verification. Each jury submission is judged like any other submission, and the result
+//! is compared with its expected verdict.
+//!
+//! - `jury`: reads and judges one jury submission
+//! - `package`: verifies a whole package, starting with its time limit
+//! - `limits`: infers a time limit and computes the margins around it
+//! - `inputs`: runs the input validators
+//! - `outcome`: the results as clients see them
+//! - `ledger`: measures the cost
+//! - `upload`: the quick check of every uploaded package
+
+pub mod inputs;
+pub mod jury;
+pub mod ledger;
+pub mod limits;
+pub mod outcome;
+pub mod package;
+pub mod upload;
+pub mod wishes;

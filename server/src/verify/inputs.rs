@@ -1,0 +1,60 @@
+//! Runs a package's input validators and converts the results for clients.
+
+use actors::judge::inputs::check_inputs;
+use judging::packages::ProblemPackage;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::system::System;
+
+/// An input that an input validator rejects.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct InvalidInput {
+    /// Path below `data/`, without the extension: `secret/03`.
+    pub testcase: String,
+    /// The input validator.
+    pub validator: String,
+    /// The validator's exit status and output.
+    pub reason: String,
+}
+
+/// An input validator that was not run.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct SkippedValidator {
+    /// The input validator.
+    pub validator: String,
+    /// Why it was not run.
+    pub reason: String,
+}
+
+/// The result of validating the inputs of one package.
+#[derive(Clone, Debug, Default, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Inputs {
+    /// Inputs that an input validator rejects. Any such input fails verification.
+    pub invalid_inputs: Vec<InvalidInput>,
+    /// Input validators that were not run.
+    pub skipped_input_validators: Vec<SkippedValidator>,
+}
+
+/// Runs the input validators of `package` on all of its inputs.
+///
+/// # Errors
+/// When sandboxes fail or an input cannot be read.
+pub(crate) async fn validate(system: &System, package: &ProblemPackage) -> anyhow::Result<Inputs> {
+    let report = check_inputs(&system.judges().environment, package).await;
+    let report = report.map_err(|why| anyhow::anyhow!("failed to validate inputs: {why}"))?;
+    let invalid = report.rejected.into_iter().map(|bad| InvalidInput {
+        testcase: bad.testcase,
+        validator: bad.validator,
+        reason: bad.reason,
+    });
+    let skipped = report.not_run.into_iter().map(|one| SkippedValidator {
+        validator: one.validator,
+        reason: one.reason,
+    });
+    Ok(Inputs {
+        invalid_inputs: invalid.collect(),
+        skipped_input_validators: skipped.collect(),
+    })
+}

@@ -1,0 +1,185 @@
+//! Reads a jury submission, determines its language and submits it like any other submission.
+
+use std::io;
+use std::time::Duration;
+
+use actors::judge::{ANSWERS, JudgingOptions};
+
+use judging::drafts::{self, Body};
+use judging::judgements::VerdictReport;
+use judging::packages::constants::substitute;
+use judging::packages::{JurySubmission, ProblemPackage};
+use judging::submissions::{Priority, SourceFile};
+use judging::text::for_compilers;
+use sandboxes::languages::{Language, SourceFile as Source};
+
+use crate::system::System;
+use gavel_service::{Caller, Draft, off_here};
+
+/// The maximum number of attempts while the store is full or failing, at least half a second apart.
+const TRIES: u32 = 20;
+
+/// The language of a submission.
+#[derive(Clone, Debug, PartialEq)]
+pub struct JuryLanguage {
+    /// The language id.
+    pub id: String,
+    /// Time limits are multiplied by this.
+    pub time_factor: f64,
+    /// The dialect that the package names, such as `c++17`.
+    dialect: Option<String>,
+}
+
+impl JuryLanguage {
+    fn of(language: &Language) -> Self {
+        Self {
+            id: language.id.clone(),
+            time_factor: language.time_factor.max(0.01),
+            dialect: None,
+        }
+    }
+}
+
+/// The reason why a submission is skipped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Skipped {
+    /// The submission's language, if known.
+    pub language: Option<String>,
+    /// The explanation.
+    pub reason: String,
+}
+
+/// Reads the files of a jury submission and substitutes the package's constants (2025-09,
+/// "Constants").
+pub fn read(package: &ProblemPackage, jury: &JurySubmission) -> io::Result<Vec<SourceFile>> {
+    let files = jury.program.files.iter();
+    let read = files.map(|file| {
+        let content = std::fs::read(&file.path).map_err(|error| {
+            io::Error::new(error.kind(), format!("{}: {error}", file.path.display()))
+        })?;
+        Ok(SourceFile {
+            name: file.name.clone(),
+            content: substitute(&content, &package.constants).into_owned(),
+        })
+    });
+    read.collect()
+}
+
+/// Determines the language of a jury submission, if this machine can run it.
+pub fn language(
+    system: &System,
+    package: &ProblemPackage,
+    jury: &JurySubmission,
+    files: &[SourceFile],
+) -> Result<JuryLanguage, Skipped> {
+    let catalogue = &system.catalogue;
+    let named = jury.language.as_ref();
+    // An unknown language name may come from another judge, so fall back to detection.
+    let found = named.and_then(|name| catalogue.get(name)).or_else(|| {
+        let sources = files.iter();
+        let sources =
+            sources.map(|file| Source::new(file.name.clone(), for_compilers(file.content.clone())));
+        catalogue.detect_submission(&sources.collect::<Vec<_>>())
+    });
+    let Some(language) = found else {
+        // A jury program may print the answers. Files in no known language are the answers
+        // themselves, as contestants submit them.
+        if package.kind.submit_answer {
+            return Ok(JuryLanguage {
+                id: ANSWERS.to_owned(),
+                time_factor: 1.0,
+                dialect: None,
+            });
+        }
+        return Err(Skipped {
+            language: None,
+            reason: unknown(files),
+        });
+    };
+    match off(system, &language.id) {
+        Some(skipped) => Err(skipped),
+        None => Ok(JuryLanguage {
+            dialect: named.filter(|it| language.dialect(it).is_some()).cloned(),
+            ..JuryLanguage::of(language)
+        }),
+    }
+}
+
+/// Returns an alternative implementation of a language that the jury may have measured with, if
+/// this machine can run it.
+pub fn stand_in(system: &System, language: &str) -> Option<JuryLanguage> {
+    let catalogue = &system.catalogue;
+    let other = catalogue.get(catalogue.get(language)?.stand_in.as_ref()?)?;
+    off(system, &other.id)
+        .is_none()
+        .then(|| JuryLanguage::of(other))
+}
+
+/// Returns why a language is disabled on this machine, or `None` if it is not known to be disabled.
+pub fn off(system: &System, language: &str) -> Option<Skipped> {
+    Some(Skipped {
+        reason: off_here(&system.judges().pools, language)?.in_a_line(),
+        language: Some(system.catalogue.get(language)?.id.clone()),
+    })
+}
+
+fn unknown(files: &[SourceFile]) -> String {
+    match files {
+        [] => "it has no files".to_owned(),
+        [only] => format!("cannot detect the language of {}", only.name),
+        [first, ..] => format!(
+            "cannot detect the language of {} and {} other files",
+            first.name,
+            files.len() - 1
+        ),
+    }
+}
+
+/// Builds the draft for a jury submission.
+pub fn draft(
+    package: &ProblemPackage,
+    jury: &JurySubmission,
+    language: &JuryLanguage,
+    files: Vec<SourceFile>,
+) -> Draft {
+    Draft::new(Body {
+        problem: package.id.clone(),
+        language: Some(language.dialect.as_ref().unwrap_or(&language.id).clone()),
+        entry_point: jury.entry_point.clone(),
+        source: drafts::Source::Files(files),
+        entry: None,
+        priority: Some(Priority::Low),
+    })
+}
+
+/// Submits a draft and waits for its verdict.
+///
+/// # Errors
+/// Fails if the store rejects the submission or fails.
+pub async fn judge(
+    system: &System,
+    draft: Draft,
+    options: JudgingOptions,
+) -> anyhow::Result<VerdictReport> {
+    let id = draft.id;
+    let _held = system.judges().options.hold(id, options);
+    let jury = Caller::command("jury");
+    accept(system, &jury, draft).await?;
+    Ok(system.service().verdict(&jury, id, |_| {}).await?)
+}
+
+async fn accept(system: &System, jury: &Caller, draft: Draft) -> anyhow::Result<()> {
+    let mut tries = 1;
+    loop {
+        match system.service().submit_of_jury(jury, draft.clone()).await {
+            Ok(_) => return Ok(()),
+            Err(refusal) if tries < TRIES && refusal.retry_after().is_some() => {
+                let wait = refusal.retry_after().unwrap_or_default();
+                tokio::time::sleep(wait.clamp(Duration::from_millis(500), Duration::from_secs(30)))
+                    .await;
+                tries += 1;
+            }
+            Err(refusal) => return Err(refusal.into()),
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Authentication. Stores tenants, accounts, API keys and sessions as records, and turns a
+//! request's credentials into a [`Caller`].
+//!
+//! **Invariants**: records, errors and logs contain only hashes, never secrets. A server that has
+//! had an account always requires authentication. Cached data is dropped when any record changes.
+
+pub mod accounts;
+pub mod admin_requests;
+mod authentication;
+pub mod keys;
+mod logins;
+mod revoking;
+mod secrets;
+mod sessions;
+pub mod tenants;
+mod tokens;
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use actors::admission::{AddressLimiter, LimitStatus};
+use actors::records::Records;
+use judging::ids::Timestamp;
+use judging::records::SITE;
+use parking_lot::RwLock;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+pub use self::authentication::{Credentials, Grant};
+use self::logins::Logins;
+pub use self::revoking::revoked_value;
+pub use self::secrets::{Secret, random_bytes};
+pub use self::tokens::Issuers;
+use super::{Caller, Refusal};
+use gavel_config::model::Config;
+
+/// A marker file in the data directory. It keeps authentication on if the store loses its accounts.
+pub(crate) const MARKER: &str = "has-accounts";
+/// The timeout and poll interval for a request that waits for a new replica to read the stream.
+const READING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(20));
+
+/// Whether a replica has read its cluster's records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SyncState {
+    /// The replica has all records up to some point in time.
+    Yes,
+    /// The replica is reading the stream for the first time.
+    Soon,
+    /// The replica has never read the stream, and the broker is unreachable.
+    No,
+}
+
+/// The record that marks that accounts exist.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Site {
+    since: Timestamp,
+    /// The tenant that adopted the data stored before the first account.
+    heir: Option<String>,
+}
+
+/// Authenticates callers and manages accounts.
+pub struct Access {
+    records: Records,
+    changes: watch::Receiver<u64>,
+    informed: Box<dyn Fn() -> SyncState + Send + Sync>,
+    marker: PathBuf,
+    has_accounts: AtomicBool,
+    /// The record change count at which there was last known to be no account.
+    open_at: AtomicU64,
+    /// A cache of callers by key hash, with the record change count at which it is valid. It has at
+    /// most one entry per existing key.
+    keys: RwLock<(u64, HashMap<secrets::Hash, Caller>)>,
+    /// Serialises changes, so that this process never assigns a name twice.
+    changing: tokio::sync::Mutex<()>,
+    logins: Arc<Logins>,
+    /// Rate limits per IP address. `None` behind an authenticating proxy, whose address all clients
+    /// share.
+    addresses: Option<AddressLimiter>,
+    issuers: Issuers,
+    session_lifetime: Duration,
+    quotas: bool,
+}
+
+impl Access {
+    pub fn new(
+        config: &Config,
+        records: Records,
+        issuers: Issuers,
+        informed: impl Fn() -> SyncState + Send + Sync + 'static,
+    ) -> Arc<Self> {
+        let marker = config.paths.data.join(MARKER);
+        Arc::new(Self {
+            changes: records.watch(),
+            records,
+            informed: Box::new(informed),
+            has_accounts: marker.exists().into(),
+            marker,
+            open_at: u64::MAX.into(),
+            keys: RwLock::default(),
+            changing: tokio::sync::Mutex::default(),
+            logins: Arc::default(),
+            addresses: (!config.http.behind_access_control)
+                .then(|| AddressLimiter::new(config.admission.address_bucket)),
+            issuers,
+            session_lifetime: config.access.session_lifetime.0,
+            quotas: config.http.quotas,
+        })
+    }
+
+    /// Whether no account has ever existed, in which case every client is an operator.
+    pub fn is_open(&self) -> Result<bool, Refusal> {
+        if self.has_accounts.load(Ordering::Acquire) {
+            return Ok(false);
+        }
+        let changes = *self.changes.borrow();
+        if self.open_at.load(Ordering::Acquire) == changes {
+            return Ok(true);
+        }
+        if self.site()?.is_none() {
+            self.open_at.store(changes, Ordering::Release);
+            return Ok(true);
+        }
+        self.has_accounts.store(true, Ordering::Release);
+        if let Err(error) = std::fs::write(&self.marker, "") {
+            tracing::error!(%error, "failed to note in the data directory that there are accounts");
+        }
+        Ok(false)
+    }
+
+    /// Charges an unauthenticated request to its address's rate limit. Returns the remaining
+    /// allowance, and an error if the limit is exceeded.
+    pub fn limit_anonymous(
+        &self,
+        address: Option<IpAddr>,
+    ) -> Option<(LimitStatus, Option<Refusal>)> {
+        let (standing, refusal) = self.addresses.as_ref()?.take(address?);
+        Some((standing, refusal.map(Into::into)))
+    }
+
+    /// Waits until there is an account.
+    pub async fn closed(&self) {
+        let mut changes = self.records.watch();
+        while self.is_open().unwrap_or(true) && changes.changed().await.is_ok() {}
+    }
+
+    /// Waits briefly until a new replica knows whether accounts exist. Without a broker, reads are
+    /// allowed and changes are refused.
+    pub async fn informed(&self, only_reads: bool) -> Result<(), Refusal> {
+        let (mut left, pause) = READING;
+        loop {
+            match (self.informed)() {
+                SyncState::Yes => return Ok(()),
+                SyncState::No if only_reads => return Ok(()),
+                SyncState::No => {
+                    return Err(actors::admission::Refusal::without_broker(
+                        "the broker is unreachable",
+                    )
+                    .into());
+                }
+                SyncState::Soon => left = left.checked_sub(pause).ok_or(Refusal::Behind)?,
+            }
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    fn site(&self) -> Result<Option<Site>, Refusal> {
+        Ok(self.records.get(SITE, "")?)
+    }
+}
+
+/// Returns the time `wait` from now.
+fn after(wait: Duration) -> Timestamp {
+    let wait = i64::try_from(wait.as_millis()).unwrap_or(i64::MAX);
+    Timestamp(super::views::times::now().0.saturating_add(wait))
+}

@@ -1,0 +1,356 @@
+//! User accounts, each with a name and a password within a tenant.
+//!
+//! **Invariant**: an account's record is written only once. Later rights and passwords are separate
+//! records, so a change at one gateway cannot undo a different change or a removal at another.
+
+use judging::ids::Timestamp;
+use judging::records::{ACCOUNT, PASSWORD, RIGHTS, SITE};
+use judging::tenants::OPERATOR;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::secrets::{Hash, Secret, random};
+use super::{Access, Site};
+use crate::views::times;
+use crate::{Caller, Refusal, Rights, Role, Scope};
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Account {
+    /// Distinguishes this account from an earlier one with the same name.
+    pub(super) id: String,
+    pub(super) tenant: String,
+    pub(super) name: String,
+    pub(super) rights: Rights,
+    /// The argon2id hash, as a PHC string.
+    pub(super) password: String,
+    created_at: Timestamp,
+}
+
+/// A request to create an account.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct NewUser {
+    /// 1 to 64 letters, digits, '.', '_', '-' or '@'.
+    #[schema(example = "ada")]
+    pub name: String,
+    /// Defaults to the caller's tenant.
+    pub tenant: Option<String>,
+    /// Defaults to `judge` if contests are given, `team` if a team is given, and otherwise `user`.
+    pub role: Option<Role>,
+    pub team: Option<String>,
+    pub judge_of: Option<Vec<String>>,
+    /// At least 8 characters. If omitted, a password is generated.
+    pub password: Option<Secret>,
+}
+
+/// Changes to an account's rights.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema, clap::Args)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct NewRights {
+    /// Role of the account
+    #[arg(long)]
+    pub role: Option<Role>,
+    /// Team id in the tenant's contests; empty for none
+    #[arg(long)]
+    pub team: Option<String>,
+    /// Contests in which the account is a judge
+    #[arg(long, value_name = "CONTEST", value_delimiter = ',')]
+    pub judge_of: Option<Vec<String>>,
+}
+
+/// An account.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UserView {
+    pub(super) tenant: String,
+    name: String,
+    /// The login name: the account's name, or `TENANT/NAME` if an older account has the same name.
+    /// The long form always works.
+    login: String,
+    #[serde(flatten)]
+    rights: Rights,
+    created_at: String,
+    /// The newly generated password. It is shown only once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password: Option<Secret>,
+}
+
+impl Account {
+    /// Returns the record key. The name comes first, so that an account can be found without its
+    /// tenant.
+    pub(super) fn key_of(tenant: &str, name: &str) -> String {
+        format!("{name}/{tenant}")
+    }
+
+    pub(super) fn key(&self) -> String {
+        Self::key_of(&self.tenant, &self.name)
+    }
+
+    /// Returns a value that changes whenever the password is set.
+    pub(super) fn stamp(&self) -> String {
+        Hash::of(&self.password).to_string()
+    }
+}
+
+impl NewRights {
+    fn over(self, old: Rights) -> Result<Rights, Refusal> {
+        let implied = Role::of_person(old.team.as_deref(), &old.judge_of);
+        let mut new = Rights {
+            role: self.role.unwrap_or(old.role),
+            team: self.team.or(old.team).filter(|team| !team.is_empty()),
+            judge_of: self.judge_of.unwrap_or(old.judge_of),
+        };
+        new.judge_of.retain(|contest| !contest.is_empty());
+        if self.role.is_none() && old.role == implied {
+            new.role = Role::of_person(new.team.as_deref(), &new.judge_of);
+        }
+        let is_id = |id: &String| id.len() <= 256 && !id.contains(char::is_control);
+        if !new.team.iter().chain(&new.judge_of).all(is_id) {
+            return Err(Refusal::invalid(
+                "a team or contest id must be one line of at most 256 bytes",
+            ));
+        }
+        match new.role {
+            Role::Public | Role::Service => Err(Refusal::invalid(
+                "an account's role must be user, team, judge, admin or operator; create an API key for a service",
+            )),
+            Role::Team if new.team.is_none() => Err(Refusal::invalid("the role team needs a team")),
+            _ => Ok(new),
+        }
+    }
+}
+
+impl Access {
+    /// Creates the first operator, which turns on authentication. Only the owner of the data
+    /// directory can call this.
+    pub(super) async fn init(
+        &self,
+        name: String,
+        password: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        if self.site()?.is_some() {
+            let sentence =
+                "there are accounts already; gavel admin password NAME sets a new password";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        check_password(password.as_ref())?;
+        let account = blank(OPERATOR.to_owned(), name, Role::Operator.into())?;
+        self.write_tenant(OPERATOR, false).await?;
+        let made = self.write_with(account, password).await?;
+        // Written last, so that a failed initialisation can be repeated.
+        let site = Site {
+            since: times::now(),
+            heir: None,
+        };
+        self.records.set(SITE, "", &site).await?;
+        self.closed().await;
+        Ok(made)
+    }
+
+    /// Lists the accounts of the tenants that the caller manages.
+    pub fn users(&self, caller: &Caller) -> Result<Vec<UserView>, Refusal> {
+        caller.needs(Scope::Admin)?;
+        let all = self.records.all::<Account>(ACCOUNT, "")?.into_iter();
+        all.filter(|(_, it)| caller.is_of(&it.tenant))
+            .map(|(_, it)| self.view(self.current(it)?, None))
+            .collect()
+    }
+
+    /// Creates an account.
+    pub async fn add_user(&self, caller: &Caller, new: NewUser) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        let account = self.check_user(caller, new.clone())?;
+        self.write_with(account, new.password).await
+    }
+
+    /// Changes an account's rights.
+    pub async fn set_user(
+        &self,
+        caller: &Caller,
+        login: &str,
+        new: NewRights,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        let mut account = self.managed_account(caller, login)?;
+        account.rights = new.over(account.rights)?;
+        self.managed(caller, Some(&account.tenant), account.rights.role)?;
+        self.records
+            .set(RIGHTS, &account.id, &account.rights)
+            .await?;
+        self.view(account, None)
+    }
+
+    /// Sets or generates a password, which ends the account's sessions.
+    pub async fn set_password(
+        &self,
+        caller: &Caller,
+        login: &str,
+        password: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        let _alone = self.changing.lock().await;
+        let account = self.managed_account(caller, login)?;
+        check_password(password.as_ref())?;
+        self.write_with(account, password).await
+    }
+
+    /// Removes an account and its keys. Its submissions are kept.
+    pub async fn remove_user(&self, caller: &Caller, login: &str) -> Result<(), Refusal> {
+        let _alone = self.changing.lock().await;
+        let account = self.managed_account(caller, login)?;
+        self.revoke_keys_of(&account.id).await?;
+        self.records.delete(ACCOUNT, &account.key()).await?;
+        self.records.delete(RIGHTS, &account.id).await?;
+        Ok(self.records.delete(PASSWORD, &account.id).await?)
+    }
+
+    /// Validates a new account and returns it, without a password and without storing it.
+    pub(super) fn check_user(&self, caller: &Caller, new: NewUser) -> Result<Account, Refusal> {
+        caller.needs(Scope::Admin)?;
+
+        let (tenant, name) = match new
+            .name
+            .split_once('/')
+            .filter(|(it, _)| new.tenant.as_ref().is_none_or(|named| named == it))
+        {
+            Some((tenant, name)) => (Some(tenant), name),
+            None => (new.tenant.as_deref(), &*new.name),
+        };
+        let rights = NewRights {
+            role: new.role,
+            team: new.team,
+            judge_of: new.judge_of,
+        };
+        let rights = rights.over(Role::User.into())?;
+        let tenant = self.managed(caller, tenant, rights.role)?;
+        check_password(new.password.as_ref())?;
+        let account = blank(tenant, name.to_owned(), rights)?;
+        match self.account(&account.key())? {
+            Some(Account { tenant, name, .. }) => Err(Refusal::Conflict(format!(
+                "there is an account {tenant}/{name} already"
+            ))),
+            None => Ok(account),
+        }
+    }
+
+    pub(super) fn account(&self, key: &str) -> Result<Option<Account>, Refusal> {
+        self.records
+            .get(ACCOUNT, key)?
+            .map(|it| self.current(it))
+            .transpose()
+    }
+
+    fn current(&self, first: Account) -> Result<Account, Refusal> {
+        Ok(Account {
+            rights: self.records.get(RIGHTS, &first.id)?.unwrap_or(first.rights),
+            password: self
+                .records
+                .get(PASSWORD, &first.id)?
+                .unwrap_or(first.password),
+            ..first
+        })
+    }
+
+    fn namesakes(&self, name: &str) -> Result<Vec<Account>, Refusal> {
+        let all = self.records.all(ACCOUNT, &Account::key_of("", name))?;
+        Ok(all.into_iter().map(|(_, it)| it).collect())
+    }
+
+    /// Looks up `TENANT/NAME`. A bare name refers to the oldest account with that name, so that one
+    /// tenant cannot take over another's login.
+    pub(super) fn account_named(&self, login: &str) -> Result<Option<Account>, Refusal> {
+        if let Some((tenant, name)) = login.split_once('/') {
+            return self.account(&Account::key_of(tenant, name));
+        }
+        let oldest = self
+            .namesakes(login)?
+            .into_iter()
+            .min_by_key(|it| it.created_at);
+        oldest.map(|it| self.current(it)).transpose()
+    }
+
+    pub(super) fn managed_account(&self, caller: &Caller, login: &str) -> Result<Account, Refusal> {
+        self.managed(caller, None, Role::User)?;
+        if caller.is_operator()
+            && let [one, other, ..] = &self.namesakes(login)?[..]
+        {
+            let (one, other) = (&one.tenant, &other.tenant);
+            return Err(Refusal::invalid(format!(
+                "several accounts have this name: use {one}/{login} or {other}/{login}"
+            )));
+        }
+        let account = self
+            .account_named(login)?
+            .filter(|it| caller.is_of(&it.tenant));
+        let account = account.ok_or(Refusal::NoSuch("account"))?;
+        self.managed(caller, Some(&account.tenant), account.rights.role)?;
+        Ok(account)
+    }
+
+    async fn write_with(
+        &self,
+        mut account: Account,
+        given: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        let is_made = given.is_none();
+        let password = given.unwrap_or_else(|| Secret([4; 4].map(random).join("-")));
+        let is_new = account.password.is_empty();
+        account.password = self.logins.hash(&password).await?;
+        if is_new {
+            self.records.set(ACCOUNT, &account.key(), &account).await?;
+        } else {
+            self.records
+                .set(PASSWORD, &account.id, &account.password)
+                .await?;
+        }
+        self.view(account, is_made.then_some(password))
+    }
+
+    fn view(&self, account: Account, password: Option<Secret>) -> Result<UserView, Refusal> {
+        let login = match self.account_named(&account.name)? {
+            Some(oldest) if oldest.id == account.id => oldest.name,
+            _ => format!("{}/{}", account.tenant, account.name),
+        };
+        Ok(UserView {
+            tenant: account.tenant,
+            name: account.name,
+            login,
+            rights: account.rights,
+            created_at: times::iso(account.created_at),
+            password,
+        })
+    }
+}
+
+/// Validates a name. HTTP Basic authentication ends a name at a colon, and clients remove path
+/// segments that consist of dots.
+pub(super) fn check_name(name: &str) -> Result<(), Refusal> {
+    if judging::submissions::is_name(name) && !name.contains(':') && !name.starts_with('.') {
+        return Ok(());
+    }
+    Err(Refusal::invalid(
+        "a name must be 1 to 64 letters, digits, '.', '_', '-' or '@'",
+    ))
+}
+
+fn blank(tenant: String, name: String, rights: Rights) -> Result<Account, Refusal> {
+    check_name(&name)?;
+    Ok(Account {
+        id: random(16),
+        tenant,
+        name,
+        rights,
+        password: String::new(),
+        created_at: times::now(),
+    })
+}
+
+fn check_password(password: Option<&Secret>) -> Result<(), Refusal> {
+    match password.map(|password| password.0.chars().count()) {
+        None | Some(8..=256) => Ok(()),
+        Some(_) => Err(Refusal::invalid(
+            "the password must be 8 to 256 characters long",
+        )),
+    }
+}

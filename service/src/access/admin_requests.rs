@@ -1,0 +1,59 @@
+//! Requests from `gavel admin`, executed by a running server or directly on the store. Access to
+//! either implies operator rights.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::accounts::{NewRights, NewUser};
+use super::keys::NewKey;
+use super::tenants::TenantView;
+use super::{Access, Secret};
+use crate::{Caller, Refusal};
+
+/// An admin request. Accounts are identified by their login names.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum AdminRequest {
+    Init(String, Option<Secret>),
+    Tenants,
+    AddTenant(TenantView),
+    SetTenant(TenantView),
+    RemoveTenant(String),
+    Adopt(String),
+    Users,
+    /// Validates like `AddUser` but creates nothing.
+    CheckUser(NewUser),
+    AddUser(NewUser),
+    SetUser(String, NewRights),
+    SetPassword(String, Option<Secret>),
+    RemoveUser(String),
+    Keys,
+    AddKey(NewKey),
+    RevokeKey(String),
+}
+
+impl Access {
+    /// Executes a request and returns the same response as the HTTP API.
+    pub async fn carry_out(&self, request: AdminRequest) -> Result<Value, Refusal> {
+        self.informed(false).await?;
+        let by = &Caller::command("admin");
+        Ok(match request {
+            AdminRequest::Init(name, password) => json!(self.init(name, password).await?),
+            AdminRequest::Tenants => json!(self.tenants(by)?),
+            AdminRequest::AddTenant(new) => json!(self.add_tenant(by, new).await?),
+            AdminRequest::SetTenant(new) => json!(self.set_tenant(by, new).await?),
+            AdminRequest::RemoveTenant(name) => json!(self.remove_tenant(by, &name).await?),
+            AdminRequest::Adopt(name) => json!(self.adopt(by, &name).await?),
+            AdminRequest::Users => json!(self.users(by)?),
+            AdminRequest::CheckUser(new) => json!(self.check_user(by, new)?.key()),
+            AdminRequest::AddUser(new) => json!(self.add_user(by, new).await?),
+            AdminRequest::SetUser(login, new) => json!(self.set_user(by, &login, new).await?),
+            AdminRequest::SetPassword(login, new) => {
+                json!(self.set_password(by, &login, new).await?)
+            }
+            AdminRequest::RemoveUser(login) => json!(self.remove_user(by, &login).await?),
+            AdminRequest::Keys => json!(self.keys(by)?),
+            AdminRequest::AddKey(new) => json!(self.add_key(by, new).await?),
+            AdminRequest::RevokeKey(id) => json!(self.revoke_key(by, &id).await?),
+        })
+    }
+}

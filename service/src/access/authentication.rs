@@ -1,0 +1,303 @@
+//! Authenticates the credentials of a request and detects when they stop being valid.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use actors::admission::Rule;
+use judging::ids::{TenantId, UserId};
+use judging::records::{KEY, PRODUCER};
+use judging::submissions::{NAME_RULE, is_name};
+
+use super::Access;
+use super::accounts::Account;
+use super::keys::Key;
+use super::secrets::{Hash, Secret};
+use super::tokens::Bearer;
+use crate::views::times;
+use crate::{Caller, Refusal, Rights, Role};
+
+const NO_KEY: Refusal = Refusal::Unauthorized("this key or token is unknown, revoked or expired");
+const NO_LOGIN: Refusal = Refusal::Unauthorized("the name or the password is wrong");
+/// The minimum interval between rechecks of credentials. When a whole contest hall signs in, every
+/// new session changes the records and wakes every open WebSocket.
+const RECHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The credentials that a request presents.
+pub enum Credentials<'a> {
+    Nothing,
+    /// An API key or a JWT.
+    Bearer(&'a str),
+    /// A name and a password.
+    Basic(String, Secret),
+    /// The value of a session's cookie.
+    Cookie(&'a str),
+    Unreadable,
+}
+
+/// The result of authentication, without the secret. It is enough to check later whether the
+/// credentials are still valid.
+#[derive(Clone, Debug)]
+pub enum Grant {
+    /// There are no accounts.
+    Open,
+    Public,
+    Key(Hash),
+    Token(Box<Bearer>),
+    /// The key of an account's record, and its [`Account::stamp`].
+    Password(String, String),
+    /// The key of a session's record, and the hash of its secret.
+    Session(String, Hash),
+}
+
+impl Access {
+    /// Authenticates a request. If there are no accounts, credentials are ignored, because they may
+    /// be meant for a proxy.
+    pub async fn identify(
+        &self,
+        credentials: Credentials<'_>,
+        address: Option<IpAddr>,
+    ) -> Result<(Caller, Grant), Refusal> {
+        let grant = match credentials {
+            _ if self.is_open()? => Grant::Open,
+            Credentials::Nothing => Grant::Public,
+            Credentials::Unreadable => {
+                return Err(Refusal::Unauthorized(
+                    "invalid Authorization header: use Bearer or Basic",
+                ));
+            }
+            Credentials::Bearer(token) => self.bearer(token)?,
+            Credentials::Basic(name, password) => {
+                let account = Box::pin(self.login(&name, password, address)).await?;
+                Grant::Password(account.key(), account.stamp())
+            }
+            Credentials::Cookie(cookie) => Self::session_of(cookie),
+        };
+        match self.granted(&grant, address)? {
+            Some(caller) => Ok((caller, grant)),
+            // Browsers keep sending stale cookies, so an ended session is treated as anonymous.
+            None if matches!(grant, Grant::Session(..)) => Ok((public(address), Grant::Public)),
+            None => Err(NO_KEY),
+        }
+    }
+
+    /// Returns the caller for requests without a key, when the configuration names an account for
+    /// them. Anyone can act as this account, so it gets only user rights regardless of its role.
+    pub fn stand_in(&self, name: &str) -> Result<Caller, Refusal> {
+        let account = self.account_named(name)?;
+        let caller = account.map(|it| self.inside(&it.tenant, &it.name, Role::User.into()));
+        caller.transpose()?.flatten().ok_or(Refusal::Unauthorized(
+            "the account configured for requests without a key does not exist",
+        ))
+    }
+
+    /// Lets a service, admin or operator act on behalf of `user`. It has no effect for other
+    /// callers.
+    pub fn speak_for(&self, caller: &mut Caller, user: &str) -> Result<(), Refusal> {
+        if caller.rights.role < Role::Service {
+            return Ok(());
+        }
+        if !is_name(user) {
+            return Err(Refusal::invalid(format!("X-Gavel-User is {NAME_RULE}")));
+        }
+        if caller.tenant.name().is_none() {
+            caller.tenant = user.into();
+        }
+        if self.quotas && caller.limits.quota == Rule::Off {
+            caller.limits.quota = Rule::Default;
+        }
+        caller.user = user.into();
+        Ok(())
+    }
+
+    /// Returns the caller for a user that the broker has authenticated.
+    pub async fn producer(&self, producer: &TenantId, user: UserId) -> Result<Caller, Refusal> {
+        self.informed(false).await?;
+        // A producer's name must not be confused with a tenant's.
+        let own = TenantId::from(producer.as_str().trim_end_matches('/'));
+        if self.is_open()? {
+            return Ok(Caller::new(own, user, Role::Operator.into()));
+        }
+        let tenant = self.records.get::<String>(PRODUCER, producer.as_str())?;
+        let tenant = tenant.as_deref().map_or(own, TenantId::named);
+        Ok(Caller::new(tenant, user, Role::Service.into()))
+    }
+
+    /// Waits until a caller's rights change or end through revocation, expiry, sign-out or the
+    /// creation of the first account.
+    pub async fn lapsed(&self, caller: &Caller, grant: &Grant) {
+        if matches!(grant, Grant::Public) {
+            return std::future::pending().await;
+        }
+        let mut changes = self.records.watch();
+        let rights = |of: &Caller| (of.rights.clone(), of.scopes.clone(), of.inherits);
+        loop {
+            // If the store cannot be read, its recovery counts as a change and triggers another
+            // check.
+            if let Ok(now) = self.granted(grant, caller.address)
+                && now.as_ref().map(rights) != Some(rights(caller))
+            {
+                return;
+            }
+            let left = caller
+                .expires_at
+                .map_or(i64::MAX, |at| at.0 - times::now().0);
+            let left = Duration::from_millis(u64::try_from(left).unwrap_or(0));
+            let _ = tokio::time::timeout(left, changes.changed()).await;
+            tokio::time::sleep(RECHECK_INTERVAL).await;
+        }
+    }
+
+    /// Returns the account for a name and password.
+    pub(super) async fn login(
+        &self,
+        name: &str,
+        password: Secret,
+        from: Option<IpAddr>,
+    ) -> Result<Account, Refusal> {
+        let account = self.account_named(name)?;
+        let stored = account.as_ref().map(|account| account.password.clone());
+        let checked = self.logins.check(name, from, password, stored).await;
+        let account = checked.and_then(|is_right| account.filter(|_| is_right).ok_or(NO_LOGIN));
+        account.inspect_err(|refusal| {
+            metrics::counter!("gavel_logins_refused_total", "code" => refusal.code()).increment(1)
+        })
+    }
+
+    fn bearer(&self, token: &str) -> Result<Grant, Refusal> {
+        let hash = Hash::of(token);
+        // An imported API key can have any format, including that of a JWT.
+        if token.matches('.').count() != 2 || self.of_key(hash)?.is_some() {
+            return Ok(Grant::Key(hash));
+        }
+        let bearer = self.issuers.verify(token, times::now());
+        Ok(Grant::Token(Box::new(
+            bearer.map_err(Refusal::Unauthorized)?,
+        )))
+    }
+
+    /// Returns the current caller for a grant, or `None` if the grant is no longer valid.
+    pub(super) fn granted(
+        &self,
+        grant: &Grant,
+        address: Option<IpAddr>,
+    ) -> Result<Option<Caller>, Refusal> {
+        let caller = match grant {
+            Grant::Open => self.is_open()?.then(|| {
+                let name = address.map(name_of).unwrap_or_default();
+                self.limited(Caller::command(&name))
+            }),
+            Grant::Public => Some(public(address)),
+            Grant::Key(hash) => self.of_key(*hash)?,
+            Grant::Token(bearer) => self.of_token(bearer)?,
+            Grant::Password(key, stamp) => self.of_account(key, |it| it.stamp() == *stamp)?,
+            Grant::Session(key, hash) => self.of_session(key, *hash)?,
+        };
+        let caller = caller.filter(|it| it.expires_at.is_none_or(|at| times::now() < at));
+        Ok(caller.map(|caller| Caller { address, ..caller }))
+    }
+
+    /// Returns the caller for an account, if the account satisfies `is_meant`.
+    pub(super) fn of_account(
+        &self,
+        key: &str,
+        is_meant: impl FnOnce(&Account) -> bool,
+    ) -> Result<Option<Caller>, Refusal> {
+        let Some(account) = self.account(key)?.filter(is_meant) else {
+            return Ok(None);
+        };
+        let caller = self.inside(&account.tenant, &account.name, account.rights)?;
+        Ok(caller.map(|caller| self.limited(caller)))
+    }
+
+    fn of_token(&self, bearer: &Bearer) -> Result<Option<Caller>, Refusal> {
+        let account = self.account(&Account::key_of(&bearer.tenant, &bearer.user))?;
+        let rights = account.map_or_else(|| bearer.rights.clone(), |account| account.rights);
+        // Registering an admin's name with an issuer must not grant admin rights here.
+        if !(Role::User..=Role::Judge).contains(&rights.role) {
+            return Ok(None);
+        }
+        let caller = self.inside(&bearer.tenant, &bearer.user, rights)?;
+        Ok(caller.map(|caller| Caller {
+            expires_at: Some(bearer.expires_at),
+            ..self.limited(caller)
+        }))
+    }
+
+    fn of_key(&self, hash: Hash) -> Result<Option<Caller>, Refusal> {
+        let changes = *self.changes.borrow();
+        if let (at, known) = &*self.keys.read()
+            && *at == changes
+            && let Some(caller) = known.get(&hash)
+        {
+            return Ok(Some(caller.clone()));
+        }
+        let Some(key) = self.records.get::<Key>(KEY, &hash.to_string())? else {
+            return Ok(None);
+        };
+        let caller = match &key.account {
+            Some(id) => {
+                self.of_account(&Account::key_of(&key.tenant, &key.name), |it| it.id == *id)?
+            }
+            None => self.inside(&key.tenant, &format!("key:{}", key.name), key.role.into())?,
+        };
+        let Some(caller) = caller.map(|caller| key.narrow(caller)) else {
+            return Ok(None);
+        };
+        let (at, known) = &mut *self.keys.write();
+        if std::mem::replace(at, changes) != changes {
+            known.clear();
+        }
+        known.insert(hash, caller.clone());
+        Ok(Some(caller))
+    }
+
+    /// Returns a caller in `tenant`, if that tenant exists.
+    fn inside(&self, tenant: &str, user: &str, rights: Rights) -> Result<Option<Caller>, Refusal> {
+        let site = self
+            .site()?
+            .filter(|site| site.heir.as_deref() == Some(tenant));
+        Ok(self.has_tenant(tenant)?.then(|| Caller {
+            inherits: site.map(|site| site.since),
+            ..Caller::new(TenantId::named(tenant), user.into(), rights)
+        }))
+    }
+
+    /// Applies the per-user rate limit and quota.
+    fn limited(&self, mut caller: Caller) -> Caller {
+        caller.limits.bucket = Rule::Default;
+        if self.quotas {
+            caller.limits.quota = Rule::Default;
+        }
+        caller
+    }
+}
+
+/// Formats an address like `Display`, but faster.
+fn name_of(address: IpAddr) -> String {
+    let IpAddr::V4(address) = address else {
+        return address.to_string();
+    };
+    let mut name = String::with_capacity(16);
+    for octet in address.octets() {
+        name.extend([itoa::Buffer::new().format(octet), "."]);
+    }
+    name.pop();
+    name
+}
+
+fn public(address: Option<IpAddr>) -> Caller {
+    Caller {
+        address,
+        ..Caller::new("".into(), "".into(), Role::Public.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    proptest::proptest! {
+        #[test]
+        fn an_address_is_named_as_it_is_displayed(address: std::net::IpAddr) {
+            proptest::prop_assert_eq!(super::name_of(address), address.to_string());
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Access to contests and their scoreboards.
+
+use actors::scoreboard::{BoardSnapshot, View};
+use judging::contests::Contest;
+use judging::ids::{ContestId, ProblemId};
+
+use super::views::standings::{
+    BrokenContest, ContestList, ContestView, ContestWarning, StandingsView, standings,
+};
+use super::views::times;
+use super::{Caller, Refusal, Scope, Service};
+
+impl Service {
+    /// Lists the contests visible to the caller. Operators also get errors and warnings about the
+    /// contest files.
+    pub fn contests(&self, caller: &Caller) -> Result<ContestList, Refusal> {
+        caller.needs(Scope::Read)?;
+        let all = self.parts.contests.by_id.values();
+        let all = all.filter(|contest| caller.watches(contest));
+        let mut list = ContestList {
+            contests: all.map(|contest| ContestView::from(&**contest)).collect(),
+            broken: Vec::new(),
+            warnings: Vec::new(),
+        };
+        if caller.is_operator() {
+            let (contests, problems) = (&self.parts.contests, &self.parts.problems);
+            for (path, message) in &contests.broken {
+                let file = path.file_name().unwrap_or_default().display().to_string();
+                let message = message.clone();
+                list.broken.push(BrokenContest { file, message });
+            }
+            for (contest, message) in contests.warnings(|id| problems.get(id).is_some()) {
+                let contest = contest.to_string();
+                list.warnings.push(ContestWarning { contest, message });
+            }
+        }
+        Ok(list)
+    }
+
+    /// Returns one contest.
+    pub fn contest(&self, caller: &Caller, id: &ContestId) -> Result<ContestView, Refusal> {
+        self.watched(caller, id, View::Public).map(Into::into)
+    }
+
+    /// Returns the current scoreboard.
+    pub fn scoreboard(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        view: View,
+    ) -> Result<StandingsView, Refusal> {
+        self.watched(caller, id, view)?;
+        let snapshot = self.parts.boards.snapshot(id, view);
+        let shown = snapshot.and_then(|snapshot| self.standings(&snapshot));
+        shown.ok_or(Refusal::NoContest)
+    }
+
+    /// Returns a contest if the caller may see the given view of its scoreboard.
+    pub(super) fn watched(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        view: View,
+    ) -> Result<&Contest, Refusal> {
+        caller.needs(Scope::Read)?;
+        let contest = self.parts.contests.by_id.get(id);
+        let contest = contest.filter(|contest| caller.watches(contest));
+        let contest = contest.ok_or(Refusal::NoContest)?;
+        if view == View::Jury && !caller.is_staff_of(contest) {
+            return Err(caller.may_not("see the jury's scoreboard"));
+        }
+        Ok(contest)
+    }
+
+    /// Whether a problem is visible to the caller.
+    pub fn shows(&self, caller: &Caller, problem: &ProblemId) -> bool {
+        caller.knows_problem(
+            self.contests_with(problem),
+            self.parts.public_problems,
+            times::now(),
+        )
+    }
+
+    pub(super) fn contests_with(&self, problem: &ProblemId) -> impl Iterator<Item = &Contest> {
+        let all = self.parts.contests.by_id.values().map(AsRef::as_ref);
+        all.filter(move |one: &&Contest| one.problems.iter().any(|has| has.id == *problem))
+    }
+
+    pub(super) fn standings(&self, snapshot: &BoardSnapshot) -> Option<StandingsView> {
+        let contest = self.parts.contests.by_id.get(&snapshot.contest_id)?;
+        let notice = self.parts.boards.freeze_notice(&contest.id);
+        let notice = notice.filter(|_| snapshot.view == View::Public);
+        Some(standings(contest, snapshot, notice))
+    }
+}

@@ -1,0 +1,171 @@
+//! Validates drafts and converts them into submissions.
+
+use std::sync::Arc;
+
+use judging::answers;
+use judging::drafts::{self, Body, Bounds, Code, check_files, check_texts};
+use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
+use judging::packages::ProblemPackage;
+use judging::submissions::{Extras, SourceFile, Submission};
+use uuid::Uuid;
+
+use super::languages::ResolvedLanguage;
+use super::views::times;
+use super::webhooks::WebhookRequest;
+use super::{Caller, Refusal, Scope, Service};
+
+/// A submission that has not been validated yet, independent of the interface that received it.
+#[derive(Clone)]
+pub struct Draft {
+    /// The submission id, chosen by the interface. It must be the same for a redelivered message.
+    pub id: SubmissionId,
+    /// The source, the problem and the other request fields.
+    pub body: Body,
+    /// The submission time, which is used for contest scoring.
+    pub received_at: Timestamp,
+    /// Makes it safe to repeat the request.
+    pub idempotency_key: Option<String>,
+    /// The webhook to notify about this submission.
+    pub webhook: Option<Box<WebhookRequest>>,
+}
+
+impl Service {
+    /// Validates a draft's language and files, and converts it into a submission.
+    ///
+    /// # Errors
+    /// [`Code::InvalidRequest`], [`Code::UnknownLanguage`], [`Code::InvalidFileName`],
+    /// [`Code::InvalidSource`] or [`Code::SourceTooLarge`].
+    pub(super) fn submission(
+        &self,
+        caller: &Caller,
+        mut draft: Draft,
+        package: Option<&ProblemPackage>,
+    ) -> Result<Box<Submission>, Refusal> {
+        caller.needs(Scope::Submit)?;
+        let language = self.resolve_language(&draft, package)?;
+        let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
+        let mut submission = draft.into_submission(caller, language);
+        submission.extras.webhook = webhook;
+        self.place(caller, &mut submission);
+        submission.files = validate_files(submission.files, package, self.parts.usual)?;
+        Ok(Box::new(submission))
+    }
+
+    /// Returns the maximum number of bytes that unpacking a draft's answer archive adds, or 0 if it
+    /// has none.
+    pub fn unpacked_bytes(&self, draft: &Draft) -> usize {
+        let content = match &draft.body.source {
+            drafts::Source::Lone(content) => content,
+            drafts::Source::Files(files) if files.len() == 1 => &files[0].content,
+            drafts::Source::Files(_) => return 0,
+        };
+        if !answers::is_packed(content) {
+            return 0;
+        }
+        let package = self.parts.problems.get(&draft.body.problem);
+        source_bytes(package.as_deref(), self.parts.usual)
+    }
+
+    /// Returns a problem's package if it is visible to the caller.
+    pub(super) fn package(
+        &self,
+        caller: &Caller,
+        problem: &ProblemId,
+    ) -> Option<Arc<ProblemPackage>> {
+        let package = self.parts.problems.get(problem);
+        package.filter(|_| self.shows(caller, problem))
+    }
+
+    /// Assigns a submission to its tenant, if it has one.
+    pub(super) fn place(&self, caller: &Caller, submission: &mut Submission) {
+        let Some(tenant) = caller.tenant.name() else {
+            return;
+        };
+        let contest = submission.contest.as_ref().filter(|_| caller.is_operator());
+        let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
+        if let Some(contest) = contest.filter(|contest| contest.tenant != tenant) {
+            // The submission counts in that tenant's contest, so its judges must be able to see it.
+            submission.user = submission.full_user();
+            submission.tenant = TenantId::named(&contest.tenant);
+        }
+        // The store scopes idempotency keys by tenant. The prefix also scopes them by user.
+        if let Some(key) = &mut submission.idempotency_key {
+            *key = format!("{} {key}", submission.user);
+        }
+    }
+}
+
+impl Draft {
+    /// Creates a draft with a new id and the current time.
+    pub fn new(body: Body) -> Self {
+        Self {
+            id: SubmissionId(Uuid::now_v7()),
+            body,
+            received_at: times::now(),
+            idempotency_key: None,
+            webhook: None,
+        }
+    }
+
+    pub(super) fn into_submission(self, caller: &Caller, language: ResolvedLanguage) -> Submission {
+        let body = self.body;
+        let priority = caller.priority(body.priority, body.entry.is_some());
+        let (contest, team) = body.entry.unzip();
+        Submission {
+            id: self.id,
+            problem: body.problem,
+            language: language.id,
+            entry_point: body.entry_point.filter(|name| !name.is_empty()),
+            files: body.source.into_files(&language.file_name),
+            tenant: caller.tenant.clone(),
+            user: caller.user.clone(),
+            contest,
+            team,
+            priority,
+            received_at: self.received_at,
+            idempotency_key: self.idempotency_key,
+            extras: Extras {
+                dialect: language.dialect,
+                ..Extras::default()
+            },
+        }
+    }
+}
+
+/// Returns the maximum total size of a submission's files.
+fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> usize {
+    let own = package.and_then(ProblemPackage::max_submission_bytes);
+    let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
+    usual.source_bytes.max(own)
+}
+
+/// Validates the files and returns them as they will be stored. The package's size limit applies if
+/// it exceeds the default. An answer archive is unpacked unless it has more files than the limit
+/// allows.
+fn validate_files(
+    files: Vec<SourceFile>,
+    package: Option<&ProblemPackage>,
+    usual: Bounds,
+) -> Result<Vec<SourceFile>, drafts::Refusal> {
+    let bounds = Bounds {
+        source_bytes: source_bytes(package, usual),
+        ..usual
+    };
+    let answered = package.filter(|package| package.kind.submit_answer);
+    if let (Some(package), [file]) = (answered, &files[..])
+        && answers::is_packed(&file.content)
+    {
+        let unpacked = answers::unpack(package, &file.content, bounds.source_bytes as u64);
+        let unpacked =
+            unpacked.map_err(|sentence| drafts::Refusal::new(Code::InvalidSource, sentence))?;
+        if unpacked.len() > bounds.files {
+            return Ok(files);
+        }
+        check_files(&unpacked, bounds)?;
+        check_texts(&unpacked)?;
+        return Ok(unpacked);
+    }
+    check_files(&files, bounds)?;
+    check_texts(&files)?;
+    Ok(files)
+}

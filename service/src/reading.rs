@@ -1,0 +1,260 @@
+//! Reads submissions and their sources for a caller. A submission that the caller may not see is
+//! reported as not found.
+
+use std::time::Duration;
+
+use actors::store::{Filter, State, Store, StoreError, SubmissionView as Stored};
+use judging::audiences::Audience;
+use judging::events::Event;
+use judging::ids::{LanguageId, SubmissionId};
+use judging::snippets::Snippet;
+
+use super::rights::Visibility;
+use super::views::lists::{Sources, SubmissionPage, line, source_view};
+use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
+use super::views::{Seen, sees, times};
+use super::{Caller, Refusal, Scope, Service};
+
+/// The default page size.
+const USUAL_PAGE: usize = 50;
+/// The maximum page size.
+const PAGE: usize = 200;
+/// The maximum number of events read for one submission, across all attempts. It bounds the cost of
+/// a response.
+const EVENTS: usize = 20_000;
+/// How long a request waits for this replica to catch up with another gateway.
+const CATCHING_UP: Duration = Duration::from_secs(5);
+
+/// Parses a submission id.
+pub fn submission_id(text: &str) -> Result<SubmissionId, Refusal> {
+    text.parse().map_err(|_| Refusal::InvalidId)
+}
+
+impl Service {
+    /// Returns a submission with its verdict and evidence, or with its progress so far.
+    pub async fn read(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        caller.needs(Scope::Read)?;
+        self.view(caller, id).await
+    }
+
+    pub(super) async fn view(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        let (found, visibility) = self.find(caller, id)?;
+        let mut view = self.shown(found, visibility.audience).await?;
+        if view.status == Status::Queued {
+            view.queue = self.parts.reception.gate().place(id).map(Into::into);
+        }
+        Ok(Seen::by(visibility.audience, view))
+    }
+
+    /// Builds the full view of a submission, without the program outputs that `audience` may not
+    /// see.
+    pub(super) async fn shown(
+        &self,
+        found: Stored,
+        audience: Audience,
+    ) -> Result<SubmissionView, Refusal> {
+        let head = &found.submission;
+        let has_outputs = audience == Audience::Staff
+            || head.is_snippet()
+            || match &head.contest {
+                Some(contest) => self
+                    .parts
+                    .contests
+                    .by_id
+                    .get(contest)
+                    .is_some_and(|it| it.sample_outputs),
+                // A program could print the code that the package includes with it.
+                None => self
+                    .parts
+                    .problems
+                    .get(&head.problem)
+                    .is_some_and(|it| it.includes.is_empty()),
+            };
+        let mut view = self.blocking(move |store| whole(store, found)).await?;
+        if !has_outputs {
+            view.runs = view
+                .runs
+                .into_iter()
+                .map(RunView::without_outputs)
+                .collect();
+        }
+        Ok(view)
+    }
+
+    /// Returns the source files of a submission.
+    pub async fn sources(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<Sources>, Refusal> {
+        caller.needs(Scope::Read)?;
+        let (_, visibility) = self.find(caller, id)?;
+        if !sees(visibility.audience, "", "files") {
+            return Err(caller.may_not("read the sources of others"));
+        }
+        let found = self.blocking(move |store| store.submission(id)).await?;
+        let found = found.ok_or(Refusal::NoSubmission)?;
+        let files = match found
+            .extras
+            .snippet
+            .and_then(|_| Snippet::unpack(&found.files))
+        {
+            Some(snippet) => snippet
+                .files
+                .into_iter()
+                .map(|file| source_view(file.path, file.content))
+                .collect(),
+            None => found
+                .files
+                .into_iter()
+                .map(|file| source_view(file.name, file.content))
+                .collect(),
+        };
+        Ok(Seen::by(visibility.audience, Sources { files }))
+    }
+
+    /// Returns one page of the submissions visible to the caller, newest first.
+    pub async fn list(
+        &self,
+        caller: &Caller,
+        mut filter: Filter,
+        mut before: Option<u64>,
+        limit: Option<usize>,
+    ) -> Result<SubmissionPage, Refusal> {
+        caller.needs(Scope::Read)?;
+        caller.narrow(&mut filter)?;
+        let limit = limit.unwrap_or(USUAL_PAGE);
+        if !(1..=PAGE).contains(&limit) {
+            return Err(Refusal::invalid(format!(
+                "limit must be between 1 and {PAGE}"
+            )));
+        }
+        if let Some(named) = &mut filter.language
+            && let Some(language) = self.parts.catalogue.get(named.as_str())
+        {
+            *named = LanguageId(language.id.clone());
+        }
+        let (mut submissions, mut last) = (Vec::new(), 0);
+        loop {
+            // Each store call scans a bounded number of rows, so an abandoned request stops costing
+            // work.
+            let (asked, most) = (filter.clone(), limit.max(USUAL_PAGE) + 1);
+            let page = self
+                .blocking(move |store| store.list(&asked, before, most))
+                .await?;
+            let seen = page
+                .items
+                .into_iter()
+                .filter_map(|one| self.seen(caller, one));
+            for (found, visibility) in seen.filter(|(_, visibility)| visibility.may_filter(&filter))
+            {
+                if submissions.len() == limit {
+                    let next = Some(last.to_string());
+                    return Ok(SubmissionPage { submissions, next });
+                }
+                last = found.seq;
+                submissions.push(Seen::by(visibility.audience, line(found)));
+            }
+            before = page.next;
+            // The store's cursor would reveal hidden submissions, so only operators receive it.
+            if before.is_none() || caller.is_operator() && !submissions.is_empty() {
+                let next = before.map(|place| place.to_string());
+                return Ok(SubmissionPage { submissions, next });
+            }
+        }
+    }
+
+    /// Waits briefly until this replica has reached `offset`, which another gateway reported.
+    pub async fn read_up_to(&self, offset: u64) -> Result<(), Refusal> {
+        let mut reached = self.parts.log.watch();
+        let reached = reached.wait_for(|reached| *reached >= offset);
+        match tokio::time::timeout(CATCHING_UP, reached).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) | Err(_) => Err(Refusal::Behind),
+        }
+    }
+
+    /// Returns a submission and its visibility, if the caller may see it.
+    pub(super) fn find(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<(Stored, Visibility), Refusal> {
+        let found = self.parts.store.view(id)?;
+        let seen = found.and_then(|found| self.seen(caller, found));
+        seen.ok_or(Refusal::NoSubmission)
+    }
+
+    pub(super) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
+        let contest = found.submission.contest.as_ref();
+        let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
+        let visibility =
+            caller.visibility(&found.submission, contest.map(AsRef::as_ref), times::now())?;
+        if found.submission.is_snippet() && self.is_withdrawn(found.submission.id) {
+            return None;
+        }
+        if visibility.frozen {
+            found.state = State::Queued;
+        }
+        Some((found, visibility))
+    }
+
+    /// Reads the store on a thread that may block.
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let store = self.parts.store.clone();
+        let read = tokio::task::spawn_blocking(move || read(&store)).await;
+        Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
+    }
+}
+
+/// Builds the full view of a submission.
+fn whole(store: &Store, found: Stored) -> Result<SubmissionView, StoreError> {
+    let view = SubmissionView::queued(&found.submission);
+    match found.state {
+        State::Queued => Ok(view),
+        State::Judging { .. } => under_way(store, view, found.submission.id),
+        State::Judged(summary) => Ok(match store.judgement(summary.judgement)? {
+            Some(report) => view.with_verdict(&report),
+            None => view,
+        }),
+    }
+}
+
+/// Adds the progress of the latest attempt to `view`.
+fn under_way(
+    store: &Store,
+    mut view: SubmissionView,
+    id: SubmissionId,
+) -> Result<SubmissionView, StoreError> {
+    view.status = Status::Judging;
+    for sequenced in store.events_of(id, 0, EVENTS)? {
+        match &sequenced.event {
+            Event::JudgingStarted {
+                judgement,
+                testcase_count,
+                ..
+            } => {
+                view.generation = judgement.generation;
+                view.testcase_count = Some(*testcase_count);
+                view.started_at = Some(times::iso(sequenced.at));
+                view.compile = None;
+                view.runs.clear();
+            }
+            Event::Compiled { compile, .. } => view.compile = Some(CompileView::from(compile)),
+            Event::RunJudged { run, .. } => view.runs.push(RunView::from(run.as_ref())),
+            Event::SubmissionAccepted(_) | Event::Judged(_) => (),
+        }
+    }
+    Ok(view)
+}

@@ -1,0 +1,135 @@
+//! The error type of the service layer, with the message and code that every interface returns.
+
+use std::time::Duration;
+
+use actors::event_log::LogError;
+use actors::records::RecordError;
+use actors::sessions::MAX_TOPICS;
+use actors::store::StoreError;
+use actors::{admission, in_full};
+use judging::drafts;
+
+/// The reason why a request was refused or failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Refusal {
+    /// The request is invalid, and retrying cannot help.
+    #[error(transparent)]
+    Never(#[from] drafts::Refusal),
+    /// The caller must retry later, or the request conflicts with an earlier one.
+    #[error(transparent)]
+    NotNow(#[from] admission::Refusal),
+    #[error("{0}")]
+    Forbidden(String),
+    #[error("{0}")]
+    Unauthorized(&'static str),
+    #[error("too many wrong passwords; wait before trying again")]
+    TooManyLogins(Duration),
+    /// A resource such as a tenant, an account or a key was not found.
+    #[error("there is no such {0}")]
+    NoSuch(&'static str),
+    #[error("{0}")]
+    Conflict(String),
+    #[error("invalid submission id: expected a UUID")]
+    InvalidId,
+    #[error("there is no submission with this id")]
+    NoSubmission,
+    #[error("there is no contest with this id")]
+    NoContest,
+    #[error("there is no problem with this id")]
+    NoProblem,
+    #[error("this submission already has a verdict")]
+    AlreadyJudged,
+    #[error("a session can subscribe to at most {MAX_TOPICS} topics")]
+    TooManyTopics,
+    #[error("this gateway has not caught up yet; retry, or use another gateway")]
+    Behind,
+    #[error("the store is restarting")]
+    StoreAway,
+    #[error("the change was not confirmed but may have been applied; retry the request")]
+    Unconfirmed,
+    #[error("{0}")]
+    UpgradeUnfinished(String),
+    /// An internal error. The cause is logged.
+    #[error("internal server error; search the server log for the request id")]
+    Failed,
+}
+
+impl Refusal {
+    /// Returns the stable, machine-readable error code.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Never(refusal) => refusal.code.name(),
+            Self::NotNow(refusal) => refusal.code,
+            Self::Forbidden(_) => "forbidden",
+            Self::Unauthorized(_) => "unauthorized",
+            Self::TooManyLogins(_) => "too_many_logins",
+            Self::NoSuch(_) => "not_found",
+            Self::Conflict(_) => "conflict",
+            Self::InvalidId => "invalid_id",
+            Self::NoSubmission => "submission_not_found",
+            Self::NoProblem => "problem_not_found",
+            Self::NoContest => "contest_not_found",
+            Self::AlreadyJudged => "already_judged",
+            Self::TooManyTopics => "too_many_topics",
+            Self::Behind => "replica_behind",
+            Self::StoreAway => "store_unavailable",
+            Self::Unconfirmed => "store_failed",
+            Self::UpgradeUnfinished(_) => "upgrade_unfinished",
+            Self::Failed => "internal",
+        }
+    }
+
+    /// Returns the delay after which a retry may succeed.
+    pub fn retry_after(&self) -> Option<Duration> {
+        match self {
+            Self::NotNow(refusal) => refusal.retry_after,
+            Self::TooManyLogins(wait) => Some(*wait),
+            Self::Behind | Self::StoreAway | Self::Unconfirmed => Some(Duration::from_secs(1)),
+            // This is how long a stopped cluster member is remembered.
+            Self::UpgradeUnfinished(_) => Some(Duration::from_secs(15)),
+            _ => None,
+        }
+    }
+
+    /// Formats the message and code for the command line.
+    pub fn in_a_line(&self) -> String {
+        format!("{self} ({})", self.code())
+    }
+
+    pub(super) fn invalid(sentence: impl Into<String>) -> Self {
+        drafts::Refusal::new(drafts::Code::InvalidRequest, sentence).into()
+    }
+
+    pub(super) fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
+        tracing::error!(step, cause = in_full(cause), "request failed");
+        Self::Failed
+    }
+}
+
+impl From<StoreError> for Refusal {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::NotOpen => Self::StoreAway,
+            error => Self::failed("read the store", &error),
+        }
+    }
+}
+
+impl From<LogError> for Refusal {
+    fn from(error: LogError) -> Self {
+        tracing::warn!(%error, "a change was not confirmed");
+        Self::Unconfirmed
+    }
+}
+
+impl From<RecordError> for Refusal {
+    fn from(error: RecordError) -> Self {
+        match error {
+            RecordError::UpgradeUnfinished { .. } => Self::UpgradeUnfinished(error.to_string()),
+            RecordError::TooLarge => Self::invalid(error.to_string()),
+            RecordError::Write(error) => error.into(),
+            RecordError::Read(error) => error.into(),
+            RecordError::Value(_) => Self::failed("read a record", &error),
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! Authorisation rules. They are pure functions of their arguments.
+
+use actors::store::Filter;
+use judging::audiences::Audience;
+use judging::contests::Contest;
+use judging::ids::{TeamId, Timestamp};
+use judging::submissions::{Priority, Submission};
+use judging::tenants::OPERATOR;
+
+use super::views::sees;
+use super::{Caller, Refusal, Rights, Role, Scope};
+
+/// How much of a submission a caller sees.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Visibility {
+    pub(super) audience: Audience,
+    /// The submission arrived after the scoreboard freeze, so it appears queued until the thaw.
+    pub(super) frozen: bool,
+}
+
+impl Visibility {
+    /// Whether the submission may appear in a filtered list. It may not if the filter would reveal
+    /// a hidden field.
+    pub(super) fn may_filter(self, filter: &Filter) -> bool {
+        let tells_result = self.frozen && (filter.verdict.is_some() || filter.phase.is_some());
+        !tells_result && (filter.user.is_none() || sees(self.audience, "", "user"))
+    }
+}
+
+impl Caller {
+    /// Whether the caller is an operator of this server.
+    pub fn is_operator(&self) -> bool {
+        self.rights.role == Role::Operator
+    }
+
+    /// Fails unless the caller has `scope`.
+    pub fn needs(&self, scope: Scope) -> Result<(), Refusal> {
+        if self.scopes.contains(&scope) {
+            return Ok(());
+        }
+        let name = format!("{scope:?}").to_lowercase();
+        Err(self.may_not(&format!("do this: it needs the scope {name}")))
+    }
+
+    /// Fails unless the caller is an operator and has `scope`.
+    pub fn operates(&self, scope: Scope) -> Result<(), Refusal> {
+        if !self.is_operator() {
+            return Err(self.may_not("do this: it is for operators"));
+        }
+        self.needs(scope)
+    }
+
+    /// Whether the caller belongs to `tenant` or is an operator.
+    pub(super) fn is_of(&self, tenant: &str) -> bool {
+        self.is_operator() || self.tenant.name() == Some(tenant)
+    }
+
+    /// Whether the contest is visible to the caller.
+    pub(super) fn watches(&self, contest: &Contest) -> bool {
+        contest.public || self.is_of(&contest.tenant)
+    }
+
+    /// Whether the caller has staff access to the contest.
+    pub(super) fn is_staff_of(&self, contest: &Contest) -> bool {
+        let Rights { role, judge_of, .. } = &self.rights;
+        let judges = *role == Role::Judge && judge_of.contains(&contest.id.0);
+        self.is_of(&contest.tenant) && (judges || *role >= Role::Service)
+    }
+
+    /// Whether the caller is a broker user that belongs to no tenant. It may submit whatever it
+    /// could before accounts existed.
+    fn is_stray(&self) -> bool {
+        self.rights.role == Role::Service && self.tenant.name().is_none()
+    }
+
+    /// Whether a problem that belongs to `contests` is visible to the caller. Except for staff, one
+    /// of them must have started, or have ended if it is private to another tenant.
+    pub(super) fn knows_problem<'a>(
+        &self,
+        contests: impl Iterator<Item = &'a Contest>,
+        public_problems: bool,
+        now: Timestamp,
+    ) -> bool {
+        let (mut contests, is_known) = (contests.peekable(), self.rights.role != Role::Public);
+        if self.is_operator() || self.is_stray() || contests.peek().is_none() {
+            return is_known || public_problems;
+        }
+        let is_shown = |one: &Contest| self.watches(one) || is_known && !one.is_open(now);
+        contests.any(|one| self.is_staff_of(one) || one.start <= now && is_shown(one))
+    }
+
+    /// Checks that the caller may submit for `team`.
+    pub(super) fn may_enter(&self, contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
+        if self.is_stray() && contest.tenant == OPERATOR {
+            return Ok(());
+        }
+        if !self.is_of(&contest.tenant) {
+            return Err(self.may_not("submit to a contest of another tenant"));
+        }
+        if self.rights.role < Role::Service && !self.is_team(team) {
+            return Err(self.may_not("submit for this team"));
+        }
+        Ok(())
+    }
+
+    /// Checks that the caller may submit to a contest's problem outside the contest. Its teams may
+    /// not, because they could test solutions without penalty.
+    pub(super) fn may_practise(&self, contest: &Contest, now: Timestamp) -> Result<(), Refusal> {
+        let plays = || contest.teams.iter().any(|team| self.is_team(&team.id));
+        if self.rights.role < Role::Judge
+            && self.is_of(&contest.tenant)
+            && contest.is_open(now)
+            && plays()
+        {
+            let id = &contest.id;
+            return Err(self.may_not(&format!("submit to this problem outside of contest {id}")));
+        }
+        Ok(())
+    }
+
+    /// Returns the effective priority, given the requested one.
+    pub(super) fn priority(&self, asked: Option<Priority>, in_contest: bool) -> Priority {
+        let usual = Priority::usual(in_contest);
+        let asked = asked.filter(|asked| *asked < usual || self.rights.role >= Role::Service);
+        asked.unwrap_or(usual)
+    }
+
+    /// Restricts a list filter to what the caller may see. A user's list includes other users'
+    /// submissions only when it is filtered by contest or team.
+    pub(super) fn narrow(&self, filter: &mut Filter) -> Result<(), Refusal> {
+        match self.rights.role {
+            Role::Operator => return Ok(()),
+            _ if filter.tenant.is_some() => return Err(self.may_not("filter by tenant")),
+            Role::Public if filter.contest.is_some() => return Ok(()),
+            Role::Public => return Err(self.may_not("list submissions without a contest")),
+            Role::User | Role::Team if filter.contest.is_none() && filter.team.is_none() => {
+                filter.user.get_or_insert_with(|| self.user.clone());
+            }
+            _ => {}
+        }
+        filter.tenant = self.inherits.is_none().then(|| self.tenant.clone());
+        Ok(())
+    }
+
+    fn is_team(&self, team: &TeamId) -> bool {
+        self.rights.team.as_ref() == Some(&team.0)
+    }
+
+    /// Builds the error for an action that the caller is not allowed to perform.
+    pub(super) fn may_not(&self, what: &str) -> Refusal {
+        match self.rights.role {
+            Role::Public => {
+                Refusal::Unauthorized("sign in, or send an API key: Authorization: Bearer KEY")
+            }
+            _ => Refusal::Forbidden(format!("{} may not {what}", self.user)),
+        }
+    }
+
+    /// Returns how much of a submission the caller may see, or `None` if its existence must be
+    /// hidden.
+    pub(super) fn visibility(
+        &self,
+        submission: &Submission,
+        contest: Option<&Contest>,
+        now: Timestamp,
+    ) -> Option<Visibility> {
+        let audience = self.audience(submission, contest)?;
+        let hides = |contest: &Contest| {
+            let is_late = contest
+                .freeze_at()
+                .is_some_and(|at| submission.received_at >= at);
+            is_late && contest.thaw.is_none_or(|thaw| now < thaw)
+        };
+        let frozen = audience == Audience::Public && contest.is_some_and(hides);
+        Some(Visibility { audience, frozen })
+    }
+
+    fn audience(&self, submission: &Submission, contest: Option<&Contest>) -> Option<Audience> {
+        let is_inside = match submission.tenant.name() {
+            Some(tenant) => self.is_of(tenant),
+            None => self
+                .inherits
+                .is_some_and(|until| submission.received_at < until),
+        };
+        let contest = contest.filter(|contest| self.watches(contest));
+        let is_own = self.user == submission.user
+            || submission
+                .team
+                .as_ref()
+                .is_some_and(|team| self.is_team(team));
+        match self.rights.role {
+            Role::Operator => Some(Audience::Staff),
+            Role::Public => submission
+                .tenant
+                .name()
+                .and(contest)
+                .map(|_| Audience::Public),
+            _ if !is_inside => None,
+            Role::Service | Role::Admin => Some(Audience::Staff),
+            _ if contest.is_some_and(|contest| self.is_staff_of(contest)) => Some(Audience::Staff),
+            _ if is_own => Some(Audience::Owner),
+            _ => contest.map(|_| Audience::Public),
+        }
+    }
+
+    /// Checks that the caller may cancel a submission. Teams may not, because they could see a
+    /// testcase fail and cancel to avoid the penalty.
+    pub(super) fn may_cancel(
+        &self,
+        submission: &Submission,
+        visibility: Visibility,
+    ) -> Result<(), Refusal> {
+        let is_own = self.user == submission.user && self.tenant == submission.tenant;
+        match visibility.audience {
+            Audience::Staff if !is_own || submission.contest.is_some() => self.needs(Scope::Judge),
+            Audience::Staff => self.needs(Scope::Submit),
+            Audience::Owner if submission.contest.is_none() => self.needs(Scope::Submit),
+            Audience::Owner | Audience::Public => {
+                Err(self.may_not("cancel a submission to a contest"))
+            }
+        }
+    }
+}

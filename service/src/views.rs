@@ -1,0 +1,16 @@
+//! The JSON representations returned to callers. The table in `fields.rs` determines which fields
+//! each audience sees.
+
+pub mod feed;
+mod fields;
+pub mod lists;
+pub mod shapes;
+pub mod snippets;
+pub mod standings;
+#[cfg(test)]
+mod tests;
+pub mod times;
+pub mod workspaces;
+
+pub use fields::Seen;
+pub(super) use fields::sees;

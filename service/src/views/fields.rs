@@ -1,0 +1,156 @@
+//! Defines which audience sees each field of a submission, in single views, lists and events.
+//!
+//! **Invariant**: a field that is not listed here is visible only to staff, and fails a test.
+
+use judging::audiences::Audience::{self, Owner, Public, Staff};
+use serde::ser::Error;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
+
+/// Each field's path, with the least privileged audience that sees it.
+pub(super) const FIELDS: &[(&str, Audience)] = &[
+    ("id", Public),
+    ("submissionId", Public),
+    ("status", Public),
+    ("problem", Public),
+    ("language", Public),
+    ("contest", Public),
+    ("contestId", Public),
+    ("team", Public),
+    ("teamId", Public),
+    ("receivedAt", Public),
+    ("generation", Public),
+    ("verdict", Public),
+    ("score", Public),
+    ("cancelled", Public),
+    ("cancelled.at", Public),
+    ("user", Owner),
+    ("entryPoint", Owner),
+    ("priority", Owner),
+    ("queue", Owner),
+    ("queue.position", Owner),
+    ("queue.expectedWaitMs", Owner),
+    ("message", Owner),
+    ("outcome", Owner),
+    ("testcaseCount", Owner),
+    ("runCount", Owner),
+    ("timeLimitMs", Owner),
+    ("memoryLimitBytes", Owner),
+    ("startedAt", Owner),
+    ("endedAt", Owner),
+    ("cpuMs", Owner),
+    ("memoryBytes", Owner),
+    ("cancelled.by", Owner),
+    ("compile", Owner),
+    ("compile.success", Owner),
+    ("compile.message", Owner),
+    ("compile.cpuMs", Owner),
+    ("compile.wallMs", Owner),
+    ("runs", Owner),
+    ("runs.ordinal", Owner),
+    ("runs.testcase", Owner),
+    ("runs.verdict", Owner),
+    ("runs.cpuMs", Owner),
+    ("runs.wallMs", Owner),
+    ("runs.memoryBytes", Owner),
+    ("runs.message", Owner),
+    ("runs.score", Owner),
+    ("runs.stdout", Owner),
+    ("runs.stdoutBase64", Owner),
+    ("runs.stdoutTruncated", Owner),
+    ("runs.stderr", Owner),
+    ("runs.stderrBase64", Owner),
+    ("runs.stderrTruncated", Owner),
+    ("runs.outputExpired", Owner),
+    ("runs.evidence", Owner),
+    ("runs.evidence.exitCode", Owner),
+    ("runs.evidence.signal", Owner),
+    ("runs.evidence.stopped", Owner),
+    ("runs.evidence.oomKills", Owner),
+    ("runs.evidence.outputBytes", Owner),
+    ("files", Owner),
+    ("files.name", Owner),
+    ("files.content", Owner),
+    ("files.contentBase64", Owner),
+    ("tenant", Staff),
+    ("staffMessage", Staff),
+    ("judgehost", Staff),
+    ("attempt", Staff),
+    // A cache hit reveals that another user submitted the same source.
+    ("compile.cached", Staff),
+    ("runs.judgeMessage", Staff),
+    ("runs.attachments", Staff),
+    ("runs.attachments.name", Staff),
+    ("runs.attachments.text", Staff),
+    ("runs.attachments.base64", Staff),
+    ("provenance", Staff),
+    ("provenance.judgehost", Staff),
+    ("provenance.pool", Staff),
+    ("provenance.wall", Staff),
+    ("provenance.fallback", Staff),
+    ("provenance.timeFactor", Staff),
+    ("provenance.languageVersion", Staff),
+    ("provenance.package", Staff),
+    ("provenance.validator", Staff),
+    ("provenance.attempt", Staff),
+];
+
+/// A view that serialises only the fields visible to its audience.
+pub struct Seen<T> {
+    whole: T,
+    audience: Audience,
+    /// The path prefix of the view's fields.
+    at: &'static str,
+}
+
+impl<T> Seen<T> {
+    pub(crate) fn by(audience: Audience, whole: T) -> Self {
+        Self::part(audience, "", whole)
+    }
+
+    /// Wraps a part of a submission that is sent separately. `at` is `runs.` or `compile.`.
+    pub(super) fn part(audience: Audience, at: &'static str, whole: T) -> Self {
+        Self {
+            whole,
+            audience,
+            at,
+        }
+    }
+
+    /// Returns the unfiltered view if the audience is staff.
+    pub fn whole(self) -> Option<T> {
+        (self.audience == Staff).then_some(self.whole)
+    }
+}
+
+impl<T: Serialize> Serialize for Seen<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if self.audience == Staff {
+            return self.whole.serialize(serializer);
+        }
+        let mut value = serde_json::to_value(&self.whole).map_err(S::Error::custom)?;
+        cut(&mut value, self.at, self.audience);
+        value.serialize(serializer)
+    }
+}
+
+/// Whether an audience sees the field `name` below `at`.
+pub(crate) fn sees(audience: Audience, at: &str, name: &str) -> bool {
+    let line = FIELDS
+        .iter()
+        .find(|(path, _)| path.strip_prefix(at) == Some(name));
+    audience >= line.map_or(Staff, |(_, first)| *first)
+}
+
+fn cut(value: &mut Value, at: &str, audience: Audience) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| cut(item, at, audience)),
+        Value::Object(fields) => fields.retain(|name, value| {
+            if value.is_object() || value.is_array() {
+                cut(value, &format!("{at}{name}."), audience);
+            }
+            sees(audience, at, name)
+        }),
+        _ => {}
+    }
+}

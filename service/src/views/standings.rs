@@ -1,0 +1,147 @@
+//! JSON representations of contests and scoreboards. `gavel watch` also parses them.
+
+use actors::scoreboard::BoardSnapshot;
+use judging::contests::{Contest, ContestProblem, Phase};
+use judging::scoreboards::{Row, View};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::times;
+
+/// A whole scoreboard.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct StandingsView {
+    pub contest_id: String,
+    /// `public` or `jury`.
+    #[serde(default = "public")]
+    pub view: View,
+    pub name: String,
+    /// The number of changes so far. Subscribe with it as `since` to receive all later changes.
+    pub seq: u64,
+    /// `before`, `running`, `frozen` or `over`.
+    pub phase: Phase,
+    pub(crate) start_time: String,
+    pub(crate) end_time: String,
+    /// Explains why some results are hidden.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub freeze_notice: Option<String>,
+    pub problems: Vec<ContestProblem>,
+    /// The rows, sorted by rank and then by name.
+    pub rows: Vec<Row>,
+}
+
+/// The payload of a `scoreboard` event.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(tag = "kind", rename_all = "camelCase")]
+pub enum ScoreboardMessage {
+    /// The complete scoreboard.
+    Snapshot {
+        /// The whole board.
+        standings: StandingsView,
+    },
+    /// The rows that changed, including their ranks.
+    #[serde(rename_all = "camelCase")]
+    Delta {
+        contest_id: String,
+        #[serde(default = "public")]
+        view: View,
+        rows: Vec<Row>,
+    },
+}
+
+/// A contest without its scoreboard.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ContestView {
+    id: String,
+    name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    formal_name: Option<String>,
+    start_time: String,
+    end_time: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    freeze_time: Option<String>,
+    /// `before`, `running`, `frozen` or `over`.
+    phase: Phase,
+    penalty_minutes: u32,
+    /// The tenant that owns the contest.
+    tenant: String,
+    /// Whether users outside the tenant may view the contest.
+    public: bool,
+    problems: Vec<ContestProblem>,
+    teams: Vec<judging::contests::Team>,
+}
+
+impl From<&Contest> for ContestView {
+    fn from(contest: &Contest) -> Self {
+        Self {
+            id: contest.id.to_string(),
+            name: contest.name.clone(),
+            formal_name: contest.formal_name.clone(),
+            start_time: times::iso(contest.start),
+            end_time: times::iso(contest.end()),
+            freeze_time: contest.freeze_at().map(times::iso),
+            phase: contest.phase(times::now()),
+            penalty_minutes: contest.penalty_minutes,
+            tenant: contest.tenant.clone(),
+            public: contest.public,
+            problems: contest.problems.clone(),
+            teams: contest.teams.clone(),
+        }
+    }
+}
+
+/// Returns the default scoreboard view.
+pub fn public() -> View {
+    View::Public
+}
+
+/// Combines a scoreboard snapshot with the contest's details.
+pub(crate) fn standings(
+    contest: &Contest,
+    snapshot: &BoardSnapshot,
+    freeze_notice: Option<String>,
+) -> StandingsView {
+    StandingsView {
+        contest_id: contest.id.to_string(),
+        view: snapshot.view,
+        name: contest.name.clone(),
+        seq: snapshot.seq,
+        phase: contest.phase(times::now()),
+        start_time: times::iso(contest.start),
+        end_time: times::iso(contest.end()),
+        freeze_notice,
+        problems: contest.problems.clone(),
+        rows: snapshot.rows.clone(),
+    }
+}
+
+/// All contests.
+#[derive(Serialize, ToSchema)]
+pub struct ContestList {
+    /// The contests, sorted by id.
+    pub contests: Vec<ContestView>,
+    /// Contest files that could not be loaded.
+    pub broken: Vec<BrokenContest>,
+    /// Warnings about the loaded contests, such as a missing problem.
+    pub warnings: Vec<ContestWarning>,
+}
+
+/// A possible error in a contest.
+#[derive(Serialize, ToSchema)]
+pub struct ContestWarning {
+    /// The contest's id.
+    pub contest: String,
+    /// The warning text.
+    pub message: String,
+}
+
+/// A contest file that could not be loaded.
+#[derive(Serialize, ToSchema)]
+pub struct BrokenContest {
+    /// The file name.
+    pub file: String,
+    /// The reason why the file could not be loaded.
+    pub message: String,
+}

@@ -1,0 +1,262 @@
+//! Validates and stores webhooks, which belong to a tenant or to a single request.
+//!
+//! **Invariants**: secrets are stored encrypted, and neither secrets nor URLs are logged. Nothing
+//! here is on the judging path.
+
+pub mod dead_letters;
+mod delivering;
+mod following;
+mod guard;
+mod sealing;
+mod sending;
+
+use std::sync::OnceLock;
+
+use judging::ids::{TenantId, Timestamp};
+use judging::records::WEBHOOK;
+use judging::tenants::OPERATOR;
+use judging::webhooks::{Form, Stage, Webhook};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use self::guard::Guard;
+pub(crate) use self::sealing::KEY_FILE;
+pub use self::sealing::KeySource;
+use self::sealing::Sealer;
+use super::access::{Secret, random_bytes};
+use super::views::times;
+use super::{Caller, Refusal, Role, RunState, Scope, Service};
+use gavel_config::model::Config;
+use gavel_config::runs;
+
+/// The maximum number of webhooks per tenant. Every event is sent to each of them.
+const MOST: usize = 16;
+/// The number of events by which the logs of two gateways may differ.
+const MARGIN: u64 = 10_000;
+
+/// The settings and clients for sending webhooks.
+pub struct Webhooks {
+    config: runs::Webhooks,
+    public_url: String,
+    guard: Guard,
+    sealer: Sealer,
+    agent: OnceLock<ureq::Agent>,
+    /// Builds the body of a Judge0 callback.
+    callback: fn(&RunState) -> Value,
+}
+
+impl Webhooks {
+    pub fn new(config: &Config, key: KeySource, callback: fn(&RunState) -> Value) -> Self {
+        Self {
+            config: config.webhooks.clone(),
+            public_url: config.http.public_url.trim_end_matches('/').to_owned(),
+            guard: Guard::new(&config.webhooks.allow),
+            sealer: Sealer::new(key),
+            agent: OnceLock::new(),
+            callback,
+        }
+    }
+}
+
+/// A request for a webhook.
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = WebhookBody)]
+pub struct WebhookRequest {
+    /// The receiver's `http` or `https` URL.
+    pub url: String,
+    /// The events to send. Defaults to `finished`.
+    #[serde(default)]
+    pub events: Vec<Stage>,
+    /// The fields of `data` to send in addition to `id`. Defaults to all.
+    #[serde(default)]
+    pub fields: Vec<String>,
+    /// The signing secret: `whsec_` followed by 24 to 64 bytes in base64.
+    pub secret: Option<Secret>,
+    #[serde(skip)]
+    pub is_callback: bool,
+}
+
+/// A tenant's webhook.
+#[derive(Serialize, ToSchema)]
+pub struct WebhookView {
+    id: String,
+    url: String,
+    events: Vec<Stage>,
+    fields: Vec<String>,
+    /// The signing secret. It is shown only when the webhook is created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    secret: Option<Secret>,
+}
+
+/// The record of a tenant's webhook.
+#[derive(Serialize, Deserialize)]
+struct TenantWebhook {
+    id: String,
+    webhook: Webhook,
+    /// The log position and time of creation. Either may differ slightly between gateways.
+    since: (u64, Timestamp),
+}
+
+impl TenantWebhook {
+    fn view(self, secret: Option<Secret>) -> WebhookView {
+        let Webhook {
+            url,
+            events,
+            fields,
+            ..
+        } = self.webhook;
+        WebhookView {
+            id: self.id,
+            url,
+            events,
+            fields,
+            secret,
+        }
+    }
+}
+
+/// Returns the tenant's name. Submissions without a tenant belong to the operator.
+fn owner(tenant: &TenantId) -> &str {
+    tenant.name().unwrap_or(OPERATOR)
+}
+
+/// Returns the caller's tenant if the caller may manage its webhooks with `scope`.
+fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
+    if caller.rights.role < Role::Service {
+        return Err(caller.may_not("manage webhooks"));
+    }
+    caller.needs(Scope::Read).and(caller.needs(scope))?;
+    Ok(owner(&caller.tenant))
+}
+
+impl Service {
+    pub fn webhooks(&self, caller: &Caller) -> Result<Vec<WebhookView>, Refusal> {
+        let all = self.standing(managed_tenant(caller, Scope::Admin)?)?;
+        Ok(all.into_iter().map(|one| one.view(None)).collect())
+    }
+
+    /// Registers a webhook for all future submissions and runs of the caller's tenant.
+    pub async fn add_webhook(
+        &self,
+        caller: &Caller,
+        mut asked: WebhookRequest,
+    ) -> Result<WebhookView, Refusal> {
+        let tenant = managed_tenant(caller, Scope::Admin)?;
+        if self.standing(tenant)?.len() >= MOST {
+            return Err(Refusal::Conflict(format!(
+                "a tenant can have at most {MOST} webhooks; remove one first"
+            )));
+        }
+        let secret = asked
+            .secret
+            .get_or_insert_with(|| sealing::spelled(&random_bytes::<32>()))
+            .clone();
+        let one = TenantWebhook {
+            id: uuid::Uuid::now_v7().to_string(),
+            webhook: self.validate_webhook(caller, asked)?,
+            since: (self.parts.log.last_seq(), times::now()),
+        };
+        self.begin_delivering().await?;
+        self.parts
+            .records
+            .set(WEBHOOK, &format!("{tenant}/{}", one.id), &one)
+            .await?;
+        Ok(one.view(Some(secret)))
+    }
+
+    /// Removes a webhook and drops its pending deliveries.
+    pub async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
+        let key = format!("{}/{id}", managed_tenant(caller, Scope::Admin)?);
+        self.parts
+            .records
+            .get::<TenantWebhook>(WEBHOOK, &key)?
+            .ok_or(Refusal::NoSuch("webhook"))?;
+        Ok(self.parts.records.delete(WEBHOOK, &key).await?)
+    }
+
+    /// Returns the tenant's default signing secret, which is used for per-request webhooks without
+    /// their own.
+    pub fn webhook_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
+        Ok(sealing::spelled(
+            &self
+                .parts
+                .webhooks
+                .sealer
+                .of_tenant(managed_tenant(caller, Scope::Admin)?)?,
+        ))
+    }
+
+    /// Validates a webhook URL as far as possible without a DNS lookup.
+    pub fn check_receiver(&self, url: &str) -> Result<String, Refusal> {
+        self.parts
+            .webhooks
+            .guard
+            .check(url)
+            .map_err(Refusal::invalid)
+    }
+
+    pub(super) fn webhook_of_request(
+        &self,
+        caller: &Caller,
+        asked: Option<Box<WebhookRequest>>,
+    ) -> Result<Option<Box<Webhook>>, Refusal> {
+        asked
+            .map(|asked| self.validate_webhook(caller, *asked).map(Box::new))
+            .transpose()
+    }
+
+    /// Starts following the log for deliveries. The log is not followed until the first webhook
+    /// exists, so the feature costs nothing when unused.
+    pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
+        static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+        let _alone = ALONE.lock().await;
+        if self.parts.records.get::<u64>(WEBHOOK, "")?.is_none() {
+            self.parts
+                .records
+                .set(
+                    WEBHOOK,
+                    "",
+                    &self.parts.log.last_seq().saturating_sub(MARGIN),
+                )
+                .await?;
+        }
+        Ok(())
+    }
+
+    fn standing(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
+        let all = self.parts.records.all(WEBHOOK, &format!("{tenant}/"))?;
+        Ok(all.into_iter().map(|(_, one)| one).collect())
+    }
+
+    fn validate_webhook(&self, caller: &Caller, asked: WebhookRequest) -> Result<Webhook, Refusal> {
+        caller.needs(Scope::Read)?;
+        let is_name =
+            |name: &String| name.len() <= 24 && name.bytes().all(|it| it.is_ascii_alphanumeric());
+        if asked.fields.len() > 32 || !asked.fields.iter().all(is_name) || asked.events.len() > 2 {
+            return Err(Refusal::invalid(
+                "a webhook must list each event only once, and at most 32 top-level fields",
+            ));
+        }
+        let sealer = &self.parts.webhooks.sealer;
+        if !asked.is_callback {
+            sealer.key()?;
+        }
+        Ok(Webhook {
+            url: self.check_receiver(&asked.url)?,
+            events: if asked.events.is_empty() {
+                vec![Stage::Finished]
+            } else {
+                asked.events
+            },
+            fields: asked.fields,
+            form: match caller.rights.role >= Role::Service {
+                _ if asked.is_callback => Form::Judge0,
+                true => Form::Staff,
+                false => Form::Owner,
+            },
+            sealed: asked.secret.map(|it| sealer.seal(&it)).transpose()?,
+        })
+    }
+}

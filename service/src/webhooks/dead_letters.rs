@@ -1,0 +1,106 @@
+//! Webhook events that could not be delivered. Each tenant has a ring buffer of records, because
+//! record keys are never removed.
+
+use judging::records::DELIVERY;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::managed_tenant;
+use super::sending::Letter;
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// The maximum number of dead letters per tenant. A further one replaces the oldest.
+const KEPT: u64 = 10_000;
+
+/// The id of a tenant's latest dead letter, loaded on first use.
+pub(super) type Numbers = Mutex<Option<u64>>;
+
+/// A webhook event that could not be delivered.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct DeadLetter {
+    id: u64,
+    #[serde(flatten)]
+    letter: Letter,
+    /// Why the last attempt failed.
+    reason: String,
+    /// When delivery was abandoned.
+    at: String,
+}
+
+/// The result of resending a dead letter.
+#[derive(Serialize, ToSchema)]
+pub struct Resent {
+    /// Whether the event was delivered. If so, the dead letter is removed.
+    delivered: bool,
+    /// Why the delivery failed.
+    reason: Option<String>,
+}
+
+fn key(tenant: &str, id: u64) -> String {
+    format!("{tenant}/{}", id % KEPT)
+}
+
+impl Service {
+    /// Lists the dead letters of the caller's tenant, oldest first.
+    pub fn dead_letters(&self, caller: &Caller) -> Result<Vec<DeadLetter>, Refusal> {
+        self.dead_of(managed_tenant(caller, Scope::Read)?)
+    }
+
+    /// Makes one more attempt to deliver a dead letter.
+    pub async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
+        let key = key(managed_tenant(caller, Scope::Submit)?, id);
+        let find = || {
+            Ok::<_, Refusal>(
+                self.parts
+                    .records
+                    .get::<DeadLetter>(DELIVERY, &key)?
+                    .filter(|it| it.id == id),
+            )
+        };
+        let sent = self
+            .send(&find()?.ok_or(Refusal::NoSuch("dead letter"))?.letter)
+            .await;
+        if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
+            self.parts.records.delete(DELIVERY, &key).await?;
+        }
+        Ok(Resent {
+            delivered: sent.is_ok(),
+            reason: sent.err().map(|it| it.to_string()),
+        })
+    }
+
+    pub(super) async fn keep_dead(
+        &self,
+        tenant: &str,
+        numbers: &Numbers,
+        letter: &Letter,
+        reason: &str,
+    ) -> Result<(), Refusal> {
+        let known = *numbers.lock();
+        let last = match known {
+            Some(last) => last,
+            None => self.dead_of(tenant)?.last().map_or(0, |it| it.id),
+        };
+        let id = *numbers.lock().insert(last + 1);
+        let dead = DeadLetter {
+            id,
+            letter: letter.clone(),
+            reason: format!("{reason:.200}"),
+            at: times::iso(times::now()),
+        };
+        Ok(self
+            .parts
+            .records
+            .set(DELIVERY, &key(tenant, id), &dead)
+            .await?)
+    }
+
+    fn dead_of(&self, tenant: &str) -> Result<Vec<DeadLetter>, Refusal> {
+        let all = self.parts.records.all(DELIVERY, &format!("{tenant}/"))?;
+        let mut all: Vec<DeadLetter> = all.into_iter().map(|(_, one)| one).collect();
+        all.sort_by_key(|one| one.id);
+        Ok(all)
+    }
+}

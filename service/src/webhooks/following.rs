@@ -1,0 +1,281 @@
+//! Follows the event log and starts webhook deliveries. In a cluster only the leader does this. The
+//! cursor is stored as a record, so the next leader resumes from it.
+//!
+//! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter. It
+//! lists lagging receivers separately, so only they get many duplicates after a restart.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::event_log::{EventLog, follow};
+use futures_util::StreamExt;
+use judging::events::{Event, Sequenced};
+use judging::ids::{ContentHash, SubmissionId};
+use judging::records::{DELIVERY, WEBHOOK};
+use judging::submissions::Submission;
+use judging::webhooks::Stage;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Semaphore, oneshot};
+use tokio::task::JoinSet;
+
+use super::delivering::{Delivery, Sender};
+use super::sending::Letter;
+use super::{MARGIN, owner};
+use crate::{Refusal, Service};
+
+/// The interval between writes of the cursor.
+const EVERY: Duration = Duration::from_secs(1);
+/// The number of events after which the cursor is written even without any delivery.
+const QUIET: u64 = 10_000;
+/// The maximum number of lagging receivers listed in the cursor.
+const NAMED: usize = 1000;
+/// The number of events read per batch. Each can be several megabytes.
+const PIECE: usize = 32;
+/// The maximum number of concurrent requests to one receiver.
+const MAX_CONCURRENT_REQUESTS: usize = 8;
+
+/// The log position up to which all events are delivered or dead letters.
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+struct Cursor {
+    through: u64,
+    /// The positions of lagging receivers.
+    behind: BTreeMap<String, u64>,
+    /// The last event that the cursor's writer had read.
+    last: Option<(u64, SubmissionId)>,
+}
+
+impl Cursor {
+    fn of(&self, receiver: &str) -> u64 {
+        *self.behind.get(receiver).unwrap_or(&self.through)
+    }
+
+    /// Adapts the cursor to this gateway's log. After a stream repair, gateways may number events
+    /// differently. In that case the cursor is rewound far enough to lose nothing.
+    fn fit_to(self, log: &dyn EventLog) -> Result<Self, Refusal> {
+        let Some((seq, id)) = self.last else {
+            return Ok(self);
+        };
+        let is_other = log
+            .read(seq - 1, 1)?
+            .first()
+            .is_some_and(|it| it.seq == seq && it.event.submission() != id);
+        if !is_other && seq <= log.last_seq() {
+            return Ok(self);
+        }
+        Ok(Self {
+            through: self.least().min(log.last_seq()).saturating_sub(MARGIN),
+            ..Self::default()
+        })
+    }
+
+    fn least(&self) -> u64 {
+        self.behind
+            .values()
+            .fold(self.through, |least, it| least.min(*it))
+    }
+}
+
+/// A receiver with pending deliveries: a tenant's webhook, or a host named by per-request webhooks.
+struct Receiver {
+    unsettled: BTreeSet<u64>,
+    under_way: Arc<Semaphore>,
+    /// One channel per submission, which closes when its first event is settled.
+    firsts: HashMap<SubmissionId, oneshot::Receiver<()>>,
+}
+
+struct Following {
+    service: Arc<Service>,
+    resumed: Cursor,
+    read: u64,
+    receivers: HashMap<String, Receiver>,
+    senders: HashMap<String, Arc<Sender>>,
+    deliveries: JoinSet<(String, u64, SubmissionId)>,
+}
+
+impl Service {
+    /// Runs forever and delivers webhooks whenever this process `leads`.
+    pub async fn deliver(self: Arc<Self>, leads: impl Fn() -> bool) {
+        let mut changes = self.parts.records.watch();
+        loop {
+            match self.parts.records.get::<u64>(WEBHOOK, "") {
+                Ok(None) if changes.changed().await.is_ok() => continue,
+                Ok(Some(since)) if leads() => {
+                    if let Err(error) = Following::run(&self, since, &leads).await {
+                        tracing::warn!(%error, "webhook delivery failed; resuming from the stored cursor");
+                    }
+                }
+                _ => {}
+            }
+            tokio::time::sleep(EVERY).await;
+        }
+    }
+}
+
+impl Following {
+    async fn run(
+        service: &Arc<Service>,
+        since: u64,
+        leads: impl Fn() -> bool,
+    ) -> Result<(), Refusal> {
+        let (records, log) = (&service.parts.records, &service.parts.log);
+        let resumed = records.get(DELIVERY, "")?.unwrap_or(Cursor {
+            through: since,
+            ..Cursor::default()
+        });
+        let resumed = resumed.fit_to(&**log)?;
+        let mut this = Self {
+            service: Arc::clone(service),
+            read: resumed.least(),
+            resumed,
+            receivers: HashMap::new(),
+            senders: HashMap::new(),
+            deliveries: JoinSet::new(),
+        };
+        let mut pieces = std::pin::pin!(follow(Arc::clone(log), this.read, PIECE));
+        let (mut timer, mut written, mut has_moved) =
+            (tokio::time::interval(EVERY), this.read, false);
+        while leads() {
+            tokio::select! {
+                Some(piece) = pieces.next() => piece.events.iter().try_for_each(|one| this.heard(one))?,
+                Some(ended) = this.deliveries.join_next() => {
+                    this.settled(ended.map_err(|error| Refusal::failed("deliver a webhook", &error))?);
+                    has_moved = true;
+                }
+                _ = timer.tick() => {
+                    metrics::gauge!("gavel_webhooks_waiting").set(this.deliveries.len() as f64);
+                    let is_due = has_moved || this.read >= written + QUIET;
+                    if is_due && records.set(DELIVERY, "", &this.cursor()).await.is_ok() {
+                        (written, has_moved) = (this.read, false);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn heard(&mut self, one: &Sequenced) -> Result<(), Refusal> {
+        match &one.event {
+            Event::SubmissionAccepted(head) => self.start_deliveries(one, head, Stage::Accepted)?,
+            Event::Judged(_) => match self.service.parts.store.view(one.event.submission()) {
+                Ok(Some(found)) => {
+                    self.start_deliveries(one, &found.submission, Stage::Finished)?
+                }
+                Err(error) if !error.is_of_a_record() => return Err(error.into()),
+                _ => {}
+            },
+            _ => {}
+        }
+        self.read = one.seq;
+        self.resumed.last = Some((one.seq, one.event.submission()));
+        Ok(())
+    }
+
+    fn start_deliveries(
+        &mut self,
+        one: &Sequenced,
+        head: &Submission,
+        event: Stage,
+    ) -> Result<(), Refusal> {
+        let tenant = owner(&head.tenant);
+        let standing = self.service.standing(tenant)?;
+        let standing = standing
+            .iter()
+            .filter(|it| one.seq > it.since.0 || one.at > it.since.1);
+        let own = head.extras.webhook.as_deref().map(|it| (None, it));
+        for (id, webhook) in standing
+            .map(|it| (Some(it.id.clone()), &it.webhook))
+            .chain(own)
+        {
+            let host = webhook.url.split('/').nth(2).unwrap_or_default();
+            let mut receiver =
+                ContentHash::of(format!("{tenant} {}", id.as_deref().unwrap_or(host)).as_bytes())
+                    .to_string();
+            receiver.truncate(24);
+            if webhook.events.contains(&event) && one.seq > self.resumed.of(&receiver) {
+                self.start_delivery(
+                    tenant,
+                    receiver,
+                    one.seq,
+                    Letter {
+                        submission: head.id,
+                        event,
+                        webhook: id,
+                    },
+                );
+            }
+        }
+        Ok(())
+    }
+
+    fn start_delivery(&mut self, tenant: &str, name: String, seq: u64, letter: Letter) {
+        let new = || Receiver {
+            unsettled: BTreeSet::new(),
+            under_way: Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS)),
+            firsts: HashMap::new(),
+        };
+        let (receiver, id) = (
+            self.receivers.entry(name.clone()).or_insert_with(new),
+            letter.submission,
+        );
+        let sender = self
+            .senders
+            .entry(tenant.to_owned())
+            .or_insert_with(|| Arc::new(Sender::new(tenant)));
+        let (unsettled, settled) = oneshot::channel();
+        receiver.unsettled.insert(seq);
+        let delivery = Delivery {
+            service: Arc::clone(&self.service),
+            letter,
+            sender: Arc::clone(sender),
+            receiver: Arc::clone(&receiver.under_way),
+            after: receiver.firsts.insert(id, settled),
+        };
+        self.deliveries.spawn(async move {
+            delivery.settle().await;
+            drop(unsettled);
+            (name, seq, id)
+        });
+    }
+
+    fn settled(&mut self, (name, seq, id): (String, u64, SubmissionId)) {
+        let Some(receiver) = self.receivers.get_mut(&name) else {
+            return;
+        };
+        receiver.unsettled.remove(&seq);
+        receiver.firsts.remove(&id);
+        if receiver.unsettled.is_empty() {
+            self.receivers.remove(&name);
+        }
+    }
+
+    fn cursor(&self) -> Cursor {
+        let through = self.read.max(self.resumed.through);
+        // While the log is being replayed, lagging receivers keep their earlier positions.
+        let before = self
+            .resumed
+            .behind
+            .iter()
+            .map(|(name, seq)| (name.clone(), self.read.max(*seq)));
+        let now = self
+            .receivers
+            .iter()
+            .filter_map(|(name, it)| Some((name.clone(), it.unsettled.first()? - 1)));
+        let cursor = Cursor {
+            through,
+            last: self.resumed.last,
+            behind: before
+                .filter(|(_, seq)| *seq < through)
+                .chain(now)
+                .collect(),
+        };
+        if cursor.behind.len() > NAMED {
+            return Cursor {
+                through: cursor.least(),
+                behind: BTreeMap::new(),
+                ..cursor
+            };
+        }
+        cursor
+    }
+}

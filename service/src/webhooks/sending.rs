@@ -1,0 +1,198 @@
+//! Makes one delivery attempt, following Standard Webhooks 1.0. The body is rebuilt from the store
+//! each time, so pending deliveries use little memory.
+
+use actors::store::{State, SubmissionView as Stored};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use judging::audiences::Audience;
+use judging::ids::SubmissionId;
+use judging::webhooks::{Form, Stage, Webhook};
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::DefaultConnector;
+
+use super::guard::Guarded;
+use super::{Webhooks, owner};
+use crate::views::snippets::SnippetView;
+use crate::views::{Seen, times};
+use crate::{Refusal, Service};
+
+/// The maximum number of response bytes read. A connection can be reused only after its response
+/// has been read.
+const MAX_RESPONSE_BYTES: u64 = 16 << 10;
+
+/// One event for one receiver.
+#[derive(Clone, Debug, Serialize, Deserialize, utoipa::ToSchema)]
+pub(crate) struct Letter {
+    /// The id of the submission or run.
+    #[schema(value_type = String)]
+    pub(super) submission: SubmissionId,
+    pub(super) event: Stage,
+    /// The id of the tenant's webhook, or null for a per-request webhook.
+    pub(super) webhook: Option<String>,
+}
+
+/// Why a delivery attempt failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SendError {
+    #[error("the submission or the webhook no longer exists")]
+    Gone,
+    #[error("the webhook's secret was encrypted with another key")]
+    Key,
+    #[error("the receiver returned status {0}")]
+    Status(u16),
+    #[error(transparent)]
+    Transport(#[from] ureq::Error),
+    #[error(transparent)]
+    Own(#[from] Refusal),
+}
+
+impl Service {
+    pub(super) async fn send(&self, letter: &Letter) -> Result<(), SendError> {
+        let found = self
+            .parts
+            .store
+            .view(letter.submission)
+            .map_err(Refusal::from)?;
+        let mut found = found
+            .filter(|_| !self.is_withdrawn(letter.submission))
+            .ok_or(SendError::Gone)?;
+        let (tenant, sealer) = (owner(&found.submission.tenant), &self.parts.webhooks.sealer);
+        let webhook = match &letter.webhook {
+            Some(id) => self
+                .standing(tenant)?
+                .into_iter()
+                .find(|it| it.id == *id)
+                .map(|it| it.webhook),
+            None => found.submission.extras.webhook.take().map(|it| *it),
+        };
+        let webhook = webhook.ok_or(SendError::Gone)?;
+        let secret = match (&webhook.sealed, webhook.form) {
+            (Some(sealed), _) => Some(sealer.open(sealed).ok_or(SendError::Key)?),
+            (None, Form::Judge0) => sealer.of_tenant(tenant).ok(),
+            (None, _) => Some(sealer.of_tenant(tenant)?),
+        };
+        if letter.event == Stage::Accepted {
+            found.state = State::Queued;
+        }
+        let body = self.body(found, &webhook).await?.to_string();
+        let request = request(letter, &webhook, secret, body).map_err(ureq::Error::from)?;
+        let agent = self.parts.webhooks.agent().clone();
+        let sent = tokio::task::spawn_blocking(move || {
+            let mut answer = agent.run(request)?;
+            if !answer.status().is_success() {
+                return Err(SendError::Status(answer.status().as_u16()));
+            }
+            match answer
+                .body_mut()
+                .with_config()
+                .limit(MAX_RESPONSE_BYTES)
+                .read_to_vec()
+            {
+                Ok(_) | Err(ureq::Error::BodyExceedsLimit(_)) => Ok(()),
+                Err(error) => Err(error.into()),
+            }
+        });
+        sent.await
+            .map_err(|error| Refusal::failed("send a webhook", &error))?
+    }
+
+    async fn body(&self, found: Stored, webhook: &Webhook) -> Result<Value, Refusal> {
+        let Webhooks {
+            callback,
+            public_url,
+            ..
+        } = &self.parts.webhooks;
+        let audience = match webhook.form {
+            Form::Judge0 => return Ok(callback(&self.with_report(found, Audience::Owner).await?)),
+            Form::Owner => Audience::Owner,
+            Form::Staff => Audience::Staff,
+        };
+        let id = found.submission.id;
+        let (event, at) = match &found.state {
+            State::Judged(summary) => ("finished", summary.ended_at),
+            _ => ("accepted", found.submission.received_at),
+        };
+        let (kind, mut data) = match found.submission.is_snippet() {
+            true => (
+                "run",
+                json!(SnippetView::from(&self.with_report(found, audience).await?)),
+            ),
+            false => (
+                "submission",
+                json!(Seen::by(audience, self.shown(found, audience).await?)),
+            ),
+        };
+        if let Some(all) = data.as_object_mut().filter(|_| !webhook.fields.is_empty()) {
+            all.retain(|name, _| name == "id" || webhook.fields.contains(name));
+        }
+        let url = format!("{public_url}/api/v1/{kind}s/{id}");
+        Ok(
+            json!({"type": format!("{kind}.{event}"), "timestamp": times::iso(at), "url": url, "data": data}),
+        )
+    }
+}
+
+fn request(
+    letter: &Letter,
+    webhook: &Webhook,
+    secret: Option<Vec<u8>>,
+    body: String,
+) -> ureq::http::Result<ureq::http::Request<String>> {
+    let (id, now) = (
+        format!(
+            "{}_{:?}_{}",
+            letter.submission,
+            letter.event,
+            letter.webhook.as_deref().unwrap_or("request")
+        )
+        .to_lowercase(),
+        times::now().0 / 1000,
+    );
+    let method = if webhook.form == Form::Judge0 {
+        "PUT"
+    } else {
+        "POST"
+    };
+    let mut request = ureq::http::Request::builder()
+        .method(method)
+        .uri(&webhook.url)
+        .header("Content-Type", "application/json")
+        .header("webhook-id", &id)
+        .header("webhook-timestamp", now);
+    if let Some(secret) = secret {
+        let signature = hmac::sign(
+            &hmac::Key::new(hmac::HMAC_SHA256, &secret),
+            format!("{id}.{now}.{body}").as_bytes(),
+        );
+        request = request.header(
+            "webhook-signature",
+            format!("v1,{}", STANDARD.encode(signature)),
+        );
+    }
+    request.body(body)
+}
+
+impl Webhooks {
+    /// Returns the HTTP client. It follows no redirects and uses no proxy, because either would
+    /// bypass the guard.
+    fn agent(&self) -> &ureq::Agent {
+        self.agent.get_or_init(|| {
+            let config = ureq::Agent::config_builder()
+                .http_status_as_error(false)
+                .max_redirects(0)
+                .proxy(None)
+                .timeout_global(Some(self.config.timeout.0))
+                .user_agent(concat!("gavel/", env!("CARGO_PKG_VERSION")))
+                .tls_config(crate::tls::client_config())
+                .build();
+            ureq::Agent::with_parts(
+                config,
+                DefaultConnector::default(),
+                Guarded(self.guard.clone(), DefaultResolver::default()),
+            )
+        })
+    }
+}

@@ -1,0 +1,233 @@
+//! Access to workspaces and races. A workspace is visible to its user and to its tenant's services
+//! and admins. Other callers get a not-found error.
+
+pub mod following;
+pub mod making;
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use actors::admission::{self, RefusalKind};
+use futures_util::future::try_join_all;
+use uuid::Uuid;
+use workspaces::apps::Addresses;
+use workspaces::directory::{Directory, OrderError};
+use workspaces::link::{HostOrder, Io, Refused, StreamTarget};
+use workspaces::profiles::Offer;
+use workspaces::state::{Head, Workspace, contender};
+
+use super::views::workspaces::{JobView, WorkspaceView};
+use super::{Caller, Refusal, Role, Scope, Service};
+
+/// The maximum number of ended workspaces in a list.
+const LISTED: usize = 100;
+const MOST_CONTENDERS: u8 = 8;
+
+pub struct Workspaces {
+    pub directory: Arc<Directory>,
+    pub config: gavel_config::workspaces::Workspaces,
+    /// The app URL pattern, set once the port is known.
+    pub addresses: OnceLock<Addresses>,
+    /// Held from the quota check until the new workspace is counted.
+    pub admitting: parking_lot::Mutex<()>,
+}
+
+impl Caller {
+    fn sees_workspace(&self, head: &Head) -> bool {
+        let is_inside = head.tenant.name().is_some_and(|it| self.is_of(it));
+        self.is_operator()
+            || is_inside && (self.rights.role >= Role::Service || self.user == head.user)
+    }
+}
+
+impl Service {
+    pub fn directory(&self) -> &Arc<Directory> {
+        &self.parts.workspaces.directory
+    }
+
+    pub fn serve_apps_at(&self, addresses: Addresses) {
+        self.parts.workspaces.addresses.get_or_init(|| addresses);
+    }
+
+    pub fn may_make_workspaces(&self, caller: &Caller) -> Result<(), Refusal> {
+        caller.needs(Scope::Submit)?;
+        let role = format!("{:?}", caller.rights.role).to_lowercase();
+        self.parts
+            .workspaces
+            .config
+            .roles
+            .contains(&role)
+            .then_some(())
+            .ok_or_else(|| caller.may_not("create workspaces; see workspaces.roles"))
+    }
+
+    /// Returns all profiles and the default contenders. Both are empty if the caller may not create
+    /// workspaces.
+    pub fn profiles(&self, caller: &Caller) -> (Vec<Offer>, Vec<String>) {
+        self.may_make_workspaces(caller)
+            .map(|()| {
+                (
+                    self.directory().profiles(),
+                    self.parts.workspaces.config.contenders.clone(),
+                )
+            })
+            .unwrap_or_default()
+    }
+
+    pub fn workspace(&self, caller: &Caller, id: Uuid) -> Result<WorkspaceView, Refusal> {
+        self.own(caller, id, Scope::Read)
+            .map(|it| self.workspace_view(it))
+    }
+
+    /// Lists the active workspaces and then the most recent ended ones, each newest first.
+    pub fn workspaces(&self, caller: &Caller) -> Result<Vec<WorkspaceView>, Refusal> {
+        Ok(self
+            .listed(caller, |it| Some(it.id))?
+            .into_iter()
+            .filter_map(|id| self.workspace(caller, id).ok())
+            .collect())
+    }
+
+    pub fn jobs(&self, caller: &Caller) -> Result<Vec<JobView>, Refusal> {
+        let ids = self.listed(caller, |it| {
+            it.job.filter(|job| contender(*job, 0) == it.id)
+        })?;
+        Ok(ids
+            .into_iter()
+            .filter_map(|id| self.job(caller, id).ok())
+            .collect())
+    }
+
+    pub fn job(&self, caller: &Caller, id: Uuid) -> Result<JobView, Refusal> {
+        caller.needs(Scope::Read)?;
+        JobView::of(self.contenders(caller, id)).ok_or(Refusal::NoSuch("job"))
+    }
+
+    pub async fn cancel_job(&self, caller: &Caller, id: Uuid) -> Result<JobView, Refusal> {
+        try_join_all(
+            self.contenders(caller, id)
+                .iter()
+                .map(|it| self.cancel_workspace(caller, it.head.id)),
+        )
+        .await?;
+        JobView::of(self.contenders(caller, id)).ok_or(Refusal::NoSuch("job"))
+    }
+
+    /// Cancels a workspace and returns once all of its processes have stopped.
+    pub async fn cancel_workspace(
+        &self,
+        caller: &Caller,
+        id: Uuid,
+    ) -> Result<WorkspaceView, Refusal> {
+        let found = self.own(caller, id, Scope::Submit)?;
+        if !found.status.has_ended() {
+            self.directory()
+                .order(&found.head, HostOrder::Cancel(id))
+                .await?;
+        }
+        self.own(caller, id, Scope::Submit)
+            .map(|it| self.workspace_view(it))
+    }
+
+    pub async fn extend_workspace(
+        &self,
+        caller: &Caller,
+        id: Uuid,
+        by: Option<Duration>,
+    ) -> Result<WorkspaceView, Refusal> {
+        let Workspace { head, status } = self.own(caller, id, Scope::Submit)?;
+        if status.has_ended() || status.started_at.is_none() || head.job.is_some() {
+            return Err(Refusal::Conflict(
+                "only a running workspace that is not part of a race can be extended".to_owned(),
+            ));
+        }
+        self.directory()
+            .order(&head, HostOrder::Extend(id, by))
+            .await?;
+        self.own(caller, id, Scope::Submit)
+            .map(|it| self.workspace_view(it))
+    }
+
+    pub async fn recording(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {
+        let opened = self
+            .directory()
+            .open_stream(
+                &self.own(caller, id, Scope::Read)?.head,
+                StreamTarget::Recording,
+            )
+            .await;
+        opened.map_err(|error| match error.kind() {
+            std::io::ErrorKind::HostUnreachable => {
+                Refused::NotNow("the host that has the recording is unreachable".to_owned()).into()
+            }
+            _ => Refusal::NoSuch("recording"),
+        })
+    }
+
+    fn own(&self, caller: &Caller, id: Uuid, scope: Scope) -> Result<Workspace, Refusal> {
+        let found = self
+            .directory()
+            .get(id)
+            .filter(|it| caller.sees_workspace(&it.head))
+            .ok_or(Refusal::NoSuch("workspace"))?;
+        caller.needs(scope).map(|()| found)
+    }
+
+    fn contenders(&self, caller: &Caller, job: Uuid) -> Vec<Workspace> {
+        (0..MOST_CONTENDERS)
+            .map_while(|place| {
+                self.directory()
+                    .get(contender(job, place))
+                    .filter(|it| caller.sees_workspace(&it.head))
+            })
+            .collect()
+    }
+
+    fn listed(
+        &self,
+        caller: &Caller,
+        id: impl Fn(&Head) -> Option<Uuid>,
+    ) -> Result<Vec<Uuid>, Refusal> {
+        caller.needs(Scope::Read)?;
+        let mut all = self.directory().select(|it| {
+            caller.sees_workspace(&it.head).then(|| {
+                Some((
+                    it.status.has_ended(),
+                    std::cmp::Reverse(it.head.created_at),
+                    id(&it.head)?,
+                ))
+            })?
+        });
+        all.sort_unstable();
+        all.truncate(all.partition_point(|it| !it.0) + LISTED);
+        Ok(all.into_iter().map(|it| it.2).collect())
+    }
+
+    fn workspace_view(&self, workspace: Workspace) -> WorkspaceView {
+        WorkspaceView::of(workspace, self.parts.workspaces.addresses.get())
+    }
+}
+
+impl From<Refused> for Refusal {
+    fn from(refused: Refused) -> Self {
+        match refused {
+            Refused::Never(why) => Self::invalid(why),
+            Refused::NotNow(message) => admission::Refusal {
+                code: "workspaces_unavailable",
+                kind: RefusalKind::Unavailable,
+                message,
+                retry_after: Some(Duration::from_secs(5)),
+            }
+            .into(),
+        }
+    }
+}
+
+impl From<OrderError> for Refusal {
+    fn from(error: OrderError) -> Self {
+        match error {
+            OrderError::Refused(it) => it.into(),
+            OrderError::Record(it) => it.into(),
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Streams a workspace or a race as `/ws` messages and provides its terminal input.
+
+use std::sync::Arc;
+
+use futures_util::stream::{self, BoxStream, StreamExt};
+use serde::Serialize;
+use serde_json::json;
+use utoipa::ToSchema;
+use uuid::Uuid;
+use workspaces::directory::News;
+use workspaces::link::{Frame, Keyboard};
+use workspaces::state::{Head, Reason, Workspace};
+
+use crate::views::workspaces::WorkspaceView;
+use crate::views::{feed, times};
+use crate::{Caller, Refusal, Scope, Service};
+
+/// The format in which a subscriber receives terminal output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    None,
+    Json,
+    Binary,
+}
+
+pub enum WsMessage {
+    Text(String),
+    Binary(Vec<u8>),
+}
+
+pub struct Following {
+    /// The messages. The stream ends after the last workspace has ended.
+    pub messages: BoxStream<'static, WsMessage>,
+    /// The terminal inputs. Empty for read-only callers.
+    pub keyboards: Vec<(Source, Keyboard)>,
+}
+
+/// Identifies a terminal.
+#[derive(Clone, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Source {
+    pub workspace_id: String,
+    pub job_id: Option<String>,
+    /// The workspace's profile.
+    pub tool: String,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct TerminalOutput<'a> {
+    #[serde(flatten)]
+    source: &'a Source,
+    data: &'a str,
+    /// Whether `data` is a full screen, to be written to an empty terminal of size `cols` by
+    /// `rows`.
+    snapshot: bool,
+    cols: Option<u16>,
+    rows: Option<u16>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct Build<'a> {
+    #[serde(flatten)]
+    source: &'a Source,
+    /// Time until the bell or the end.
+    seconds: Option<f64>,
+    result: &'a WorkspaceView,
+}
+
+struct MessageEncoder {
+    service: Arc<Service>,
+    id: Uuid,
+    source: Source,
+    form: Form,
+    has_rung: bool,
+}
+
+impl Service {
+    pub fn is_job(&self, caller: &Caller, id: Uuid) -> bool {
+        !self.contenders(caller, id).is_empty()
+    }
+
+    /// Subscribes to the race or workspace `id`. The stream starts with the current state, so
+    /// resubscribing loses no persistent state.
+    pub fn follow_workspaces(
+        self: &Arc<Self>,
+        caller: &Caller,
+        id: Uuid,
+        form: Form,
+    ) -> Result<Following, Refusal> {
+        caller.needs(Scope::Read)?;
+        let all = Some(self.contenders(caller, id)).filter(|it| !it.is_empty());
+        let (mut streams, mut keyboards) = (Vec::new(), Vec::new());
+        for one in all.map_or_else(|| self.own(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
+            let Head {
+                id, job, profile, ..
+            } = one.head;
+            let (news, keyboard) = self
+                .directory()
+                .follow(id, form != Form::None)
+                .ok_or(Refusal::NoSuch("workspace"))?;
+            let source = Source {
+                workspace_id: id.to_string(),
+                job_id: job.map(String::from),
+                tool: profile,
+            };
+            if form != Form::None && caller.needs(Scope::Submit).is_ok() {
+                keyboards.push((source.clone(), keyboard));
+            }
+            let mut encoder = MessageEncoder {
+                service: Arc::clone(self),
+                id,
+                source,
+                form,
+                has_rung: false,
+            };
+            streams.push(news.flat_map(move |news| {
+                stream::iter(match news {
+                    News::State(it) => encoder.state(*it),
+                    News::Frame(it) => vec![encoder.frame(it)],
+                })
+            }));
+        }
+        let (service, caller) = (Arc::clone(self), caller.clone());
+        let last = stream::once(async move {
+            service
+                .job(&caller, id)
+                .map(|it| text_message("job_completed", 0, it))
+        });
+        Ok(Following {
+            messages: stream::select_all(streams)
+                .chain(last.flat_map(stream::iter))
+                .boxed(),
+            keyboards,
+        })
+    }
+}
+
+impl MessageEncoder {
+    fn state(&mut self, workspace: Workspace) -> Vec<WsMessage> {
+        let view = self.service.workspace_view(workspace);
+        let build = |seconds| Build {
+            source: &self.source,
+            seconds,
+            result: &view,
+        };
+        let mut all = vec![text_message("workspace", 0, &view)];
+        if view.bell_seconds.is_some() && !std::mem::replace(&mut self.has_rung, true) {
+            all.push(text_message("build_bell", 0, build(view.bell_seconds)));
+        }
+        if view.reason == Some(Reason::Failed) && view.exit_code.is_none() {
+            all.push(self.error(
+                "workspace_failed",
+                view.message.as_deref().unwrap_or_default(),
+            ));
+        }
+        all.extend(
+            view.reason
+                .map(|_| text_message("build_completed", 0, build(view.seconds))),
+        );
+        all
+    }
+
+    fn frame(&self, frame: Frame) -> WsMessage {
+        match frame {
+            Frame::Refused(why) => self.error("terminal_busy", &why),
+            Frame::Output { seq, text, screen } if self.form == Form::Binary => {
+                let (cols, rows) = screen.unwrap_or_default();
+                WsMessage::Binary(
+                    [
+                        &self.id.as_bytes()[..],
+                        &seq.to_be_bytes(),
+                        &cols.to_be_bytes(),
+                        &rows.to_be_bytes(),
+                        text.as_bytes(),
+                    ]
+                    .concat(),
+                )
+            }
+            Frame::Output { seq, text, screen } => {
+                let (cols, rows) = screen.unzip();
+                text_message(
+                    "terminal_output",
+                    seq,
+                    TerminalOutput {
+                        source: &self.source,
+                        data: &text,
+                        snapshot: screen.is_some(),
+                        cols,
+                        rows,
+                    },
+                )
+            }
+        }
+    }
+
+    fn error(&self, code: &str, message: &str) -> WsMessage {
+        text_message(
+            "error",
+            0,
+            json!({"code": code, "message": message, "workspaceId": self.id, "jobId": self.source.job_id}),
+        )
+    }
+}
+
+fn text_message(kind: &'static str, seq: u64, payload: impl Serialize) -> WsMessage {
+    WsMessage::Text(feed::envelope(kind, seq, times::now(), payload))
+}

@@ -1,0 +1,227 @@
+//! Creates workspaces and races after validation, idempotency, quota and admission checks, in that
+//! order.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use actors::admission::{self, RefusalKind};
+use judging::ids::ContentHash;
+use judging::snippets::{MOST_FILE_BYTES, check_path};
+use uuid::Uuid;
+use workspaces::link::StartOptions;
+use workspaces::state::{Head, contender, printable};
+
+use super::MOST_CONTENDERS;
+use crate::views::times;
+use crate::views::workspaces::WorkspaceView;
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+const MOST_FILES: usize = 1000;
+const LONGEST_PROMPT: usize = 32 << 10;
+
+/// A request for a workspace or a race.
+pub struct WorkspaceRequest {
+    /// Defaults to the configured contenders for a race, `static-site` for a prompt or files, and
+    /// otherwise `shell`.
+    pub profiles: Option<Vec<String>>,
+    pub is_race: bool,
+    pub wish: StartOptions,
+    pub idempotency_key: Option<String>,
+}
+
+impl Service {
+    /// Creates the workspaces. Returns the workspace, or a race's first contender, once it is
+    /// stored durably.
+    pub async fn make_workspaces(
+        &self,
+        caller: &Caller,
+        mut asked: WorkspaceRequest,
+    ) -> Result<WorkspaceView, Refusal> {
+        self.may_make_workspaces(caller)?;
+        let profiles = asked.profiles.take().unwrap_or_else(|| match &asked.wish {
+            _ if asked.is_race => self.parts.workspaces.config.contenders.clone(),
+            wish if wish.prompt.is_some() || !wish.files.is_empty() => {
+                vec!["static-site".to_owned()]
+            }
+            _ => vec!["shell".to_owned()],
+        });
+        check(&profiles, &asked.wish)?;
+        let heads = self.heads(caller, &profiles, &asked)?;
+        let (id, starting) = {
+            let _alone = self.parts.workspaces.admitting.lock();
+            match self.earlier(&heads[0])? {
+                Some(id) => (id, None),
+                None => {
+                    self.admit_workspaces(caller, heads.len())?;
+                    (heads[0].id, Some(self.directory().start(heads, asked.wish)))
+                }
+            }
+        };
+        if let Some(starting) = starting {
+            starting
+                .await
+                .map_err(|error| Refusal::failed("start a workspace", &error))??;
+        }
+        self.own(caller, id, Scope::Submit)
+            .map(|it| self.workspace_view(it))
+    }
+
+    fn heads(
+        &self,
+        caller: &Caller,
+        profiles: &[String],
+        asked: &WorkspaceRequest,
+    ) -> Result<Vec<Head>, Refusal> {
+        let (wish, job, now) = (&asked.wish, asked.is_race.then(Uuid::new_v4), times::now());
+        let title = wish
+            .repository
+            .clone()
+            .or(wish.prompt.as_ref().map(|it| printable(it, 200)))
+            .unwrap_or_default();
+        // Prefer the host that generated the same prompt within the last hour, because it has the
+        // result.
+        let is_alike = |it: &Head| {
+            wish.prompt.is_some()
+                && it.title == title
+                && it.tenant == caller.tenant
+                && now.0 - it.created_at.0 < 3_600_000
+        };
+        let preferred = self
+            .directory()
+            .select(|it| is_alike(&it.head).then(|| it.head.host.clone()))
+            .pop();
+        let host = self.directory().place(profiles, preferred.as_deref())?;
+        let hash = || {
+            ContentHash::of(
+                serde_json::json!([profiles, asked.is_race, wish])
+                    .to_string()
+                    .as_bytes(),
+            )
+            .to_string()
+        };
+        let request = asked.idempotency_key.clone().map(|key| (key, hash()));
+        let head = |(offer, place): (workspaces::profiles::Offer, u8)| Head {
+            id: job.map_or_else(Uuid::new_v4, |job| contender(job, place)),
+            tenant: caller.tenant.clone(),
+            user: caller.user.clone(),
+            profile: offer.name,
+            title: title.clone(),
+            job,
+            is_app: offer.app && job.is_none(),
+            token: offer.signed.then(Uuid::new_v4),
+            request: request.clone(),
+            host: host.name.clone(),
+            boot: host.boot,
+            created_at: now,
+        };
+        Ok(host.profiles.iter().cloned().zip(0..).map(head).collect())
+    }
+
+    /// Returns the workspace created earlier with the same idempotency key.
+    fn earlier(&self, new: &Head) -> Result<Option<Uuid>, Refusal> {
+        let Some((key, hash)) = &new.request else {
+            return Ok(None);
+        };
+        let same = |old: &Head| {
+            old.request
+                .as_ref()
+                .filter(|it| (&it.0, &old.tenant, &old.user) == (key, &new.tenant, &new.user))
+                .map(|it| (old.id, it.1 == *hash))
+        };
+        match self.directory().select(|it| same(&it.head)).pop() {
+            Some((_, false)) => Err(admission::Refusal {
+                code: "idempotency_conflict",
+                kind: RefusalKind::Conflict,
+                message: "This key was used for another request.".to_owned(),
+                retry_after: None,
+            }
+            .into()),
+            found => Ok(found.map(|it| it.0)),
+        }
+    }
+
+    fn admit_workspaces(&self, caller: &Caller, more: usize) -> Result<(), Refusal> {
+        let (config, directory) = (&self.parts.workspaces.config, self.directory());
+        let of_tenant = |it: &Head| it.tenant == caller.tenant;
+        let of_user = |it: &Head| of_tenant(it) && it.user == caller.user;
+        let per_user = if caller.rights.role < Role::Service {
+            config.per_user
+        } else {
+            usize::MAX
+        };
+        for (who, most, counts) in [
+            ("user", per_user, &of_user as &dyn Fn(&Head) -> bool),
+            ("tenant", config.per_tenant, &of_tenant),
+        ] {
+            let ends = directory.select(|it| {
+                (!it.status.has_ended() && counts(&it.head)).then_some(it.status.expires_at)
+            });
+            if ends.len() + more > most {
+                let wait = ends
+                    .into_iter()
+                    .flatten()
+                    .min()
+                    .map_or(0, |it| it.0.abs_diff(times::now().0));
+                let message =
+                    format!("A {who} can have at most {most} active workspaces; end one first.");
+                return Err(admission::Refusal {
+                    code: "too_many_workspaces",
+                    kind: RefusalKind::TooManyRequests,
+                    message,
+                    retry_after: Some(Duration::from_millis(wait)),
+                }
+                .into());
+            }
+        }
+        // A race counts once.
+        let earlier = directory.select(|it| {
+            (of_user(&it.head)
+                && it
+                    .head
+                    .job
+                    .is_none_or(|job| contender(job, 0) == it.head.id))
+            .then_some(it.head.created_at)
+        });
+        Ok(self.parts.reception.gate().check_other(
+            &caller.tenant,
+            &caller.user,
+            &caller.limits,
+            &earlier,
+        )?)
+    }
+}
+
+fn check(profiles: &[String], wish: &StartOptions) -> Result<(), Refusal> {
+    let bytes: usize = wish.files.iter().map(|it| it.1.len() / 4 * 3).sum();
+    let rules = [
+        (
+            (1..=MOST_CONTENDERS.into()).contains(&profiles.len())
+                && BTreeSet::from_iter(profiles).len() == profiles.len(),
+            "a race must have 1 to 8 contenders, each with a different profile",
+        ),
+        (
+            wish.prompt
+                .as_ref()
+                .is_none_or(|it| !it.trim().is_empty() && it.len() <= LONGEST_PROMPT),
+            "the prompt must be non-empty and at most 32 KiB",
+        ),
+        (
+            wish.repository
+                .as_ref()
+                .is_none_or(|it| it.len() <= 2000 && !it.contains(char::is_control)),
+            "the repository URL must be one line of at most 2000 bytes",
+        ),
+        (
+            wish.files.len() <= MOST_FILES && bytes as u64 <= MOST_FILE_BYTES,
+            "a workspace can start with at most 1000 files totalling 10 MiB",
+        ),
+        (
+            BTreeSet::from_iter(wish.files.iter().map(|it| &it.0)).len() == wish.files.len(),
+            "a file path is listed twice",
+        ),
+    ];
+    rules
+        .into_iter()
+        .try_for_each(|(holds, rule)| holds.then_some(()).ok_or_else(|| Refusal::invalid(rule)))?;
+    Ok(wish.files.iter().try_for_each(|it| check_path(&it.0))?)
+}
