@@ -53,6 +53,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use judging::events::Event;
 use judging::judgements::VerdictReport;
 use tokio::sync::{Notify, oneshot};
@@ -71,8 +72,8 @@ pub(crate) use self::report::attempts_exhausted_report;
 
 /// The initial delay before retrying an append to a busy or failed event log. It doubles each time.
 const LOG_RETRY: Duration = Duration::from_millis(20);
-/// The maximum number of attempts to append a verdict. The delays add up to about five seconds.
-const LOG_TRIES: u32 = 9;
+/// How often the append of a verdict is retried. The delays add up to about five seconds.
+const LOG_RETRIES: usize = 8;
 
 /// How a judge ended.
 #[derive(Debug)]
@@ -187,19 +188,19 @@ pub(crate) async fn append_verdict(
     mut before: Vec<Event>,
     report: VerdictReport,
 ) -> Result<(), LogError> {
-    let mut delay = LOG_RETRY;
-    let mut tries = 1;
+    let backoff = ExponentialBuilder::new().with_min_delay(LOG_RETRY);
+    let mut delays = backoff.with_max_times(LOG_RETRIES).build();
     loop {
         let mut events = std::mem::take(&mut before);
         events.push(Event::Judged(Box::new(report.clone())));
-        match env.events.append(events).await {
-            Ok(_) => return Ok(()),
-            Err(error) if tries == LOG_TRIES => return Err(error),
-            Err(error) => tracing::warn!(%error, tries, "failed to append a verdict; retrying"),
-        }
+        let Err(error) = env.events.append(events).await else {
+            return Ok(());
+        };
+        let Some(delay) = delays.next() else {
+            return Err(error);
+        };
+        tracing::warn!(%error, ?delay, "failed to append a verdict; retrying");
         tokio::time::sleep(delay).await;
-        delay *= 2;
-        tries += 1;
     }
 }
 

@@ -41,7 +41,7 @@ pub struct BrokenPackage {
     pub message: String,
 }
 
-/// What a load or reload found.
+/// What a load found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoadReport {
     /// The number of usable packages.
@@ -57,9 +57,6 @@ pub struct ProblemLibrary {
 }
 
 struct Shared {
-    directories: Vec<PathBuf>,
-    /// Which deviations from the format are tolerated in those directories.
-    leniency: Leniency,
     packages: RwLock<Contents>,
     limits: RememberedLimits,
     testcases: OpenTestcases,
@@ -95,8 +92,6 @@ impl ProblemLibrary {
         let contents = read_all(&directories, &leniency);
         Self {
             shared: Arc::new(Shared {
-                directories,
-                leniency,
                 packages: RwLock::new(contents),
                 limits: RememberedLimits::open(&data_dir.join("time-limits.json")),
                 testcases: OpenTestcases::default(),
@@ -107,18 +102,10 @@ impl ProblemLibrary {
         }
     }
 
-    /// Reads the directories again. Judgements under way keep the packages they have. Blocks.
-    pub fn reload(&self) -> LoadReport {
-        let mut contents = read_all(&self.shared.directories, &self.shared.leniency);
-        let mut packages = self.shared.packages.write();
-        for id in &packages.uploaded {
-            if let Some(package) = packages.by_id.get(id) {
-                contents.set_uploaded(package);
-            }
-        }
-        *packages = contents;
-        drop(packages);
-        self.report()
+    /// Replaces the configured packages, for a test that writes them after it has started.
+    #[cfg(test)]
+    pub(crate) fn read_again(&self, directory: PathBuf) {
+        *self.shared.packages.write() = read_all(&[directory], &Leniency::default());
     }
 
     /// What the last load found.

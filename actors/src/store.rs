@@ -11,6 +11,7 @@ mod artifacts;
 mod audit;
 mod blobs;
 mod bundles;
+mod changes;
 mod checkpoint;
 mod codec;
 mod convert;
@@ -34,6 +35,7 @@ mod intake;
 mod keys;
 mod layer;
 mod loader;
+mod lock;
 mod news;
 mod offline;
 mod opening;
@@ -47,6 +49,7 @@ mod records;
 mod recovery;
 mod redo;
 mod replica;
+mod requests;
 mod retention;
 mod rows;
 mod rush;
@@ -54,6 +57,7 @@ mod rush;
 pub(crate) mod samples;
 mod sled_files;
 mod snapshot;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod unlogged;
@@ -75,14 +79,14 @@ pub(crate) use artifacts::Found;
 pub use codec::CodecError;
 pub(crate) use convert::content_of;
 pub use damage::ensure_complete;
-pub use deferred::Deferral;
 pub use error::StoreError;
 pub use export::ExportSink;
 pub use loader::{Loader, Restoring};
 pub use progress::Progress;
 pub use recovery::{Losses, Report, Revoke, StoppedStore};
-pub use replica::{Aside, Folded, Position, Replicated};
-pub(crate) use retention::Retire;
+pub use requests::Deferral;
+pub(crate) use requests::Retire;
+pub use requests::{Aside, Folded, Position, Replicated};
 pub use views::{
     ContestEntry, Filter, Known, Page, PendingJudgement, Phase, State, SubmissionView,
     VerdictSummary,
@@ -223,14 +227,14 @@ impl Store {
         supervision: &Supervision,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, StoreError> {
-        let lock = writer::lock_dir(&config.dir)?;
+        let lock = lock::lock_dir(&config.dir)?;
         let database = open_or_replace(&config, clock.now().0)?;
         let artifacts = Artifacts::create(&config.dir)?;
         artifacts.protect_for_damaged_database();
         let excuses = InterruptedAttempts::open(&config.dir);
         let kept = unlogged::Kept::new(&database)?;
         let shared = Arc::new(Shared {
-            durable: watch::Sender::new(writer::applied(&database)?),
+            durable: watch::Sender::new(reads::applied(&database)?),
             database: RwLock::new(Some(database)),
             artifacts,
             records: watch::Sender::new(0),

@@ -129,7 +129,7 @@ impl ApiError {
         tracing::error!(step, %cause, "request failed");
         Self::new(
             Code::Internal,
-            "internal server error; search the server's log for the request id",
+            "internal server error; search the server log for the request id",
         )
     }
 

@@ -34,6 +34,7 @@ use actors::clock::Clock;
 use actors::event_log::{EmbeddedEventLog, EventLog, LogError};
 use actors::pool::PoolKind;
 use actors::store::Store;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::events::{Event, Sequenced};
@@ -320,8 +321,10 @@ impl Shared {
             properties: message.properties(self.clock.now()),
         };
         let deadline = tokio::time::Instant::now() + PUBLISH_TIMEOUT;
-        let mut pause = REFUSED;
+        let backoff = ExponentialBuilder::new().with_min_delay(REFUSED);
+        let mut pauses = backoff.without_max_times().build();
         loop {
+            let pause = pauses.next().unwrap_or(PUBLISH_TIMEOUT);
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
             match self.publisher.publish(message.clone(), left).await {
                 Ok(()) => return Ok(echo),
@@ -329,10 +332,7 @@ impl Shared {
                 Err(PublishError::Blocked(_)) if pause == REFUSED => return Err(LogError::Busy),
                 // One queue is full or briefly has no leader. The other queues have the message, so
                 // retry until all have it.
-                Err(PublishError::Refused) if pause < left => {
-                    tokio::time::sleep(pause).await;
-                    pause *= 2;
-                }
+                Err(PublishError::Refused) if pause < left => tokio::time::sleep(pause).await,
                 Err(error) => return Err(LogError::Failed(error.to_string())),
             }
         }

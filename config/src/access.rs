@@ -83,8 +83,8 @@ impl Issuer {
 pub const SESSION_COOKIE: &str = "gavel_session";
 
 impl super::model::Config {
-    /// Returns the cookie name. The `__Host-` prefix stops an app on a sibling domain from planting its
-    /// author's session in a visitor's browser.
+    /// Returns the cookie name. The `__Host-` prefix stops an app on a sibling domain from planting
+    /// its author's session in a visitor's browser.
     pub fn session_cookie(&self) -> &'static str {
         let is_secure = self.http.tls.is_on() || self.http.public_url.starts_with("https:");
         if is_secure && !self.apps.url.is_empty() {

@@ -84,22 +84,13 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
         "max_concurrent",
         "must be between 1 and 1024",
     );
-    must(
-        pool.min <= pool.max_concurrent,
-        "min",
-        &format!(
-            "{} is more than max_concurrent, {}",
-            pool.min, pool.max_concurrent
-        ),
-    );
-    must(
-        pool.spare <= pool.max_concurrent,
-        "spare",
-        &format!(
-            "{} is more than max_concurrent, {}",
-            pool.spare, pool.max_concurrent
-        ),
-    );
+    for (name, slots) in [("min", pool.min), ("spare", pool.spare)] {
+        let problem = format!(
+            "{slots} is more than max_concurrent, {}",
+            pool.max_concurrent
+        );
+        must(slots <= pool.max_concurrent, name, &problem);
+    }
     must(
         pool.run_memory.0 >= LEAST_MEMORY,
         "run_memory",

@@ -31,7 +31,8 @@ impl std::error::Error for InvalidEncoding {}
 /// Reads a text file. A byte-order mark, if present, selects the encoding.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or with [`InvalidEncoding`] as the cause if it cannot be decoded.
+/// Fails if the file cannot be read, or with [`InvalidEncoding`] as the cause if it cannot be
+/// decoded.
 pub fn read(path: &Path) -> io::Result<String> {
     match decode(&fs::read(path)?) {
         Ok((text, _)) => Ok(text),

@@ -3,20 +3,18 @@
 
 use std::time::Duration;
 
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, datetime};
+
 use crate::ids::Timestamp;
 
-const DAY_MS: i64 = 86_400_000;
+const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 
 /// Formats a timestamp as TIME in UTC with milliseconds: `2026-11-20T08:52:00.000Z`.
 #[must_use]
 pub fn format_time(at: Timestamp) -> String {
-    let (days, ms) = (at.0.div_euclid(DAY_MS), at.0.rem_euclid(DAY_MS));
-    let (year, month, day) = civil_from_days(days);
-    let (hours, minutes, seconds) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60);
-    format!(
-        "{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z",
-        ms % 1000
-    )
+    let time = EPOCH.saturating_add(SignedDuration::from_millis(at.0));
+    format!("{time:.3}Z")
 }
 
 /// Parses TIME: `yyyy-mm-ddThh:mm[:ss[.uuu]](Z|[+-]hh[[:]mm])`. The zone is required. A space may
@@ -37,12 +35,11 @@ pub fn parse_time(text: &str) -> Option<Timestamp> {
     let mut parts = clock.splitn(3, ':');
     let (hour, minute) = (digits(parts.next()?, 2)?, digits(parts.next()?, 2)?);
     let second = parts.next().map_or(Some(0), |part| digits(part, 2))?;
-    let days = days_from_civil(year, month, day);
-    if civil_from_days(days) != (year, month, day) || hour > 23 || minute > 59 || second > 59 {
-        return None;
-    }
-    let ms = ((hour * 60 + minute) * 60 + second) * 1000 + milliseconds(fraction)?;
-    Some(Timestamp(days * DAY_MS + ms - offset))
+    // Each has at most two digits, and the year four.
+    let [month, day, hour, minute, second] = [month, day, hour, minute, second].map(|it| it as i8);
+    let local = DateTime::new(year as i16, month, day, hour, minute, second, 0).ok()?;
+    let seconds = local.duration_since(EPOCH).as_secs();
+    Some(Timestamp(seconds * 1000 + milliseconds(fraction)? - offset))
 }
 
 /// Formats a duration as RELTIME with milliseconds: `5:00:00.000`.
@@ -113,36 +110,6 @@ fn milliseconds(fraction: &str) -> Option<i64> {
 fn digits(text: &str, count: usize) -> Option<i64> {
     let valid = text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
     valid.then(|| text.parse().ok()).flatten()
-}
-
-/// Days since 1970-01-01 of a date of the proleptic Gregorian calendar, counted in years that begin
-/// in March.
-fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year - era * 400;
-    let month_from_march = (month + 9) % 12;
-    let day_of_year = (153 * month_from_march + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
-}
-
-fn civil_from_days(days: i64) -> (i64, i64, i64) {
-    let shifted = days + 719_468;
-    let era = shifted.div_euclid(146_097);
-    let day_of_era = shifted - era * 146_097;
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 {
-        month_from_march + 3
-    } else {
-        month_from_march - 9
-    };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    (year, month, day)
 }
 
 #[cfg(test)]

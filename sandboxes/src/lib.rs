@@ -5,6 +5,7 @@
 //! measures them and reports the outcome.
 
 pub mod bench;
+mod cache_file;
 pub mod crowding;
 pub mod dialogue;
 pub mod docker;

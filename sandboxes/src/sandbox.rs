@@ -246,8 +246,8 @@ pub trait Sandbox: Send {
     /// Retrieves the regular files below `dir`, an absolute path inside [`WORK_DIR`].
     ///
     /// # Errors
-    /// [`BackendError::Refused`] for a link, a device or an exceeded limit. Other [`BackendError`]s mean
-    /// that the sandbox failed.
+    /// [`BackendError::Refused`] for a link, a device or an exceeded limit. Other [`BackendError`]s
+    /// mean that the sandbox failed.
     fn collect<'a>(
         &'a mut self,
         dir: &'a str,

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::{SinkExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -74,7 +75,11 @@ pub(crate) async fn follow(
     each: &mut dyn FnMut(FeedEvent) -> anyhow::Result<Next>,
 ) -> anyhow::Result<()> {
     let mut lost = Instant::now();
-    let mut delay = Duration::from_millis(100);
+    let backoff = ExponentialBuilder::new()
+        .with_min_delay(Duration::from_millis(100))
+        .with_max_delay(Duration::from_secs(2))
+        .without_max_times();
+    let mut delays = backoff.build();
     loop {
         let (before, mut heard) = (since, false);
         match once(api, topic, &mut since, &mut heard, each).await {
@@ -85,15 +90,14 @@ pub(crate) async fn follow(
                     lost = Instant::now();
                 }
                 if since > before {
-                    delay = Duration::from_millis(100);
+                    delays = backoff.build();
                 }
                 if lost.elapsed() > RECONNECT_TIMEOUT {
                     return Err(
                         error.context(format!("lost the connection to {}", api.socket_url()))
                     );
                 }
-                tokio::time::sleep(delay).await;
-                delay = (delay * 2).min(Duration::from_secs(2));
+                tokio::time::sleep(delays.next().unwrap_or_default()).await;
             }
         }
     }

@@ -14,7 +14,7 @@ const JUDGED: [(&str, &str, &str, &[&str]); 7] = [
         "validator-loops",
         "echo.py",
         "JE",
-        &["judge.py", "used up its time"],
+        &["judge.py", "exceeded its time limit"],
     ),
     (
         "validator-crashes",
@@ -119,7 +119,7 @@ fn lint_lists_deviations_with_their_rules() {
     assert!(said.contains("answer-missing/data/secret/2.in: has no answer file: every .in needs a .ans beside it [package_missing_answer]"), "{said}");
     assert!(
         said.contains(
-            "validator-loops/input_validators: holds no input validator [missing_input_validator]"
+            "validator-loops/input_validators: contains no input validator [missing_input_validator]"
         ),
         "{said}"
     );

@@ -203,7 +203,7 @@ fn forms_have_a_limited_number_of_fields() {
             let response = server.post(JUDGE0, kind, body);
             assert_eq!(
                 response.json(),
-                json!({"error": "a form has at most 1000 fields"})
+                json!({"error": "the form has more than 1000 fields"})
             );
         }
     });

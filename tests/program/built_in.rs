@@ -48,7 +48,7 @@ fn an_empty_directory_has_the_built_in_problems_and_their_contest() {
     }
     let said = server
         .log()
-        .matches("paths.problems in the configuration")
+        .matches("set paths.problems or --problems")
         .count();
     assert_eq!(said, 3, "once for each start:\n{}", server.log());
 }
@@ -138,7 +138,7 @@ fn commands_take_the_id_of_a_built_in_problem_where_no_path_has_the_name() {
         &["judge", "hello", "hello.py"],
         top,
         2,
-        "stands before the built-in problem",
+        "hides the built-in problem",
     );
     fs::remove_file(top.join("hello")).unwrap();
     packages::sum(top);

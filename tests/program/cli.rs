@@ -238,7 +238,7 @@ fn doctor_examines_this_machine() {
     check(
         &gavel(&["doctor", "--quick"], dir.path(), b""),
         0,
-        "everything needed is there",
+        "all requirements are met",
         "",
     );
 }

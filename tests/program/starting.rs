@@ -30,7 +30,7 @@ fn a_port_in_use_is_one_line_with_the_address() {
     for data in ["own", its_data.to_str().unwrap()] {
         let output = gavel(dir.path(), &["serve", "--listen", address, "--data", data]);
         let expected = format!(
-            "gavel: cannot listen on {address} (--listen names another address): Address already in use (os error 98)"
+            "gavel: cannot listen on {address} (choose another address with --listen): Address already in use (os error 98)"
         );
         assert_eq!(refusal(&output), [expected]);
     }

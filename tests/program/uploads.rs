@@ -134,7 +134,7 @@ fn an_archive_names_its_problem_by_query_file_or_directory() {
     let replacing = post_bytes(server.url(), PROBLEMS, &other, ZIP, &named).json();
     let warnings = replacing["warnings"].to_string();
     assert!(
-        warnings.contains("with ?id=disposed there are two problems"),
+        warnings.contains("with ?id=disposed to create a separate problem"),
         "{warnings}"
     );
 }

@@ -369,7 +369,10 @@ fn what_may_change_a_verdict_is_said_beside_it() {
     let ended = shop.command(&["sum"]).output().unwrap();
     let said = String::from_utf8_lossy(&ended.stderr).into_owned();
     assert_eq!(ended.status.code(), Some(0), "{said}");
-    assert!(said.contains("a b.in: is ignored for its name"), "{said}");
+    assert!(
+        said.contains("a b.in: is ignored because of its name"),
+        "{said}"
+    );
     assert!(
         said.contains("03.in: begins with a byte-order mark"),
         "{said}"

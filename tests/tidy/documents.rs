@@ -62,7 +62,8 @@ fn targets(line: &str) -> Vec<String> {
         .collect()
 }
 
-/// The id that GitHub gives a heading: small letters, a hyphen for each space, no other punctuation than hyphens and underscores.
+/// The id that GitHub gives a heading: small letters, a hyphen for each space, no other punctuation
+/// than hyphens and underscores.
 fn anchor(heading: &str) -> String {
     let mut text = String::new();
     // Of a link only its text counts.
@@ -101,7 +102,8 @@ fn anchors(text: &str) -> BTreeSet<String> {
     numbered.collect()
 }
 
-/// The path from the root that a link in `page` leads to, and its anchor. `None` for what lies outside of the tree.
+/// The path from the root that a link in `page` leads to, and its anchor. `None` for what lies
+/// outside of the tree.
 fn resolve(page: &str, target: &str) -> Option<(String, Option<String>)> {
     if target.contains("://") || target.starts_with("mailto:") {
         return None;
@@ -210,7 +212,8 @@ fn the_index_lists_every_page() {
     );
 }
 
-/// A path from the root is checked as it is; a Rust file may be named by the end of its path, as pages do under the heading of its crate.
+/// A path from the root is checked as it is; a Rust file may be named by the end of its path, as
+/// pages do under the heading of its crate.
 #[test]
 fn the_manual_names_files_that_exist() {
     let tracked = tracked_paths();

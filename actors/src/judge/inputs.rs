@@ -183,7 +183,7 @@ fn refusal(
 
 fn ended(evidence: &Evidence, accepts: i32) -> String {
     match (evidence.stop, evidence.exit) {
-        _ if evidence.oom_kills > 0 => "used up its memory".to_owned(),
+        _ if evidence.oom_kills > 0 => "exceeded its memory limit".to_owned(),
         (Some(stop), _) => format!("was stopped ({stop:?})"),
         (None, Exit::Code(code)) => format!("exited with code {code} instead of {accepts}"),
         (None, Exit::Signal(signal)) => format!("was killed by signal {signal}"),

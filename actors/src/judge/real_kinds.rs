@@ -412,7 +412,10 @@ async fn large_testcases_cost_no_memory() {
     }
     // The fixture was created with small problems, so its own memory use is in the baseline.
     let before = peak_memory_bytes();
-    world.env.library.reload();
+    world
+        .env
+        .library
+        .read_again(world.dir.path().join("problems"));
     let imported = peak_memory_bytes();
     let counts = "#include <stdio.h>\nint main(void) { static char b[1 << 16]; long n = 0, r; while ((r = fread(b, 1, sizeof b, stdin)) > 0) n += r; printf(\"%ld\\n\", n); }";
     let says = "#include <stdio.h>\nint main(void) { printf(\"1\\n\"); }";

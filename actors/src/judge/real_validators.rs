@@ -110,7 +110,7 @@ const HARMLESS: &[(&str, &str)] = &[
 const ERRORS: &[(&str, &str, &str)] = &[
     ("crash", "abort();", "killed by SIGABRT"),
     ("zero", "return 0;", "exited with code 0"),
-    ("loops", "for (;;) ;", "used up its time"),
+    ("loops", "for (;;) ;", "exceeded its time limit"),
     ("sleeps", "sleep(100);", "hung without using the CPU"),
     (
         "flood",
@@ -125,7 +125,7 @@ const ERRORS: &[(&str, &str, &str)] = &[
     (
         "hungry",
         "for (;;) memset(malloc(1 << 20), 1, 1 << 20);",
-        "used up its memory",
+        "exceeded its memory limit",
     ),
     (
         "linked",

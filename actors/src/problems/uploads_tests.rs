@@ -120,8 +120,6 @@ fn an_upload_covers_a_configured_package_until_it_is_deleted() {
     let uploaded = fixture.upload(&library, "3\n", 10).package.hash;
     assert_eq!(library.get(&fixture.id).unwrap().hash, uploaded);
     assert!(library.is_uploaded(&fixture.id));
-    library.reload();
-    assert_eq!(library.get(&fixture.id).unwrap().hash, uploaded);
     fixture.delete(&library, None).unwrap();
     assert_eq!(library.get(&fixture.id).unwrap().hash, configured);
     assert!(!library.is_uploaded(&fixture.id));
@@ -203,7 +201,7 @@ fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
         .unwrap();
     assert_eq!(uploaded.package.testcases.len(), 1);
     let told = uploaded.warnings.iter().map(ToString::to_string);
-    let told = told.filter(|warning| warning.contains("ignored for its name"));
+    let told = told.filter(|warning| warning.contains("ignored because of its name"));
     assert_eq!(told.count(), 2);
     let secret = uploaded.package.root.join("data/secret");
     assert_eq!(fs::read_dir(secret).unwrap().count(), 2);

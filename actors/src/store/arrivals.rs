@@ -9,10 +9,11 @@ use judging::ids::{SubmissionId, Timestamp};
 use uuid::Uuid;
 
 use super::codec::decode_among;
-use super::database::{Database, Table, Writes};
+use super::database::Database;
 use super::fold::Batch;
-use super::groups::ROW_IDS;
 use super::records::{ArrivalsRecord, EventBody, EventRecord, SubmissionRecord};
+use super::tables::ROW_IDS;
+use super::tables::{Table, Writes};
 use super::{StoreError, keys};
 
 /// Number of rows read or removed per batch while the lists are rebuilt.

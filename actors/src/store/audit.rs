@@ -11,15 +11,15 @@ use judging::records::RecordSet;
 use uuid::Uuid;
 
 use super::codec::{Record, decode, encode};
-use super::database::Table;
 use super::offline::OfflineDatabase;
 use super::progress::Progress;
-use super::record_sets::{RecordRow, add_to_digest};
 use super::records::{
     AppliedRecord, ArrivalsRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord,
     JudgementRecord, PendingRecord, QueuedRecord, RunEntry, SubmissionRecord,
 };
-use super::retention::{entry_bodies, judgement_bodies, run_entry_bodies};
+use super::records::{RecordRow, add_to_digest};
+use super::records::{entry_bodies, judgement_bodies, run_entry_bodies};
+use super::tables::Table;
 use super::{StoreError, keys};
 
 /// Receives each consistent row: its key with the table, and its value. A later row replaces an
@@ -247,7 +247,7 @@ impl Audit<'_, '_> {
         self.each_record(Table::Queued, Some(8), |audit, _, queued: QueuedRecord| {
             queued.entries.into_iter().try_for_each(|entry| {
                 let id = first_judgement(submission_of(&entry.submission));
-                audit.keep_job(id, &super::groups::begun(entry))
+                audit.keep_job(id, &super::records::begun(entry))
             })
         })?;
         self.each_record(Table::Pending, Some(20), |audit, key, pending| {

@@ -12,9 +12,9 @@ use sled::IVec;
 
 use super::StoreError;
 use super::codec::{decode_among, encode};
-use super::database::Table;
-use super::groups::ROW_BYTES;
 use super::records::BundleRecord;
+use super::tables::ROW_BYTES;
+use super::tables::Table;
 
 /// The key of a bundle: the prefix of a version 7 UUID, with its millisecond and its counter, minus
 /// the counter's three lowest bits.

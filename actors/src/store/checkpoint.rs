@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use bincode::{Decode, Encode};
 
 use super::codec::{CodecError, Record, decode, encode};
-use super::database::{Table, Writes};
 use super::keys;
 use super::records::AppliedRecord;
+use super::tables::{Table, Writes};
 
 /// The file has a fixed size of less than a sector, so that a disk writes it atomically.
 const FILE_BYTES: usize = 128;

@@ -7,7 +7,6 @@
 //! entries are synced once, on opening.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::path::Path;
 use std::sync::{Arc, Weak};
@@ -15,62 +14,17 @@ use std::thread::JoinHandle;
 
 use parking_lot::Mutex;
 
+use super::changes::Changes;
 use super::checkpoint::Commit;
 use super::disk::Disk;
-use super::export::Changes;
 use super::redo::Redo;
 use super::rows::{Chunk, Found};
+use super::tables::{Table, Writes};
 use super::{StoreError, opening};
 use crate::supervision::panic_text;
 
 /// Commits block when the backlog for sled reaches this multiple of the batch size.
 const BEHIND: u64 = 4;
-
-/// A table. All tables share one sled tree, and each key is prefixed with its table's byte.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[repr(u8)]
-pub(super) enum Table {
-    /// Read by single keys only: see [`Table::Bundles`].
-    Submissions = 1,
-    Pending = 2,
-    Judgements = 3,
-    Runs = 4,
-    Events = 5,
-    Topics = 6,
-    /// An index of older versions, like [`Table::Contests`]; see `arrivals.rs`.
-    ByTenant = 7,
-    Contests = 8,
-    Idempotency = 9,
-    Artifacts = 10,
-    Meta = 11,
-    Queued = 12,
-    Deferred = 13,
-    Repetitions = 14,
-    Arrivals = 15,
-    Records = 16,
-    Cursors = 17,
-    Notes = 18,
-    /// Several rows of [`Table::Submissions`] packed into one; see `bundles.rs`.
-    Bundles = 19,
-}
-
-impl Table {
-    /// Returns the key with this table's prefix.
-    pub(super) fn key(self, key: &[u8]) -> Vec<u8> {
-        let mut full = Vec::with_capacity(key.len() + 1);
-        full.push(self as u8);
-        full.extend_from_slice(key);
-        full
-    }
-
-    /// Returns the first key after this table.
-    pub(super) fn end(self) -> Vec<u8> {
-        vec![self as u8 + 1]
-    }
-}
-
-/// The writes of one transaction, by prefixed key. `None` removes a row.
-pub(super) type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
 /// An open database.
 pub(super) struct Database {

@@ -5,23 +5,10 @@ use bincode::{Decode, Encode};
 use judging::ids::SubmissionId;
 
 use super::codec::{Record, decode_among};
-use super::database::Table;
 use super::fold::Batch;
+use super::requests::Deferral;
+use super::tables::Table;
 use super::{Store, StoreError, keys};
-
-/// A change to the set of deferred submissions.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Deferral {
-    /// A submission is deferred. This only applies if the same log entry accepted it.
-    Deferred {
-        /// The submission's id.
-        submission: SubmissionId,
-        /// Extra data needed to create its job. It is opaque to the store.
-        note: Vec<u8>,
-    },
-    /// These submissions now have jobs.
-    Released(Vec<SubmissionId>),
-}
 
 impl Deferral {
     /// Applies the change. `is_new` says whether the log entry added a new submission.

@@ -7,10 +7,10 @@ use judging::outputs::Kept;
 
 use super::arrivals::oldest_first;
 use super::codec::{decode_among, encode};
-use super::database::Table;
 use super::fold::Batch;
 use super::records::{AppliedRecord, Body, RunEntry, SubmissionRecord};
 use super::retention::rows;
+use super::tables::Table;
 use super::{StoreError, keys};
 
 /// The name of the cursor.

@@ -7,16 +7,15 @@
 //! **Invariants**: no commit waits for an export or fails because of one. No stored file is
 //! removed during an export, and a file that a row refers to is exported or the export fails.
 
-use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
+use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
 
 use judging::ids::ContentHash;
-use parking_lot::Mutex;
 
 use super::artifacts::Artifacts;
-use super::database::{Table, Writes};
+use super::changes::Changes;
+use super::tables::Table;
 use super::{Store, StoreError, keys, redo};
 
 /// The size of the pieces in which rows are read and passed on.
@@ -95,47 +94,6 @@ impl<'a> Export<'a> {
     }
 }
 
-/// The commits that are made during an export, each as its length and its encoded rows.
-pub(super) struct Changes(Mutex<io::Result<BufWriter<File>>>);
-
-impl Changes {
-    /// Copies a commit. A failure ends the export and not the commit.
-    pub(super) fn append(&self, writes: &Writes) {
-        let mut state = self.0.lock();
-        let Ok(file) = &mut *state else { return };
-        let mut rows = Vec::new();
-        let appended = writes
-            .iter()
-            .try_for_each(|(key, value)| redo::encode_row(&mut rows, key, value.as_deref()))
-            .and_then(|()| file.write_all(&rows.len().to_le_bytes()))
-            .and_then(|()| file.write_all(&rows));
-        if let Err(error) = appended {
-            *state = Err(error);
-        }
-    }
-
-    /// Stops copying commits, and exports those that were copied.
-    fn export(&self, export: &mut Export) -> Result<(), StoreError> {
-        let ended = Err(io::ErrorKind::BrokenPipe.into());
-        let writer = std::mem::replace(&mut *self.0.lock(), ended);
-        let rewind = |writer: BufWriter<File>| {
-            let mut file = writer.into_inner()?;
-            let length = file.stream_position()?;
-            file.rewind()?;
-            Ok(BufReader::new(file).take(length))
-        };
-        let mut file = writer.and_then(rewind).map_err(StoreError::Export)?;
-        while file.limit() > 0 {
-            let mut length = [0; size_of::<usize>()];
-            file.read_exact(&mut length).map_err(StoreError::Export)?;
-            let mut rows = vec![0; usize::from_le_bytes(length)];
-            file.read_exact(&mut rows).map_err(StoreError::Export)?;
-            redo::decode_rows(&rows, |key, value| export.row(key, value))?;
-        }
-        Ok(())
-    }
-}
-
 impl Store {
     /// Passes every row, and every file that a row refers to, to `sink`. The export has all that
     /// was committed before it began. Blocks.
@@ -148,7 +106,7 @@ impl Store {
         let shared = &*self.shared;
         let _no_removals = shared.artifacts.pause_removals();
         let file = tempfile::tempfile_in(&shared.config.dir).map_err(StoreError::Export)?;
-        let changes = Arc::new(Changes(Mutex::new(Ok(BufWriter::new(file)))));
+        let changes = Arc::new(Changes::new(file));
         let unsettled = shared.with(|database| database.copy_commits_to(&changes))?;
         let is_lost = |hash: &ContentHash| {
             shared.with(|database| Ok(database.get_full(&keys::lost(hash))?.is_some()))
@@ -173,7 +131,7 @@ impl Store {
         if !shared.with(|database| Ok(database.copies_commits_to(&changes)))? {
             return Err(StoreError::NotOpen);
         }
-        changes.export(&mut export)?;
+        changes.replay(|key, value| export.row(key, value))?;
         export.flush()
     }
 }

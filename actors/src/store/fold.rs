@@ -19,11 +19,12 @@ use super::codec::{Record, decode, decode_among, encode};
 use super::convert::{
     PutBody, compile_to, judgement_to, priority_code, run_entry_to, run_to, submission_to,
 };
-use super::database::{Database, Table, Writes};
+use super::database::Database;
 use super::records::{
     AppliedRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord, JudgementRecord,
     PendingRecord, QueuedEntry, SubmissionRecord,
 };
+use super::tables::{Table, Writes};
 use super::{StoreError, keys};
 
 /// Total inline content per record. Values are kept near 4 kB because sled can hang on large ones.

@@ -3,10 +3,10 @@
 
 use judging::ids::SubmissionId;
 
-use super::database::Table;
 use super::reads::read;
 use super::records::AppliedRecord;
-use super::replica::Replication;
+use super::requests::Replication;
+use super::tables::Table;
 use super::{Store, StoreError, keys};
 use crate::event_log::LogError;
 

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use super::codec::{Record, decode, encode};
 use super::deferred::DeferredRecord;
-use super::record_sets::RecordRow;
+use super::records::RecordRow;
 use super::records::*;
 use super::replica::{PositionRecord, UnderstoodRecord};
 

@@ -7,18 +7,16 @@
 
 use judging::ids::{JudgementId, SubmissionId};
 
-use super::database::Table;
 use super::fold::Batch;
+use super::records::begun;
 use super::records::{
     EventBody, EventEntry, EventRecord, GroupedEvent, PendingRecord, QueuedEntry, QueuedRecord,
     SubmissionRecord,
 };
+use super::tables::ROW_BYTES;
+use super::tables::Table;
 use super::{StoreError, keys};
 
-/// Approximate size of one row; see `INLINE_BYTES` in `fold.rs`.
-pub(super) const ROW_BYTES: usize = 3500;
-/// Number of ids that fit into a row.
-pub(super) const ROW_IDS: usize = ROW_BYTES / 17;
 /// Number of events that fit into a row.
 const ROW_EVENTS: usize = ROW_BYTES / 24;
 
@@ -155,17 +153,6 @@ pub(super) struct QueuedRow {
     at: usize,
 }
 
-/// Creates the pending record of a judgement with no attempts yet.
-pub(super) fn begun(entry: QueuedEntry) -> PendingRecord {
-    PendingRecord {
-        attempts: 0,
-        priority: entry.priority,
-        tenant: entry.tenant,
-        user: entry.user,
-        seq: entry.seq,
-    }
-}
-
 /// Logs and skips a record that cannot be decoded, so that it does not crash the store thread
 /// repeatedly.
 fn readable<R>(
@@ -189,9 +176,10 @@ mod tests {
     use judging::ids::Timestamp;
     use judging::verdicts::Verdict;
 
-    use super::super::database::{Database, Writes};
+    use super::super::database::Database;
     use super::super::records::PendingRecord;
     use super::super::samples::{accepted, id, judged, started};
+    use super::super::tables::Writes;
     use super::*;
     use crate::store::codec::encode;
 

@@ -13,9 +13,9 @@ use std::{fs, io};
 
 use super::checkpoint::{Checkpoint, Commit};
 use super::codec::CodecError;
-use super::database::Writes;
 use super::redo::{self, RedoContents};
 use super::sled_files::{Log, SEGMENT_BYTES, first_bad_blob, snapshot_position};
+use super::tables::Writes;
 use super::{StoreError, damage};
 
 /// What the files of a database show.

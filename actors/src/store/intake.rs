@@ -4,15 +4,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use judging::events::Event;
 use parking_lot::{Condvar, Mutex};
-use tokio::sync::oneshot;
 
-use super::artifacts::Found;
-use super::replica::{Replication, Reply};
-use super::retention::{Retire, Retired};
-use super::snapshot::{self, Snapshot};
-use crate::event_log::LogError;
+use super::requests::Request;
 
 /// Maximum number of queued requests: 0.2 s of work at 20,000 per second. A longer queue would only
 /// hide overload.
@@ -21,55 +15,6 @@ const MAX_WAITING: usize = 4096;
 const MAX_WAITING_BYTES: usize = 16 << 20;
 /// Maximum time that a group commit waits for the rest of a batch.
 const GATHERING: Duration = Duration::from_millis(20);
-
-/// A request to the store thread.
-pub(super) enum Request {
-    /// Append these events consecutively.
-    Append {
-        events: Vec<Event>,
-        reply: oneshot::Sender<Result<u64, LogError>>,
-    },
-    /// Apply changes from an external log.
-    Replicate {
-        replication: Replication,
-        reply: Reply,
-    },
-    /// Export or import a snapshot.
-    Snapshot {
-        snapshot: Snapshot,
-        reply: snapshot::Reply,
-    },
-    /// Delete a limited number of old submissions.
-    Retire {
-        request: Retire,
-        reply: oneshot::Sender<Result<Retired, LogError>>,
-    },
-    /// Delete some large outputs of submissions received before this time. Replies whether there
-    /// may be more.
-    Expire {
-        before: judging::ids::Timestamp,
-        reply: oneshot::Sender<Result<bool, LogError>>,
-    },
-    /// Remove the unreferenced artifacts among these. Replies with their number.
-    Sweep {
-        names: Vec<Found>,
-        reply: oneshot::Sender<Result<usize, LogError>>,
-    },
-}
-
-impl Request {
-    /// The approximate number of records that this request writes.
-    fn records(&self) -> usize {
-        match self {
-            Self::Append { events, .. } => events.len(),
-            Self::Replicate { replication, .. } => replication.records(),
-            Self::Retire { request, .. } => request.limit,
-            // A snapshot is not part of a transaction, so it must be alone in its group.
-            Self::Snapshot { .. } => usize::MAX / 2,
-            Self::Expire { .. } | Self::Sweep { .. } => 1,
-        }
-    }
-}
 
 #[derive(Default)]
 struct Waiting {
@@ -188,6 +133,8 @@ impl Intake {
 
 #[cfg(test)]
 mod tests {
+    use tokio::sync::oneshot;
+
     use super::*;
 
     fn push(intake: &Intake, bytes: usize) -> bool {

@@ -4,7 +4,7 @@
 use judging::ids::{ContentHash, JudgementId, SubmissionId, TenantId};
 use uuid::Uuid;
 
-use super::database::Table;
+use super::tables::Table;
 
 pub(super) const APPLIED: &[u8] = b"applied";
 pub(super) const POSITION: &[u8] = b"position";

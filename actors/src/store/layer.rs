@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sled::IVec;
 
 use super::bundles::Bundle;
-use super::database::Table;
+use super::tables::Table;
 
 /// The rows of several commits, by prefixed key.
 #[derive(Default)]

@@ -5,8 +5,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::checkpoint::{Checkpoint, Commit};
-use super::database::{Database, Writes};
-use super::{StoreError, arrivals, damage, redo, writer};
+use super::database::Database;
+use super::tables::Writes;
+use super::{StoreError, arrivals, damage, redo};
 
 const CACHE_BYTES: u64 = 16 << 20;
 /// Rows are collected up to this size and then written and synced together.
@@ -109,7 +110,7 @@ impl Restoring {
         };
         // The first test keeps the lock file out of a directory that is refused.
         ensure_usable()?;
-        let lock = writer::lock_dir(data)?;
+        let lock = super::lock::lock_dir(data)?;
         ensure_usable()?;
         let restoring = Self {
             data: data.to_owned(),

@@ -1,6 +1,7 @@
 //! Decides when to wake the followers of the log: normally immediately, but under heavy load only
 //! every few milliseconds. Waking them for every commit would cost more than the work they do.
 
+use super::Shared;
 use std::time::{Duration, Instant};
 
 /// A commit with at least this many requests indicates heavy load.
@@ -28,5 +29,28 @@ impl WakeSchedule {
                 .get_or_insert(if group < RUSH { now } else { now + DELAY });
         }
         self.due.take_if(|at| *at <= now || group == 0).is_some()
+    }
+}
+
+/// Notifies readers that cache data from records.
+pub(super) fn records_changed(shared: &Shared) {
+    shared.records.send_modify(|changes| *changes += 1);
+}
+
+/// Makes events up to `newest` visible. Waiting followers are notified separately by [`wake`].
+pub(super) fn reach(shared: &Shared, newest: u64) {
+    shared.durable.send_if_modified(|reached| {
+        *reached = newest;
+        false
+    });
+}
+
+/// Notifies the followers that are waiting for new events.
+pub(super) fn wake(shared: &Shared) {
+    shared.durable.send_modify(|_| {});
+    for wake in shared.wakes.lock().iter() {
+        // Wake the current waiters, and store a permit for the next one.
+        wake.notify_waiters();
+        wake.notify_one();
     }
 }

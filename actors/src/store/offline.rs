@@ -4,13 +4,13 @@
 
 use std::path::Path;
 
+use super::StoreError;
 use super::bundles::unbundled;
 use super::checkpoint::{Checkpoint, Commit};
-use super::database::{Table, Writes};
 use super::inspection::Inspection;
 use super::progress::Progress;
 use super::sled_files::{Pages, Tree};
-use super::{StoreError, audit};
+use super::tables::{Table, Writes};
 
 /// A key with its table, and its value.
 pub(super) type Row = (Vec<u8>, Vec<u8>);
@@ -67,15 +67,6 @@ impl<'a> OfflineDatabase<'a> {
             inspection.redo.salvage(stored.map_or(0, |it| it.number))
         });
         Ok(database)
-    }
-
-    /// Reads the whole database in `dir` and checks that its rows are consistent. Returns a
-    /// description of the first damage.
-    pub(super) fn first_damage(dir: &'a Path) -> Result<Option<String>, StoreError> {
-        let database = Self::read(dir, &())?;
-        let findings = audit::run(&database, &mut |_, _| Ok(()), &())?;
-        let mut damage = database.damage.into_iter().chain(findings.damage());
-        Ok(damage.next())
     }
 
     /// The last commit that was found.

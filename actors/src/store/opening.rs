@@ -13,14 +13,14 @@ use parking_lot::Mutex;
 
 use super::blobs::Blobs;
 use super::checkpoint::{Checkpoint, CheckpointFile, Commit};
-use super::database::{Table, Writes};
 use super::disk::Disk;
 use super::inspection::Inspection;
 use super::offline::OfflineDatabase;
 use super::redo::Redo;
 use super::rows::Rows;
 use super::sled_files::snapshot_position;
-use super::{StoreError, damage, keys};
+use super::tables::{Table, Writes};
+use super::{StoreError, audit, damage, keys};
 use crate::supervision::panic_text;
 
 /// How long the threads of a closed database may take to release its files.
@@ -61,7 +61,9 @@ fn inspect(dir: &Path) -> Result<Inspection, StoreError> {
     let mut damage = inspection.damage.first().cloned();
     if damage.is_none() && (inspection.needs_full_check || inspection.has_unreadable_checkpoint) {
         tracing::info!("checking the whole database before it is opened");
-        damage = OfflineDatabase::first_damage(dir)?;
+        let database = OfflineDatabase::read(dir, &())?;
+        let findings = audit::run(&database, &mut |_, _| Ok(()), &())?;
+        damage = database.damage.into_iter().chain(findings.damage()).next();
     }
     damage.map_or(Ok(inspection), |reason| {
         Err(StoreError::damaged(dir, reason))

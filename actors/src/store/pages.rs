@@ -3,9 +3,10 @@
 use judging::ids::{SubmissionId, UserId};
 
 use super::arrivals::newest_first;
-use super::database::{Database, Table};
+use super::database::Database;
 use super::reads::read;
 use super::records::SubmissionRecord;
+use super::tables::Table;
 use super::views::{Filter, Page};
 use super::{Store, StoreError, keys};
 

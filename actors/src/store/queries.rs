@@ -16,13 +16,14 @@ use super::arrivals::{newest_first, oldest_first};
 use super::artifacts::{Artifacts, Found};
 use super::codec::{decode, decode_among};
 use super::convert::{cancellation, priority_from, submission_from, verdict_from};
-use super::database::{Database, Table};
-use super::intake::Request;
+use super::database::Database;
 use super::reads::{event_at, read, report, state};
 use super::records::{
     IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, SubmissionRecord,
 };
-use super::retention::{Retire, Retired};
+use super::requests::Request;
+use super::requests::{Retire, Retired};
+use super::tables::Table;
 use super::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
 use super::{Store, StoreError, keys};
 use crate::event_log::LogError;

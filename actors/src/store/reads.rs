@@ -16,13 +16,14 @@ use super::convert::{
     GetBody, cancellation, compile_from, judgement_from, run_entry_from, run_from, submission_from,
     verdict_from,
 };
-use super::database::{Database, Table};
-use super::intake::Request;
+use super::database::Database;
 use super::recent::weight;
 use super::records::{
-    Body, EventBody, EventEntry, EventRecord, JudgementRecord, PendingRecord, RunEntry,
-    SubmissionRecord,
+    AppliedRecord, Body, EventBody, EventEntry, EventRecord, JudgementRecord, PendingRecord,
+    RunEntry, SubmissionRecord,
 };
+use super::requests::Request;
+use super::tables::Table;
 use super::views::{State, VerdictSummary};
 use super::{Shared, StoreError, keys};
 use crate::event_log::LogError;
@@ -284,4 +285,14 @@ pub(super) fn state(
     } else {
         State::Judging { attempt }
     })
+}
+
+/// The newest sequence number in a database.
+pub(super) fn applied(database: &Database) -> Result<u64, StoreError> {
+    let record = database.get(Table::Meta, keys::APPLIED)?;
+    Ok(record
+        .as_deref()
+        .map(decode::<AppliedRecord>)
+        .transpose()?
+        .map_or(0, |record| record.seq))
 }

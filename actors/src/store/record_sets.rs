@@ -4,62 +4,20 @@
 //! **Invariants**: records get no sequence number, so gateways number events identically whether or
 //! not they read records. Records of unknown kinds are stored like any other.
 
-use bincode::{Decode, Encode};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::ids::ContentHash;
 use judging::records::{KINDS, RecordSet};
 use tokio::sync::watch;
 
-use super::codec::{Record, decode_among};
-use super::database::Table;
+use super::codec::decode_among;
 use super::fold::Batch;
 use super::reads::read;
-use super::replica::Replication;
+use super::records::{RecordRow, add_to_digest};
+use super::requests::Replication;
+use super::tables::Table;
 use super::{Store, StoreError, keys};
 use crate::event_log::LogError;
-
-/// `records/<kind><key>`.
-#[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(super) struct RecordRow {
-    pub(super) kind: String,
-    pub(super) key: String,
-    pub(super) value: String,
-    pub(super) revision: u64,
-}
-
-impl Record for RecordRow {
-    const VERSION: u8 = 1;
-}
-
-impl From<RecordRow> for RecordSet {
-    fn from(row: RecordRow) -> Self {
-        Self {
-            kind: row.kind,
-            key: row.key,
-            value: row.value,
-            revision: row.revision,
-        }
-    }
-}
-
-impl From<RecordSet> for RecordRow {
-    fn from(set: RecordSet) -> Self {
-        Self {
-            kind: set.kind,
-            key: set.key,
-            value: set.value,
-            revision: set.revision,
-        }
-    }
-}
-
-/// Adds a record to the digest of all records. Adding it again removes it.
-pub(super) fn add_to_digest(digest: &mut [u8; 32], record: &RecordSet) {
-    for (all, one) in digest.iter_mut().zip(record.hash().0) {
-        *all ^= one;
-    }
-}
 
 /// Applies one write. Returns whether it wins over the stored one.
 pub(super) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {

@@ -4,6 +4,7 @@
 //! Field order defines the layout. Read `codec.rs` before changing anything here.
 
 use bincode::{Decode, Encode};
+use judging::records::RecordSet;
 
 use super::codec::{CodecError, Record, decode_payload};
 
@@ -328,3 +329,85 @@ version_1!(
     IdempotencyRecord,
     AppliedRecord
 );
+
+pub(super) fn entry_bodies(entry: &EventEntry) -> Vec<&Body> {
+    match &entry.event {
+        EventBody::Compiled { compile, .. } => compile_bodies(compile).collect(),
+        EventBody::Run { run, .. } => run_bodies(run).collect(),
+        EventBody::Accepted | EventBody::Started { .. } | EventBody::Judged { .. } => Vec::new(),
+    }
+}
+
+pub(super) fn run_entry_bodies(entry: &RunEntry) -> impl Iterator<Item = &Body> {
+    let attached = entry.attachments.iter().map(|(_, body)| body);
+    run_bodies(&entry.run).chain(attached)
+}
+
+pub(super) fn compile_bodies(record: &CompileRecord) -> impl Iterator<Item = &Body> {
+    std::iter::once(&record.message)
+}
+
+pub(super) fn run_bodies(record: &RunRecord) -> impl Iterator<Item = &Body> {
+    std::iter::once(&record.message).chain(&record.judge_message)
+}
+
+pub(super) fn judgement_bodies(record: &JudgementRecord) -> impl Iterator<Item = &Body> {
+    let record = &record.body;
+    let compile = record.compile.iter().flat_map(compile_bodies);
+    compile
+        .chain(std::iter::once(&record.message))
+        .chain(&record.staff_message)
+}
+
+/// Creates the pending record of a judgement with no attempts yet.
+pub(super) fn begun(entry: QueuedEntry) -> PendingRecord {
+    PendingRecord {
+        attempts: 0,
+        priority: entry.priority,
+        tenant: entry.tenant,
+        user: entry.user,
+        seq: entry.seq,
+    }
+}
+
+/// `records/<kind><key>`.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(super) struct RecordRow {
+    pub(super) kind: String,
+    pub(super) key: String,
+    pub(super) value: String,
+    pub(super) revision: u64,
+}
+
+impl Record for RecordRow {
+    const VERSION: u8 = 1;
+}
+
+impl From<RecordRow> for RecordSet {
+    fn from(row: RecordRow) -> Self {
+        Self {
+            kind: row.kind,
+            key: row.key,
+            value: row.value,
+            revision: row.revision,
+        }
+    }
+}
+
+impl From<RecordSet> for RecordRow {
+    fn from(set: RecordSet) -> Self {
+        Self {
+            kind: set.kind,
+            key: set.key,
+            value: set.value,
+            revision: set.revision,
+        }
+    }
+}
+
+/// Adds a record to the digest of all records. Adding it again removes it.
+pub(super) fn add_to_digest(digest: &mut [u8; 32], record: &RecordSet) {
+    for (all, one) in digest.iter_mut().zip(record.hash().0) {
+        *all ^= one;
+    }
+}

@@ -15,13 +15,13 @@ use super::artifacts::Artifacts;
 use super::audit::{self, Findings, Output};
 use super::checkpoint::Checkpoint;
 use super::codec::encode;
-use super::database::Table;
 use super::export::{Export, ExportSink};
 use super::loader::Loader;
 use super::offline::OfflineDatabase;
 use super::progress::Progress;
-use super::record_sets::{RecordRow, add_to_digest};
-use super::{StoreError, damage, keys, writer};
+use super::records::{RecordRow, add_to_digest};
+use super::tables::Table;
+use super::{StoreError, damage, keys};
 
 /// The result of a check or a recovery.
 #[derive(Clone, Debug, Default)]
@@ -75,7 +75,7 @@ impl StoppedStore {
         }
         Ok(Self {
             data: data.to_owned(),
-            _lock: writer::lock_dir(data)?,
+            _lock: super::lock::lock_dir(data)?,
         })
     }
 

@@ -16,7 +16,7 @@ use std::path::Path;
 use super::StoreError;
 use super::checkpoint::Commit;
 use super::codec::CodecError;
-use super::database::Writes;
+use super::tables::Writes;
 
 const NAMES: [&str; 2] = ["redo.0", "redo.1"];
 /// The layout of entries that is written.

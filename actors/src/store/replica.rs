@@ -8,92 +8,22 @@ use bincode::{Decode, Encode};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use judging::events::{Event, Sequenced};
-use judging::ids::{ContentHash, JudgementId, SubmissionId, Timestamp};
-use judging::records::RecordSet;
+use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use super::codec::{Record, decode};
-use super::database::{Database, Table};
-use super::deferred::{Deferral, has_turn};
+use super::database::Database;
+use super::deferred::has_turn;
 use super::fold::Batch;
-use super::intake::Request;
 use super::reads::read;
 use super::recent::weight;
 use super::records::AppliedRecord;
+use super::requests::Request;
+use super::requests::{Aside, Folded, Position, Replicated, Replication};
+use super::tables::Table;
 use super::{Store, StoreError, keys, record_sets};
 use crate::event_log::LogError;
-
-/// A read position: the offset and id of the last entry read.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Position {
-    /// The offset in the log. Offsets are strictly increasing but may have gaps.
-    pub offset: u64,
-    /// The id of the entry at this offset. A different id there means that the log was replaced.
-    pub anchor: String,
-}
-
-/// One entry of the log.
-#[derive(Clone, Debug)]
-pub struct Replicated {
-    /// The entry's position in the log.
-    pub position: Position,
-    /// When it was written.
-    pub at: Timestamp,
-    /// The entry's events. Empty if the entry is unreadable, in which case only the position
-    /// advances.
-    pub events: Vec<Event>,
-    /// A change to the submissions that have no queued job yet.
-    pub deferral: Option<Deferral>,
-    /// Additional data that is not an event.
-    pub aside: Option<Aside>,
-    /// Whether to accept the submission even if its idempotency key was already used. Normally the
-    /// first submission in the log wins and later ones are discarded. After the log has lost its
-    /// tail, the order is unknown and both may have been acknowledged.
-    pub restored: bool,
-    /// Whether the verdict replaces one that this replica already has. This happens when the log
-    /// lost the original and this is its first verdict since.
-    pub decides: bool,
-}
-
-/// Data in a log entry that gets no sequence number.
-#[derive(Clone, Debug)]
-pub enum Aside {
-    /// A write of a record.
-    Record(RecordSet),
-    /// Opaque data for followers of the log. If the entry's verdict is applied, it is kept as long
-    /// as the submission.
-    Note(SubmissionId, Vec<u8>),
-}
-
-/// The result of applying an entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Folded {
-    /// The newest sequence number after the entry.
-    pub seq: u64,
-    /// Whether its last event changed anything. A duplicate does not.
-    pub applied: bool,
-}
-
-/// A replication request to the store thread.
-pub(super) enum Replication {
-    /// Apply these entries in order.
-    Fold(Vec<Replicated>),
-    /// Reset the position to read the log from the start, and record that the log needs repair. The
-    /// state is kept, and known events will be skipped.
-    Forget,
-    /// The log again contains everything that this store has.
-    Repaired,
-    /// Apply these records without changing the position.
-    Records(Vec<RecordSet>),
-    /// All previously skipped entries up to the position have been applied.
-    Understood,
-    /// A follower has processed all events up to this sequence number.
-    Cursor(String, u64),
-}
-
-/// Called on the store thread with the results once they are durable.
-pub(super) type Reply = Box<dyn FnOnce(Vec<Folded>) + Send>;
 
 /// `meta/position`.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
@@ -120,16 +50,6 @@ pub(super) struct UnderstoodRecord {
 
 impl Record for UnderstoodRecord {
     const VERSION: u8 = 1;
-}
-
-impl Replication {
-    pub(super) fn records(&self) -> usize {
-        match self {
-            Self::Fold(entries) => entries.len(),
-            Self::Records(sets) => sets.len(),
-            Self::Forget | Self::Repaired | Self::Understood | Self::Cursor(..) => 1,
-        }
-    }
 }
 
 /// Applies a request to a batch. Returns a result for each entry and adds the new events to `new`.
@@ -285,7 +205,7 @@ impl Store {
         self.shared.with(|database| {
             let begun = database.get(Table::Meta, keys::REPAIRING)?.is_some();
             let has_records = database.get(Table::Meta, keys::RECORDS)?.is_some();
-            let is_filled = has_records || super::writer::applied(database)? > 0;
+            let is_filled = has_records || super::reads::applied(database)? > 0;
             let own = is_filled && position(database)?.is_none();
             Ok(begun || own)
         })

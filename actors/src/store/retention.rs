@@ -2,40 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use judging::ids::{SubmissionId, Timestamp};
+use judging::ids::SubmissionId;
 
 use super::arrivals::oldest_first;
 use super::artifacts::{Artifacts, Found};
 use super::codec::decode_among;
-use super::database::Table;
 use super::fold::Batch;
-use super::records::{
-    Body, CompileRecord, EventBody, EventEntry, EventRecord, IdempotencyRecord, JudgementRecord,
-    RunEntry, RunRecord, SubmissionRecord,
-};
+use super::records::{EventRecord, IdempotencyRecord, JudgementRecord, RunEntry, SubmissionRecord};
+use super::records::{entry_bodies, judgement_bodies, run_entry_bodies};
+use super::requests::{Retire, Retired};
+use super::tables::Table;
 use super::{StoreError, keys};
-
-/// A request to delete old submissions. Submissions without a verdict are always kept.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Retire {
-    /// Delete submissions received before this time.
-    pub(crate) before: Timestamp,
-    /// The cutoff for contest submissions, which are kept longer for their scoreboards.
-    pub(crate) contests_before: Timestamp,
-    /// The sequence number at which the previous request of this pass ended.
-    pub(crate) after: Option<u64>,
-    /// Maximum number of submissions to delete.
-    pub(crate) limit: usize,
-}
-
-/// The result of a deletion request.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Retired {
-    /// Submissions deleted.
-    pub(crate) submissions: usize,
-    /// The sequence number to resume from, or `None` at the end of the pass.
-    pub(crate) next: Option<u64>,
-}
 
 /// Maximum number of submissions scanned per request, including kept ones. This bounds how long the
 /// store thread is busy.
@@ -239,37 +216,9 @@ fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
     batch.put(Table::Events, key, &record)
 }
 
-pub(super) fn entry_bodies(entry: &EventEntry) -> Vec<&Body> {
-    match &entry.event {
-        EventBody::Compiled { compile, .. } => compile_bodies(compile).collect(),
-        EventBody::Run { run, .. } => run_bodies(run).collect(),
-        EventBody::Accepted | EventBody::Started { .. } | EventBody::Judged { .. } => Vec::new(),
-    }
-}
-
-pub(super) fn run_entry_bodies(entry: &RunEntry) -> impl Iterator<Item = &Body> {
-    let attached = entry.attachments.iter().map(|(_, body)| body);
-    run_bodies(&entry.run).chain(attached)
-}
-
-fn compile_bodies(record: &CompileRecord) -> impl Iterator<Item = &Body> {
-    std::iter::once(&record.message)
-}
-
-fn run_bodies(record: &RunRecord) -> impl Iterator<Item = &Body> {
-    std::iter::once(&record.message).chain(&record.judge_message)
-}
-
-pub(super) fn judgement_bodies(record: &JudgementRecord) -> impl Iterator<Item = &Body> {
-    let record = &record.body;
-    let compile = record.compile.iter().flat_map(compile_bodies);
-    compile
-        .chain(std::iter::once(&record.message))
-        .chain(&record.staff_message)
-}
-
 #[cfg(test)]
 mod tests {
+    use judging::ids::Timestamp;
     use judging::verdicts::Verdict;
 
     use super::super::database::Database;
@@ -289,7 +238,7 @@ mod tests {
             limit: 10,
         };
         for (event, deleted) in [(accepted(1), 0), (judged(1, Verdict::Ac), 0)] {
-            let seq = super::super::writer::applied(&database).expect("it reads");
+            let seq = super::super::reads::applied(&database).expect("it reads");
             let mut batch = Batch::new(&database, seq, Timestamp(7));
             batch.apply(event).expect("it folds");
             let retired = retire(&mut batch, all).expect("it reads");

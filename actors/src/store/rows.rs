@@ -10,8 +10,8 @@ use parking_lot::RwLock;
 use super::StoreError;
 use super::bundles::{Bundle, Write, unbundled, write_row};
 use super::checkpoint::Commit;
-use super::database::Writes;
 use super::layer::Layer;
+use super::tables::Writes;
 
 /// Bytes written to sled between flushes. sled can hang permanently on a deep queue of unflushed
 /// writes.

@@ -6,7 +6,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
@@ -16,9 +16,11 @@ use tokio::sync::oneshot;
 
 use super::artifacts::{Artifacts, Found};
 use super::checkpoint::{Checkpoint, Commit};
-use super::database::{Database, Writes};
-use super::intake::Request;
-use super::{Loader, Position, Shared, Store, StoreError, arrivals, replica, writer};
+use super::database::Database;
+use super::requests::Request;
+use super::requests::{Snapshot, SnapshotReply};
+use super::tables::Writes;
+use super::{Loader, Position, Shared, Store, StoreError, arrivals, replica};
 use crate::event_log::LogError;
 use crate::supervision::Heartbeat;
 
@@ -32,17 +34,6 @@ const MAX_BYTES: u32 = 1 << 20;
 const MAX_ARTIFACT: u64 = 1 << 30;
 /// Marks the end of the rows.
 const END: u32 = u32::MAX;
-
-/// A snapshot request to the store thread.
-pub(super) enum Snapshot {
-    /// Write the records into this file.
-    Export(PathBuf),
-    /// Replace the store with this snapshot if it is ahead of the given log offset.
-    Import(PathBuf, Option<u64>),
-}
-
-/// The reply channel of a snapshot request.
-pub(super) type Reply = oneshot::Sender<Result<(), LogError>>;
 
 impl Store {
     /// Writes a snapshot to a new file. Commits are paused while the rows are written, but not
@@ -101,7 +92,7 @@ fn at(path: &Path) -> impl Fn(io::Error) -> StoreError + '_ {
 
 /// Handles a snapshot request. An invalid snapshot fails the request but not the store. A large one
 /// takes minutes, so the heartbeat is ticked meanwhile.
-pub(super) fn answer(shared: &Shared, snapshot: Snapshot, reply: Reply, beat: &Heartbeat) {
+pub(super) fn answer(shared: &Shared, snapshot: Snapshot, reply: SnapshotReply, beat: &Heartbeat) {
     let done = match &snapshot {
         Snapshot::Export(to) => export(shared, to, beat),
         Snapshot::Import(from, beyond) => import(shared, from, *beyond, beat),
@@ -173,13 +164,13 @@ fn import(
     fs::rename(&next, &dir).map_err(at(&next))?;
     fs::rename(Checkpoint::path(&next), Checkpoint::path(&dir)).map_err(at(&next))?;
     let opened = Database::open(&dir, shared.config.cache_bytes)?;
-    let newest = writer::applied(&opened)?;
+    let newest = super::reads::applied(&opened)?;
     *slot = Some(opened);
     drop(slot);
     shared.recent.clear();
-    writer::records_changed(shared);
-    writer::reach(shared, newest);
-    writer::wake(shared);
+    super::news::records_changed(shared);
+    super::news::reach(shared, newest);
+    super::news::wake(shared);
     tracing::warn!(newest, "replaced this store with a peer's snapshot");
     // A failure only wastes disk space.
     let _ = fs::remove_dir_all(&old);

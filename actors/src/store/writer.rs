@@ -7,8 +7,6 @@
 //! Each batch syncs its artifacts, writes the transaction, flushes and calls fdatasync, becomes
 //! visible to readers, sends the replies, and wakes the followers of the log, in that order.
 
-use std::fs::{self, File, TryLockError};
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -18,14 +16,15 @@ use judging::ids::ContentHash;
 use sandboxes::sandbox::in_full;
 use tokio::sync::oneshot;
 
-use super::codec::decode;
-use super::database::{Database, Table};
+use super::database::Database;
 use super::fold::Batch;
-use super::intake::{Request, Taken};
+use super::intake::Taken;
 use super::news::WakeSchedule;
-use super::records::AppliedRecord;
+use super::news::{reach, records_changed, wake};
+use super::reads::applied;
+use super::requests::Request;
 use super::rush::{LINGER, LoadEstimate};
-use super::{Shared, StoreError, arrivals, keys, replica, retention, snapshot};
+use super::{Shared, StoreError, arrivals, replica, retention, snapshot};
 use crate::event_log::LogError;
 use crate::room::{self, Room};
 use crate::supervision::Heartbeat;
@@ -38,38 +37,6 @@ const MAX_BYTES: usize = 128 * 1024;
 const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The heartbeat interval of an idle thread: two heartbeats per check of the root supervisor.
 const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Locks a data directory. The lock is held across reopenings of the database.
-pub(super) fn lock_dir(dir: &Path) -> Result<File, StoreError> {
-    let failed = |source| StoreError::Directory {
-        path: dir.to_owned(),
-        source,
-    };
-    fs::create_dir_all(dir).map_err(failed)?;
-    let file = File::options()
-        .create(true)
-        .truncate(false)
-        .write(true)
-        .open(dir.join("lock"))
-        .map_err(failed)?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(StoreError::InUse {
-            path: dir.to_owned(),
-        }),
-        Err(TryLockError::Error(source)) => Err(failed(source)),
-    }
-}
-
-/// The newest sequence number in a database.
-pub(super) fn applied(database: &Database) -> Result<u64, StoreError> {
-    let record = database.get(Table::Meta, keys::APPLIED)?;
-    Ok(record
-        .as_deref()
-        .map(decode::<AppliedRecord>)
-        .transpose()?
-        .map_or(0, |record| record.seq))
-}
 
 /// The body of the store thread. Returns when the store is closed.
 ///
@@ -162,12 +129,12 @@ fn room(shared: &Shared) -> Room {
 /// A reply that is held back until the commit is durable.
 enum PendingReply {
     Append(oneshot::Sender<Result<u64, LogError>>, u64),
-    Replicate(replica::Reply, Vec<replica::Folded>),
+    Replicate(super::requests::Reply, Vec<super::requests::Folded>),
     Sweep(oneshot::Sender<Result<usize, LogError>>, usize),
     Expire(oneshot::Sender<Result<bool, LogError>>, bool),
     Retire(
-        oneshot::Sender<Result<retention::Retired, LogError>>,
-        retention::Retired,
+        oneshot::Sender<Result<super::requests::Retired, LogError>>,
+        super::requests::Retired,
     ),
 }
 
@@ -258,11 +225,6 @@ fn commit(
     Ok(!events.is_empty())
 }
 
-/// Notifies readers that cache data from records.
-pub(super) fn records_changed(shared: &Shared) {
-    shared.records.send_modify(|changes| *changes += 1);
-}
-
 /// Makes durable events visible to readers.
 fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
     let Some(last) = events.last() else { return };
@@ -274,24 +236,6 @@ fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
         }
     }
     reach(shared, last.seq);
-}
-
-/// Makes events up to `newest` visible. Waiting followers are notified separately by [`wake`].
-pub(super) fn reach(shared: &Shared, newest: u64) {
-    shared.durable.send_if_modified(|reached| {
-        *reached = newest;
-        false
-    });
-}
-
-/// Notifies the followers that are waiting for new events.
-pub(super) fn wake(shared: &Shared) {
-    shared.durable.send_modify(|_| {});
-    for wake in shared.wakes.lock().iter() {
-        // Wake the current waiters, and store a permit for the next one.
-        wake.notify_waiters();
-        wake.notify_one();
-    }
 }
 
 /// Reopens the database after a failure. If the disk was full, waits for free space first, because

@@ -128,7 +128,7 @@ fn panicked(panic: &(dyn std::any::Any + Send), id: &RequestId) -> ApiError {
     metrics::counter!("gavel_http_panics_total").increment(1);
     ApiError::new(
         Code::Internal,
-        "internal server error; search the server's log for the request id",
+        "internal server error; search the server log for the request id",
     )
     .for_request(id.as_str())
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use actors::clock::Clock;
 use actors::problems::{Entry, ProblemLibrary, UploadError};
+use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::FuturesUnordered;
@@ -149,8 +150,9 @@ impl Sharing {
         };
         if let Err(error) = &heard {
             tracing::warn!(gateway = peer.name, %error, "failed to fetch the package list of another gateway");
-            let pause = AGAIN.0.saturating_mul(1 << failures.min(16));
-            tokio::time::sleep(pause.min(AGAIN.1)).await;
+            let backoff = ExponentialBuilder::new().with_min_delay(AGAIN.0);
+            let mut pauses = backoff.with_max_delay(AGAIN.1).without_max_times().build();
+            tokio::time::sleep(pauses.nth(failures.min(16) as usize).unwrap_or(AGAIN.1)).await;
         }
         Done::Asked(peer, heard)
     }

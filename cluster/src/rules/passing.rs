@@ -97,7 +97,8 @@ impl Passed {
         Origin::Quarantine
     }
 
-    /// Explains to staff why the job failed. `has_language` is whether any judgehost has its language.
+    /// Explains to staff why the job failed. `has_language` is whether any judgehost has its
+    /// language.
     #[must_use]
     pub fn reason(&self, language: &str, has_language: bool) -> String {
         let why = &self.why;

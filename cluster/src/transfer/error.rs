@@ -95,13 +95,6 @@ pub enum TransferError {
 }
 
 impl TransferError {
-    /// Returns whether a retry may succeed, for example after a network error or a full cache. An
-    /// object that no gateway has will not appear later.
-    #[must_use]
-    pub fn is_transient(&self) -> bool {
-        !matches!(self, Self::NotFound(_) | Self::ProblemId(_))
-    }
-
     pub(super) fn disk(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self::Disk {

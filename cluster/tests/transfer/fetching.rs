@@ -186,14 +186,12 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     let wanted = Wanted::Package(package.hash);
     let error = ask().await.unwrap_err();
     assert!(matches!(error, TransferError::NoGateway(what) if what == wanted));
-    assert!(error.is_transient());
     // The gateways become known later.
     fixture
         .gateways
         .send_replace(vec![one.url.clone(), other.url.clone()]);
     let error = ask().await.unwrap_err();
     assert!(matches!(error, TransferError::NotFound(what) if what == wanted));
-    assert!(!error.is_transient());
     assert_eq!((one.asked(), other.asked()), (1, 1));
     let dead = {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -203,7 +201,6 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
         .gateways
         .send_replace(vec![dead.clone(), other.url.clone(), "ftp://x".to_owned()]);
     let error = ask().await.unwrap_err();
-    assert!(error.is_transient());
     let TransferError::Failed { attempts, .. } = &error else {
         panic!("{error:?}");
     };

@@ -4,7 +4,7 @@
 
 use super::error::PackageError;
 use super::fields::Fields;
-use super::programs::ProgramSource;
+use super::package::ProgramSource;
 use crate::checkers::{Convention, TestlibRole};
 
 const KEY: &str = "validator_convention";

@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::lint::rule_of;
+use super::lint_rules::rule_of;
 
 /// An error that makes a problem package unusable. Paths start with the package name, as in
 /// `hello/data/secret/01.in`.
@@ -176,8 +176,8 @@ fn misnamed_note(misnamed: Option<&Path>) -> String {
 pub struct PackageWarning {
     /// The file or directory, beginning with the name of the package.
     pub path: PathBuf,
-    /// The description, such as `unknown key "langs"`. `rule_of` in `lint.rs` classifies a warning
-    /// by this text.
+    /// The description, such as `unknown key "langs"`. `rule_of` in `lint_rules.rs` classifies a
+    /// warning by this text.
     pub message: String,
 }
 

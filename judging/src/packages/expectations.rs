@@ -3,8 +3,8 @@
 
 use std::io::Read;
 
+use super::package::ProgramSource;
 use super::package::{Format, ProblemKind};
-use super::programs::ProgramSource;
 use super::submissions_yaml::Entries;
 use super::tree::Tree;
 use crate::expectations::{Expectation, ExpectedScore, Requirement, TimeLimitUse};

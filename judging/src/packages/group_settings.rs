@@ -12,6 +12,7 @@
 
 use serde_json::Value;
 
+use super::context::Context;
 use super::default_grader;
 use super::error::PackageError;
 use super::fields::Fields;
@@ -19,7 +20,6 @@ use super::groups::{Grader, GroupConfig, OnReject, ScoreAggregation};
 use super::metadata::range;
 use super::newer_groups;
 use super::package::InputValidatorArgs;
-use super::testdata::Context;
 use super::tree::{Dir, File};
 
 /// The effective settings of a group.

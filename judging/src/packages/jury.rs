@@ -5,34 +5,13 @@ use std::path::Path;
 
 use super::error::PackageError;
 use super::expectations::{self, Place};
+use super::package::JurySubmission;
+use super::package::ProgramSource;
 use super::package::{ProblemKind, ProblemPackage};
-use super::programs::{self, ProgramSource};
+use super::programs::{self};
 use super::submissions_yaml::{Details, Entries};
 use super::tree::{Entry, Tree};
 use super::{Format, submissions_json};
-use crate::expectations::Expectation;
-
-/// A jury submission with its expected result.
-#[derive(Clone, Debug)]
-pub struct JurySubmission {
-    /// Path below `submissions/`: `accepted/joe.cpp`.
-    pub name: String,
-    /// The directory that contains it, such as `accepted`.
-    pub directory: String,
-    /// Its files.
-    pub program: ProgramSource,
-    /// The expected result, if the package specifies one.
-    pub expectation: Option<Expectation>,
-    /// The language, if `submissions.yaml` or `submissions.json` specifies it instead of leaving it
-    /// to the file names.
-    pub language: Option<String>,
-    /// Its main file or class, where the package names it.
-    pub entry_point: Option<String>,
-    /// The names of the authors.
-    pub authors: Vec<String>,
-    /// Whether it may be shown as the model solution.
-    pub model_solution: bool,
-}
 
 /// Extensions of files that may appear next to submissions but are not submissions.
 const NO_SUBMISSIONS: &str =

@@ -4,13 +4,15 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use super::context::Context;
 use super::error::PackageError;
 use super::groups::Grader;
 use super::ini::Ini;
 use super::metadata::{self, Metadata};
+use super::package::ProgramSource;
 use super::package::{ProblemPackage, Testcase, Validation};
-use super::programs::{self, ProgramSource};
-use super::testdata::{self, Context, parse_flags};
+use super::programs::{self};
+use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
 use super::tree::{Dir, Entry, Leniency, Tree};
 use super::{hash, jury, score_rules, statements};

@@ -8,6 +8,7 @@
 mod about;
 pub mod archives;
 pub mod constants;
+mod context;
 mod conventions;
 mod default_grader;
 mod error;
@@ -21,6 +22,7 @@ mod ini;
 mod jury;
 mod limits;
 mod lint;
+mod lint_rules;
 mod load;
 mod metadata;
 mod newer_groups;
@@ -43,13 +45,13 @@ pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,
     StaticValidation, TestGroup, VerdictMode,
 };
-pub use jury::JurySubmission;
 pub use lint::{Deviation, lint};
 pub use load::{is_package, load, load_with};
+pub use package::JurySubmission;
 pub use package::{
     About, Format, IncludedFiles, InputValidatorArgs, MAX_SUBMISSION_BYTES, PackageLimits,
     ProblemKind, ProblemPackage, Statement, Testcase, Unsupported, Validation,
 };
-pub use programs::{ProgramFile, ProgramSource};
+pub use package::{ProgramFile, ProgramSource};
 pub use time_limits::{MeasuredLimits, TimeLimit, TimeLimitSource};
 pub use tree::Leniency;

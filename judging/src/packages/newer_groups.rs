@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
+use super::context::Context;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::groups::{GroupConfig, OnReject, ScoreAggregation, StaticValidation};
-use super::testdata::Context;
 use crate::yaml;
 
 /// Keys of scoring problems only.

@@ -9,10 +9,9 @@ use serde::Serialize;
 
 use super::error::PackageWarning;
 use super::groups::TestGroup;
-use super::jury::JurySubmission;
-use super::programs::ProgramSource;
 use super::time_limits::TimeLimit;
 use super::tree::Leniency;
+use crate::checkers::Convention;
 use crate::expectations::Expectation;
 use crate::ids::{ContentHash, ProblemId};
 use crate::validation::Flags;
@@ -360,4 +359,61 @@ pub struct Statement {
     pub language: String,
     /// The `.tex`, `.md` or `.pdf` file, absolute.
     pub path: PathBuf,
+}
+
+/// A jury submission with its expected result.
+#[derive(Clone, Debug)]
+pub struct JurySubmission {
+    /// Path below `submissions/`: `accepted/joe.cpp`.
+    pub name: String,
+    /// The directory that contains it, such as `accepted`.
+    pub directory: String,
+    /// Its files.
+    pub program: ProgramSource,
+    /// The expected result, if the package specifies one.
+    pub expectation: Option<Expectation>,
+    /// The language, if `submissions.yaml` or `submissions.json` specifies it instead of leaving it
+    /// to the file names.
+    pub language: Option<String>,
+    /// Its main file or class, where the package names it.
+    pub entry_point: Option<String>,
+    /// The names of the authors.
+    pub authors: Vec<String>,
+    /// Whether it may be shown as the model solution.
+    pub model_solution: bool,
+}
+
+/// A program in a package, which is either one file or a directory of files.
+#[derive(Clone, Debug)]
+pub struct ProgramSource {
+    /// Base name of the file or directory.
+    pub name: String,
+    /// Its files, sorted by name.
+    pub files: Vec<ProgramFile>,
+    /// Whether it has a `build` script. The script runs in a copy of the directory, after which
+    /// `run` is the program.
+    pub has_build: bool,
+    /// Whether it has a `run` script or executable.
+    pub has_run: bool,
+    /// The calling convention, if it is a validator. A program with its own scripts, or with a
+    /// testlib modified to exit with 42 and 43, follows the package format unless the package
+    /// declares otherwise.
+    pub convention: Convention,
+    /// Whether it includes `testlib.h`, which the judging machine provides if the program does not.
+    pub includes_testlib: bool,
+    /// Hash of names and contents.
+    pub hash: ContentHash,
+}
+
+/// One file of a program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProgramFile {
+    /// Path relative to the program's directory, `/` between parts.
+    pub name: String,
+    /// The absolute path, with symbolic links resolved.
+    pub path: PathBuf,
+    /// Its size.
+    pub bytes: u64,
+    /// Whether it has an execute bit.
+    pub executable: bool,
 }

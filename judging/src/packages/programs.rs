@@ -1,50 +1,15 @@
 //! Programs in a package: validators, graders, included files.
 
 use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::error::PackageError;
 use super::hash;
 use super::package::IncludedFiles;
+use super::package::{ProgramFile, ProgramSource};
 use super::testlib;
 use super::tree::{Dir, Entry, File, Tree};
 use crate::checkers::Convention;
-use crate::ids::ContentHash;
-
-/// A program in a package, which is either one file or a directory of files.
-#[derive(Clone, Debug)]
-pub struct ProgramSource {
-    /// Base name of the file or directory.
-    pub name: String,
-    /// Its files, sorted by name.
-    pub files: Vec<ProgramFile>,
-    /// Whether it has a `build` script. The script runs in a copy of the directory, after which
-    /// `run` is the program.
-    pub has_build: bool,
-    /// Whether it has a `run` script or executable.
-    pub has_run: bool,
-    /// The calling convention, if it is a validator. A program with its own scripts, or with a
-    /// testlib modified to exit with 42 and 43, follows the package format unless the package
-    /// declares otherwise.
-    pub convention: Convention,
-    /// Whether it includes `testlib.h`, which the judging machine provides if the program does not.
-    pub includes_testlib: bool,
-    /// Hash of names and contents.
-    pub hash: ContentHash,
-}
-
-/// One file of a program.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProgramFile {
-    /// Path relative to the program's directory, `/` between parts.
-    pub name: String,
-    /// The absolute path, with symbolic links resolved.
-    pub path: PathBuf,
-    /// Its size.
-    pub bytes: u64,
-    /// Whether it has an execute bit.
-    pub executable: bool,
-}
 
 /// The maximum number of files in one program.
 const MAX_FILES: usize = 2000;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::context::Context;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::group_settings::Settings;
@@ -15,19 +16,6 @@ use crate::validation::{FlagError, Flags};
 const MAX_FILES: usize = 1000;
 /// The maximum total size of one `.files` directory.
 const MAX_FILES_BYTES: u64 = 1 << 30;
-
-/// The information about the package that is needed to read its test data.
-pub(super) struct Context<'a> {
-    pub(super) tree: &'a Tree,
-    pub(super) metadata: &'a Metadata,
-    /// Names of the custom output validators; `None` when the default one judges.
-    pub(super) validators: Option<Vec<String>>,
-    pub(super) has_grader: bool,
-    /// Whether groups use legacy grading. This holds in the legacy formats and in draft packages
-    /// that use legacy keys.
-    pub(super) legacy_groups: bool,
-    pub(super) has_static_validator: bool,
-}
 
 /// Reads `sample` and `secret`. The root group comes first, and each group precedes its contents.
 pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcase>), PackageError> {

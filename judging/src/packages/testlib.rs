@@ -7,7 +7,7 @@
 
 use std::io::Read;
 
-use super::programs::ProgramFile;
+use super::package::ProgramFile;
 use crate::checkers::TestlibRole;
 
 /// Bytes of a source that are searched; testlib itself is 200 kB.

@@ -116,20 +116,6 @@ pub fn infer(inference: Inference, slowest_accepted: Duration) -> Duration {
     }
 }
 
-/// Returns the minimum running time of a submission that is expected to get TLE, which is the
-/// margin times the limit (2025-09: "The `time_limit` must satisfy ...
-/// `time_limit * time_limit_to_tle <= T_tle`"; legacy `time_safety_margin`).
-#[must_use]
-pub fn min_tle_time(inference: Inference, limit: Duration) -> Duration {
-    let margin = match inference {
-        Inference::Legacy { safety_margin, .. } => safety_margin,
-        Inference::Multiple {
-            time_limit_to_tle, ..
-        } => time_limit_to_tle,
-    };
-    seconds(limit.as_secs_f64() * margin)
-}
-
 /// The smallest multiple of `step`, at least one, that is `multiplier` times `slowest` or more.
 fn multiples(slowest: Duration, multiplier: f64, step: Duration) -> Duration {
     let step = step.max(Duration::from_millis(1)).as_secs_f64();
@@ -205,22 +191,6 @@ mod tests {
         ] {
             check(multiple(resolution), slowest, expected);
         }
-    }
-
-    #[test]
-    fn too_slow_means_by_a_margin() {
-        let second = Duration::from_secs(1);
-        let legacy = Inference::Legacy {
-            multiplier: 5.0,
-            safety_margin: 2.0,
-        };
-        assert_eq!(min_tle_time(legacy, second), 2 * second);
-        let newer = Inference::Multiple {
-            ac_to_time_limit: 2.0,
-            time_limit_to_tle: 1.5,
-            resolution: second,
-        };
-        assert_eq!(min_tle_time(newer, 2 * second), 3 * second);
     }
 
     #[test]

@@ -57,8 +57,8 @@ impl DockerBackend {
     /// image. Blocks until the daemon has finished.
     ///
     /// # Errors
-    /// [`BackendError::Missing`] names the missing prerequisite and the configuration key or command
-    /// that fixes it.
+    /// [`BackendError::Missing`] names the missing prerequisite and the configuration key or
+    /// command that fixes it.
     pub fn new(config: DockerConfig) -> Result<Self, BackendError> {
         let engine = Arc::new(Engine::connect(config.endpoint.as_deref())?);
         let groups = if config.shares_kernel() {

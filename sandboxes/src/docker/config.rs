@@ -3,7 +3,8 @@
 /// The default tag of the image that `deploy/images/build` creates.
 const USUAL_IMAGE: &str = "gavel/languages:latest";
 
-/// Configuration of the Docker backend. Errors from [`super::DockerBackend::new`] refer to these keys.
+/// Configuration of the Docker backend. Errors from [`super::DockerBackend::new`] refer to these
+/// keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DockerConfig {
     /// The Docker daemon's address, such as `unix:///run/docker.sock` or `tcp://host:port`. `None`

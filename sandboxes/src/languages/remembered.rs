@@ -90,10 +90,7 @@ impl SelfTestCache {
         };
         let text = toml::to_string(&record).map_err(std::io::Error::other)?;
         std::fs::create_dir_all(&self.directory)?;
-        let path = self.path(toolchain.language());
-        let partial = path.with_extension(format!("partial-{}", std::process::id()));
-        std::fs::write(&partial, text)?;
-        std::fs::rename(partial, path)
+        crate::cache_file::replace(&self.path(toolchain.language()), &text)
     }
 
     fn path(&self, language: &Language) -> PathBuf {

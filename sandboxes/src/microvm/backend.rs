@@ -45,8 +45,8 @@ impl MicroVmBackend {
     /// Cached results are reused. Blocks for 0.1 s, or about 10 s the first time.
     ///
     /// # Errors
-    /// [`BackendError::Missing`] with the configuration key to change, or another [`BackendError`] if no
-    /// VM boots.
+    /// [`BackendError::Missing`] with the configuration key to change, or another [`BackendError`]
+    /// if no VM boots.
     pub fn new(config: &MicroVmConfig) -> Result<Self, BackendError> {
         // Use a separate thread, because the caller may be inside a tokio runtime, where `block_on`
         // is not allowed.

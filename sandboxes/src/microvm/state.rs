@@ -64,10 +64,7 @@ impl State {
 
     /// Caches `text` under `name`. Failures are only logged.
     pub(crate) fn remember(&self, name: &str, text: &str) {
-        let new = self.path(format!(".{name}.{}", std::process::id()));
-        let written =
-            std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, self.path(name)));
-        if let Err(error) = written {
+        if let Err(error) = crate::cache_file::replace(&self.path(name), text) {
             tracing::debug!(name, %error, "failed to write to the microVM cache");
         }
     }

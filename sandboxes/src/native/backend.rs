@@ -75,8 +75,8 @@ impl NativeBackend {
     /// instances.
     ///
     /// # Errors
-    /// [`BackendError::Missing`] for the first missing prerequisite. The backend never falls back to
-    /// weaker isolation.
+    /// [`BackendError::Missing`] for the first missing prerequisite. The backend never falls back
+    /// to weaker isolation.
     pub fn new(mut config: NativeConfig) -> Result<Self, BackendError> {
         let mode = Mode::detect();
         probe::require(&mode)?;

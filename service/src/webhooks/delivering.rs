@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder, ExponentialBuilder};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
@@ -79,10 +80,10 @@ impl Delivery {
         if let Some(before) = self.after.take() {
             drop(before.await);
         }
-        let (mut pause, deadline) = (
-            PAUSES.0,
-            Instant::now() + self.service.parts.webhooks.config.give_up_after.0,
-        );
+        let backoff = ExponentialBuilder::new().with_factor(1.5);
+        let backoff = backoff.with_min_delay(PAUSES.0).with_max_delay(PAUSES.1);
+        let mut pauses = backoff.without_max_times().build();
+        let deadline = Instant::now() + self.service.parts.webhooks.config.give_up_after.0;
         let turn = || async {
             let own = self.receiver.acquire().await;
             // Any user can add per-request webhooks, so they must not delay the tenant's own few
@@ -105,12 +106,12 @@ impl Delivery {
             if Instant::now() >= deadline {
                 break;
             }
+            let pause = pauses.next().unwrap_or(PAUSES.1);
             let [chance] = random_bytes();
             sleep_until(
                 deadline.min(Instant::now() + pause.mul_f64(0.5 + f64::from(chance) / 510.0)),
             )
             .await;
-            pause = pause.mul_f64(1.5).min(PAUSES.1);
         }
         Err(reason)
     }

@@ -74,7 +74,9 @@ impl Report {
                 Health::Off => "\u{1b}[33moff    \u{1b}[0m",
                 Health::Missing => "\u{1b}[31mmissing\u{1b}[0m",
             };
-            println!("{mark}  {:<24} {}", finding.name, finding.detail);
+            // `wall` is the released name of a sandbox backend, which `--json` keeps.
+            let name = finding.name.replacen("wall", "sandbox", 1);
+            println!("{mark}  {name:<24} {}", finding.detail);
             if let Some(mend) = &finding.mend {
                 println!("{:35}fix: {mend}", "");
             }

@@ -44,7 +44,7 @@ fn the_doctor_says_how_the_broker_is() {
     drop(fixture.gateway("g1"));
     let (_, broker) = examine(&fixture, url);
     let detail = broker["detail"].as_str().unwrap();
-    assert!(detail.contains("as they should be"), "{detail}");
+    assert!(detail.contains("configured correctly"), "{detail}");
 
     let (code, broker) = examine(&fixture, "amqp://gavel:no@127.0.0.1:1");
     assert_eq!(

@@ -28,7 +28,7 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
     until("all tunnels stand", WAIT_TIMEOUT, || {
         gateways
             .iter()
-            .all(|it| it.log().matches("a host of workspaces is there").count() == 2)
+            .all(|it| it.log().matches("a workspace host connected").count() == 2)
     });
     let large = "0123456789".repeat(300_000);
     let apps = gateways.each_ref().map(|it| {

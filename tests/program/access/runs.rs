@@ -156,7 +156,7 @@ fn a_port_of_its_own_has_nothing_else_and_an_account_may_stand_in() {
         .unwrap();
     assert!(
         String::from_utf8_lossy(&exposed.stderr)
-            .contains("piston.listen: 0.0.0.0:0 is no loopback address")
+            .contains("piston.listen: 0.0.0.0:0 is not a loopback address")
     );
 }
 

@@ -82,6 +82,11 @@ fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
         ];
         let codes = tries.map(|(how, to)| seat.runs(&format!("curl --noproxy '' -so /dev/null -w '%{{http_connect}}%{{http_code}}' -d {{}} {how}:{}", port(to))));
         assert_eq!(codes.join(" "), expected);
-        assert_eq!(yard.server.log().contains("reached out"), !allow.is_empty());
+        assert_eq!(
+            yard.server
+                .log()
+                .contains("an outbound workspace connection closed"),
+            !allow.is_empty()
+        );
     }
 }

@@ -91,8 +91,8 @@ fn results(call: &GraderCall) -> std::io::Result<Arc<File>> {
 /// Why the run of a grader gave no result: "on success, the grader must exit with exit code 0".
 fn went_wrong(evidence: &Evidence) -> Option<String> {
     match (evidence.stop, evidence.exit) {
-        _ if evidence.oom_kills > 0 => Some("used up its memory".to_owned()),
-        (Some(Stop::CpuLimit | Stop::WallLimit), _) => Some("used up its time".to_owned()),
+        _ if evidence.oom_kills > 0 => Some("exceeded its memory limit".to_owned()),
+        (Some(Stop::CpuLimit | Stop::WallLimit), _) => Some("exceeded its time limit".to_owned()),
         (Some(Stop::Idle), _) => Some("hung without using the CPU".to_owned()),
         (Some(Stop::OutputLimit), _) => Some("wrote too much output".to_owned()),
         (None, Exit::Code(0)) => None,

@@ -6,8 +6,9 @@ use std::path::Path;
 
 use super::fixture::{Random, copy};
 use crate::store::checkpoint::Checkpoint;
-use crate::store::database::{Database, Table, Writes};
+use crate::store::database::Database;
 use crate::store::offline::OfflineDatabase;
+use crate::store::tables::{Table, Writes};
 
 type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 

@@ -1,5 +1,6 @@
 //! Tests of a store that replicates an external log.
 
+use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
 
 use super::*;

@@ -1,0 +1,188 @@
+//! The requests that the store thread carries out, and their arguments and results.
+
+use std::path::PathBuf;
+
+use judging::events::Event;
+use judging::ids::{SubmissionId, Timestamp};
+use judging::records::RecordSet;
+use tokio::sync::oneshot;
+
+use super::artifacts::Found;
+use crate::event_log::LogError;
+
+/// A request to the store thread.
+pub(super) enum Request {
+    /// Append these events consecutively.
+    Append {
+        events: Vec<Event>,
+        reply: oneshot::Sender<Result<u64, LogError>>,
+    },
+    /// Apply changes from an external log.
+    Replicate {
+        replication: Replication,
+        reply: Reply,
+    },
+    /// Export or import a snapshot.
+    Snapshot {
+        snapshot: Snapshot,
+        reply: SnapshotReply,
+    },
+    /// Delete a limited number of old submissions.
+    Retire {
+        request: Retire,
+        reply: oneshot::Sender<Result<Retired, LogError>>,
+    },
+    /// Delete some large outputs of submissions received before this time. Replies whether there
+    /// may be more.
+    Expire {
+        before: Timestamp,
+        reply: oneshot::Sender<Result<bool, LogError>>,
+    },
+    /// Remove the unreferenced artifacts among these. Replies with their number.
+    Sweep {
+        names: Vec<Found>,
+        reply: oneshot::Sender<Result<usize, LogError>>,
+    },
+}
+
+impl Request {
+    /// The approximate number of records that this request writes.
+    pub(super) fn records(&self) -> usize {
+        match self {
+            Self::Append { events, .. } => events.len(),
+            Self::Replicate { replication, .. } => replication.records(),
+            Self::Retire { request, .. } => request.limit,
+            // A snapshot is not part of a transaction, so it must be alone in its group.
+            Self::Snapshot { .. } => usize::MAX / 2,
+            Self::Expire { .. } | Self::Sweep { .. } => 1,
+        }
+    }
+}
+
+/// A read position: the offset and id of the last entry read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The offset in the log. Offsets are strictly increasing but may have gaps.
+    pub offset: u64,
+    /// The id of the entry at this offset. A different id there means that the log was replaced.
+    pub anchor: String,
+}
+
+/// One entry of the log.
+#[derive(Clone, Debug)]
+pub struct Replicated {
+    /// The entry's position in the log.
+    pub position: Position,
+    /// When it was written.
+    pub at: Timestamp,
+    /// The entry's events. Empty if the entry is unreadable, in which case only the position
+    /// advances.
+    pub events: Vec<Event>,
+    /// A change to the submissions that have no queued job yet.
+    pub deferral: Option<Deferral>,
+    /// Additional data that is not an event.
+    pub aside: Option<Aside>,
+    /// Whether to accept the submission even if its idempotency key was already used. Normally the
+    /// first submission in the log wins and later ones are discarded. After the log has lost its
+    /// tail, the order is unknown and both may have been acknowledged.
+    pub restored: bool,
+    /// Whether the verdict replaces one that this replica already has. This happens when the log
+    /// lost the original and this is its first verdict since.
+    pub decides: bool,
+}
+
+/// Data in a log entry that gets no sequence number.
+#[derive(Clone, Debug)]
+pub enum Aside {
+    /// A write of a record.
+    Record(RecordSet),
+    /// Opaque data for followers of the log. If the entry's verdict is applied, it is kept as long
+    /// as the submission.
+    Note(SubmissionId, Vec<u8>),
+}
+
+/// The result of applying an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Folded {
+    /// The newest sequence number after the entry.
+    pub seq: u64,
+    /// Whether its last event changed anything. A duplicate does not.
+    pub applied: bool,
+}
+
+/// A replication request to the store thread.
+pub(super) enum Replication {
+    /// Apply these entries in order.
+    Fold(Vec<Replicated>),
+    /// Reset the position to read the log from the start, and record that the log needs repair. The
+    /// state is kept, and known events will be skipped.
+    Forget,
+    /// The log again contains everything that this store has.
+    Repaired,
+    /// Apply these records without changing the position.
+    Records(Vec<RecordSet>),
+    /// All previously skipped entries up to the position have been applied.
+    Understood,
+    /// A follower has processed all events up to this sequence number.
+    Cursor(String, u64),
+}
+
+impl Replication {
+    pub(super) fn records(&self) -> usize {
+        match self {
+            Self::Fold(entries) => entries.len(),
+            Self::Records(sets) => sets.len(),
+            Self::Forget | Self::Repaired | Self::Understood | Self::Cursor(..) => 1,
+        }
+    }
+}
+
+/// Called on the store thread with the results once they are durable.
+pub(super) type Reply = Box<dyn FnOnce(Vec<Folded>) + Send>;
+
+/// A change to the set of deferred submissions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Deferral {
+    /// A submission is deferred. This only applies if the same log entry accepted it.
+    Deferred {
+        /// The submission's id.
+        submission: SubmissionId,
+        /// Extra data needed to create its job. It is opaque to the store.
+        note: Vec<u8>,
+    },
+    /// These submissions now have jobs.
+    Released(Vec<SubmissionId>),
+}
+
+/// A request to delete old submissions. Submissions without a verdict are always kept.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Retire {
+    /// Delete submissions received before this time.
+    pub(crate) before: Timestamp,
+    /// The cutoff for contest submissions, which are kept longer for their scoreboards.
+    pub(crate) contests_before: Timestamp,
+    /// The sequence number at which the previous request of this pass ended.
+    pub(crate) after: Option<u64>,
+    /// Maximum number of submissions to delete.
+    pub(crate) limit: usize,
+}
+
+/// The result of a deletion request.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Retired {
+    /// Submissions deleted.
+    pub(crate) submissions: usize,
+    /// The sequence number to resume from, or `None` at the end of the pass.
+    pub(crate) next: Option<u64>,
+}
+
+/// A snapshot request to the store thread.
+pub(super) enum Snapshot {
+    /// Write the records into this file.
+    Export(PathBuf),
+    /// Replace the store with this snapshot if it is ahead of the given log offset.
+    Import(PathBuf, Option<u64>),
+}
+
+/// The reply channel of a snapshot request.
+pub(super) type SnapshotReply = oneshot::Sender<Result<(), LogError>>;

@@ -1,0 +1,55 @@
+//! The tables of the database, and the writes of a transaction.
+
+use std::collections::BTreeMap;
+
+/// A table. All tables share one sled tree, and each key is prefixed with its table's byte.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub(super) enum Table {
+    /// Read by single keys only: see [`Table::Bundles`].
+    Submissions = 1,
+    Pending = 2,
+    Judgements = 3,
+    Runs = 4,
+    Events = 5,
+    Topics = 6,
+    /// An index of older versions, like [`Table::Contests`]; see `arrivals.rs`.
+    ByTenant = 7,
+    Contests = 8,
+    Idempotency = 9,
+    Artifacts = 10,
+    Meta = 11,
+    Queued = 12,
+    Deferred = 13,
+    Repetitions = 14,
+    Arrivals = 15,
+    Records = 16,
+    Cursors = 17,
+    Notes = 18,
+    /// Several rows of [`Table::Submissions`] packed into one; see `bundles.rs`.
+    Bundles = 19,
+}
+
+impl Table {
+    /// Returns the key with this table's prefix.
+    pub(super) fn key(self, key: &[u8]) -> Vec<u8> {
+        let mut full = Vec::with_capacity(key.len() + 1);
+        full.push(self as u8);
+        full.extend_from_slice(key);
+        full
+    }
+
+    /// Returns the first key after this table.
+    pub(super) fn end(self) -> Vec<u8> {
+        vec![self as u8 + 1]
+    }
+}
+
+/// The writes of one transaction, by prefixed key. `None` removes a row.
+pub(super) type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+
+/// Approximate size of one row; see `INLINE_BYTES` in `fold.rs`.
+pub(super) const ROW_BYTES: usize = 3500;
+
+/// Number of ids that fit into a row.
+pub(super) const ROW_IDS: usize = ROW_BYTES / 17;
