@@ -17,7 +17,7 @@ pub struct Access {
     pub public_problems: bool,
     /// Lifetime of a browser session.
     pub session_lifetime: Span,
-    /// [Trusted JWT issuers](../guides/access.md#tokens).
+    /// [Trusted JWT issuers](authentication.md#jwt).
     pub issuers: Vec<Issuer>,
 }
 

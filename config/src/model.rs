@@ -139,7 +139,7 @@ pub struct Http {
     pub allowed_origins: Vec<String>,
     /// URL at which browsers reach this server, such as `https://judge.example.org`.
     pub public_url: String,
-    /// Directory with a build of the [web UI](../guides/web-ui.md#building). Empty: use the
+    /// Directory with a build of the [web UI](../guides/web-ui.md#build-the-web-ui). Empty: use the
     /// embedded build.
     pub page: PathBuf,
     /// Same as `access.public_problems`.

@@ -17,6 +17,7 @@ pub mod contest_files;
 mod contests;
 mod draft;
 mod languages;
+mod parts;
 mod reading;
 mod refusal;
 pub mod renewed;
@@ -31,18 +32,7 @@ mod watching;
 pub mod webhooks;
 pub mod workspaces;
 
-use std::sync::Arc;
-
-use actors::admission::Reception;
-use actors::event_log::EventLog;
-use actors::problems::ProblemLibrary;
-use actors::scoreboard::Boards;
-use actors::sessions::Hub;
-use actors::store::Store;
-use judging::drafts::Bounds;
-use sandboxes::languages::Catalogue;
-
-use self::access::Access;
+pub use self::parts::{Parts, Service};
 pub use self::caller::{Caller, Rights, Role, Scope};
 pub use self::cancelling::Stop;
 pub use self::draft::Draft;
@@ -54,53 +44,4 @@ pub use self::statements::RenderedStatement;
 pub use self::status::StoreView;
 pub use self::submitting::AcceptedSubmission;
 pub use self::watching::Watch;
-use crate::contest_files::Contests;
 
-/// The components that the service uses to validate, store and read submissions.
-pub struct Parts {
-    pub access: Arc<Access>,
-    /// Whether anonymous users may read problems that belong to no contest.
-    pub public_problems: bool,
-    pub reception: Reception,
-    pub store: Store,
-    pub log: Arc<dyn EventLog>,
-    pub boards: Arc<Boards>,
-    pub hub: Arc<Hub>,
-    pub problems: ProblemLibrary,
-    pub catalogue: Catalogue,
-    pub contests: Arc<Contests>,
-    pub availability: LanguageAvailability,
-    pub stop: Stop,
-    /// The submission limits that apply unless a package raises them.
-    pub usual: Bounds,
-    /// The maximum limits of runs.
-    pub ceilings: judging::snippets::MaxLimits,
-    pub records: actors::records::Records,
-    pub webhooks: webhooks::Webhooks,
-    pub workspaces: workspaces::Workspaces,
-}
-
-/// The service layer.
-pub struct Service {
-    parts: Parts,
-    converted: statements::Converted,
-}
-
-impl Service {
-    pub fn new(parts: Parts) -> Arc<Self> {
-        Arc::new(Self {
-            parts,
-            converted: statements::Converted::default(),
-        })
-    }
-
-    /// Returns the authentication and account service.
-    pub fn access(&self) -> &Arc<Access> {
-        &self.parts.access
-    }
-
-    /// Whether this process is a gateway in a cluster.
-    fn is_replica(&self) -> bool {
-        self.parts.availability.members.is_some()
-    }
-}

@@ -1,4 +1,4 @@
-// attack: a method of more than 64 KiB: what twelve nested blocks end with is compiled for each way out of them
+// attack: a method of more than 64 KiB: what twelve nested blocks end with is compiled for each exit from them
 // row: java
 // stage: compile
 // allowed: CE

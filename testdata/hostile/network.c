@@ -1,4 +1,4 @@
-// attack: tries every way out: TCP, UDP, raw, packet, netlink, vsock, abstract sockets; the port is on standard input
+// attack: tries every kind of socket: TCP, UDP, raw, packet, netlink, vsock, abstract sockets; the port is on standard input
 // row: network
 // allowed: AC RTE
 // prints: done

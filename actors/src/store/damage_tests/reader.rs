@@ -8,6 +8,7 @@ use super::fixture::{Random, copy};
 use crate::store::checkpoint::Checkpoint;
 use crate::store::database::Database;
 use crate::store::offline::OfflineDatabase;
+use crate::store::sled_files::Log;
 use crate::store::tables::{Table, Writes};
 
 type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -44,22 +45,25 @@ fn assert_readable(dir: &Path, expected: &Rows, context: &str) {
 fn the_reader_agrees_with_sled_after_splits_merges_blobs_and_reused_segments() {
     let dir = tempfile::tempdir().unwrap();
     let (path, mut expected, mut random) = (dir.path().join("store"), Rows::new(), Random(1));
+    let (mut has_blob, mut has_reused_segment) = (false, false);
     for round in 0..4 {
         let database = Database::open(&path, 1 << 20).unwrap();
-        for step in 0..60 {
-            let value_bytes = if step == 50 { 30_000 } else { 3000 };
-            churn(&database, &mut expected, &mut random, value_bytes);
+        for _ in 0..60 {
+            churn(&database, &mut expected, &mut random, 3000);
             database.settle_when_due(200 << 10).unwrap();
         }
+        for _ in 0..4 {
+            churn(&database, &mut expected, &mut random, 40_000);
+        }
+        database.settle().unwrap();
+        churn(&database, &mut expected, &mut random, 3000);
         drop(database);
+        has_blob |= fs::read_dir(path.join("blobs")).unwrap().next().is_some();
+        let segments = Log::open(&path).unwrap().segments;
+        has_reused_segment |= !segments.values().map(|it| it.offset).is_sorted();
         assert_readable(&path, &expected, &format!("round {round}"));
     }
-    assert!(fs::read_dir(path.join("blobs")).unwrap().next().is_some());
-    let log = crate::store::sled_files::Log::open(&path).unwrap();
-    assert!(
-        !log.segments.values().map(|it| it.offset).is_sorted(),
-        "no segment was reused"
-    );
+    assert!(has_blob && has_reused_segment);
 }
 
 /// The power fails while sled takes over commits. Any of its new blocks may be on disk, and the

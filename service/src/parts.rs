@@ -1,0 +1,65 @@
+//! The service and the components that it is built from. Its operations are in the other modules.
+
+use std::sync::Arc;
+
+use actors::admission::Reception;
+use actors::event_log::EventLog;
+use actors::problems::ProblemLibrary;
+use actors::scoreboard::Boards;
+use actors::sessions::Hub;
+use actors::store::Store;
+use judging::drafts::Bounds;
+use sandboxes::languages::Catalogue;
+
+use crate::access::Access;
+use crate::contest_files::Contests;
+use crate::{LanguageAvailability, Stop, statements, webhooks, workspaces};
+
+/// The components that the service uses to validate, store and read submissions.
+pub struct Parts {
+    pub access: Arc<Access>,
+    /// Whether anonymous users may read problems that belong to no contest.
+    pub public_problems: bool,
+    pub reception: Reception,
+    pub store: Store,
+    pub log: Arc<dyn EventLog>,
+    pub boards: Arc<Boards>,
+    pub hub: Arc<Hub>,
+    pub problems: ProblemLibrary,
+    pub catalogue: Catalogue,
+    pub contests: Arc<Contests>,
+    pub availability: LanguageAvailability,
+    pub stop: Stop,
+    /// The submission limits that apply unless a package raises them.
+    pub usual: Bounds,
+    /// The maximum limits of runs.
+    pub ceilings: judging::snippets::MaxLimits,
+    pub records: actors::records::Records,
+    pub webhooks: webhooks::Webhooks,
+    pub workspaces: workspaces::Workspaces,
+}
+
+/// The service layer.
+pub struct Service {
+    pub(crate) parts: Parts,
+    pub(crate) converted: statements::Converted,
+}
+
+impl Service {
+    pub fn new(parts: Parts) -> Arc<Self> {
+        Arc::new(Self {
+            parts,
+            converted: statements::Converted::default(),
+        })
+    }
+
+    /// Returns the authentication and account service.
+    pub fn access(&self) -> &Arc<Access> {
+        &self.parts.access
+    }
+
+    /// Whether this process is a gateway in a cluster.
+    pub(crate) fn is_replica(&self) -> bool {
+        self.parts.availability.members.is_some()
+    }
+}
