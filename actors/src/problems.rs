@@ -368,7 +368,7 @@ mod tests {
         let mut broken = Vec::new();
         let roots = package_roots(dir.path(), &mut broken);
         assert_eq!(roots, [dir.path().join("good")]);
-        let told: Vec<_> = broken
+        let messages: Vec<_> = broken
             .iter()
             .map(|broken| (broken.root.file_name().unwrap().to_str(), broken.code))
             .collect();
@@ -377,6 +377,6 @@ mod tests {
             (Some("outer"), "package_too_deep"),
             (Some("packed.zip"), "package_packed"),
         ];
-        assert_eq!(told, expected);
+        assert_eq!(messages, expected);
     }
 }

@@ -297,7 +297,7 @@ async fn what_is_uploaded_to_one_gateway_comes_to_another() {
         changed: Arc::new(move || changed.send_modify(|count| *count += 1)),
     };
     let sharing = actix_web::rt::spawn(sharing.run());
-    let tell = || {
+    let notify = || {
         let peer = |name: &str, url: String| Peer {
             name: name.to_owned(),
             url,
@@ -312,7 +312,7 @@ async fn what_is_uploaded_to_one_gateway_comes_to_another() {
 
     let first = one.upload("3\n");
     let second = one.upload("4\n");
-    tell();
+    notify();
     let both = changes.wait_for(|count| *count == 2);
     tokio::time::timeout(max_wait, both).await.unwrap().unwrap();
     assert_eq!(active(), Some(second));
@@ -320,7 +320,7 @@ async fn what_is_uploaded_to_one_gateway_comes_to_another() {
     problems
         .delete(&"sum".into(), Some(second), Timestamp(2))
         .unwrap();
-    tell();
+    notify();
     let third = changes.wait_for(|count| *count == 3);
     tokio::time::timeout(max_wait, third)
         .await

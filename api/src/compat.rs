@@ -78,7 +78,7 @@ impl Api {
     /// Converts an error into this API's format.
     fn failure(self, error: impl Into<ApiError>) -> Failure {
         let error = error.into();
-        let said = match self {
+        let base = match self {
             Self::Judge0 => judge0::failure(&error),
             Self::Piston => piston::failure(&error),
             Self::SandboxFusion => sandboxfusion::failure(&error),
@@ -86,7 +86,7 @@ impl Api {
         };
         Failure {
             retry_after: error.seconds_to_wait(),
-            ..said
+            ..base
         }
     }
 }

@@ -279,14 +279,14 @@ impl From<&JsonPayloadError> for ApiError {
         match error {
             JsonPayloadError::Deserialize(error) if error.is_data() => {
                 // Omit the offending value, which may be a secret.
-                let said = error.to_string();
-                let said = match said.rsplit_once(", expected") {
-                    Some((_, rest)) if said.starts_with("invalid") => format!("expected{rest}"),
-                    _ => said,
+                let message = error.to_string();
+                let message = match message.rsplit_once(", expected") {
+                    Some((_, rest)) if message.starts_with("invalid") => format!("expected{rest}"),
+                    _ => message,
                 };
                 Self::new(
                     Code::InvalidRequest,
-                    format!("invalid request body: {said}"),
+                    format!("invalid request body: {message}"),
                 )
             }
             other => Self::new(Code::MalformedJson, other.to_string()),

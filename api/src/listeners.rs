@@ -158,7 +158,7 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
         );
         tracing::warn!("{reason}");
         // Report readiness, so that waiting for the first account is not taken for a failed start.
-        service_manager::tell("READY=1");
+        service_manager::notify("READY=1");
         access.closed().await;
     }
     Ok(())

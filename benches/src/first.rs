@@ -83,10 +83,10 @@ fn measure(
     };
     // Warm up, so that the toolchain has been read from disk once.
     judge(std::slice::from_ref(&trial.source))?;
-    for (at_once, case) in [(1, "one at a time"), (cpus, "every CPU busy")] {
+    for (concurrency, case) in [(1, "one at a time"), (cpus, "every CPU busy")] {
         let (mut baselines, mut figures, begin) = (Vec::new(), Vec::new(), Instant::now());
         while !is_enough(baselines.len(), begin.elapsed(), output.divisor) {
-            let fresh: Vec<_> = sources.by_ref().take(at_once).collect();
+            let fresh: Vec<_> = sources.by_ref().take(concurrency).collect();
             baselines.push(millis(|| trial.by_scripts(dir, &fresh))?);
             figures.push(millis(|| judge(&fresh).map(drop))?);
         }

@@ -175,16 +175,16 @@ impl Publisher {
     /// Sends a message, such as a reply, in the background, and retries for a minute until the
     /// broker confirms it. It may be delivered twice. Returns `false` and sends nothing if too much
     /// is already pending.
-    pub fn tell(&self, message: Message) -> bool {
-        self.shared.background.tell(message)
+    pub fn notify(&self, message: Message) -> bool {
+        self.shared.background.notify(message)
     }
 
-    /// Waits until no message from [`Publisher::tell`] is pending.
-    pub async fn told(&self) {
-        self.shared.background.told().await;
+    /// Waits until no message from [`Publisher::notify`] is pending.
+    pub async fn flushed(&self) {
+        self.shared.background.flushed().await;
     }
 
-    /// Returns whether no message from [`Publisher::tell`] is pending.
+    /// Returns whether no message from [`Publisher::notify`] is pending.
     pub(crate) fn is_flushed(&self) -> bool {
         self.shared.background.is_flushed()
     }

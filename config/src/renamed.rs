@@ -95,10 +95,10 @@ mod tests {
 
     #[test]
     fn the_new_name_is_said() {
-        let said = unknown("pool.slots", str::to_owned).unwrap();
-        assert_eq!(said, "is called pools.container.max_concurrent now");
-        let said = unknown("GAVEL_POOL_JUDGING", variable_of).unwrap();
-        assert_eq!(said, "is called GAVEL_POOLS_JUDGING now");
+        let message = unknown("pool.slots", str::to_owned).unwrap();
+        assert_eq!(message, "is called pools.container.max_concurrent now");
+        let message = unknown("GAVEL_POOL_JUDGING", variable_of).unwrap();
+        assert_eq!(message, "is called GAVEL_POOLS_JUDGING now");
         assert_eq!(unknown("pool.nothing", str::to_owned), None);
     }
 }

@@ -149,11 +149,11 @@ async fn judge(
 
 fn complaint(input: &str, outcome: &Outcome, ended: &str) -> String {
     let printed: String = stdout(outcome).chars().take(200).collect();
-    let said = String::from_utf8_lossy(&outcome.stderr);
+    let output = String::from_utf8_lossy(&outcome.stderr);
     format!(
         "{}: {ended}\n  printed {printed:?}\n  said {:?}",
         action_name(input),
-        said.chars().take(1500).collect::<String>()
+        output.chars().take(1500).collect::<String>()
     )
 }
 

@@ -368,8 +368,8 @@ int main(int count, char **args) {
             compile.limits.cpu = Duration::from_secs(60);
             compile.keep_work = true;
             let (outcome, _) = run(&mut *sandbox, compile).await;
-            let said = String::from_utf8_lossy(&outcome.stderr).into_owned();
-            assert_eq!(outcome.exit, Exit::Code(0), "{said}");
+            let output = String::from_utf8_lossy(&outcome.stderr).into_owned();
+            assert_eq!(outcome.exit, Exit::Code(0), "{output}");
             let limits = CollectLimits {
                 files: 1,
                 total_bytes: 1 << 20,

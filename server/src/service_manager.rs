@@ -8,7 +8,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 /// Notifies the service manager if `NOTIFY_SOCKET` is set. Nothing else depends on this, so a
 /// failure is only logged.
-pub fn tell(message: &str) {
+pub fn notify(message: &str) {
     let Some(address) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
     };
@@ -27,7 +27,7 @@ pub(crate) fn watchdog() -> impl Fn() + Send + 'static {
     );
     move || {
         if is_waited_for {
-            tell("WATCHDOG=1");
+            notify("WATCHDOG=1");
         }
     }
 }

@@ -137,8 +137,8 @@ impl Access {
         &self,
         address: Option<IpAddr>,
     ) -> Option<(LimitStatus, Option<Refusal>)> {
-        let (standing, refusal) = self.addresses.as_ref()?.take(address?);
-        Some((standing, refusal.map(Into::into)))
+        let (quota, refusal) = self.addresses.as_ref()?.take(address?);
+        Some((quota, refusal.map(Into::into)))
     }
 
     /// Waits until there is an account.

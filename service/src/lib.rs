@@ -32,11 +32,11 @@ mod watching;
 pub mod webhooks;
 pub mod workspaces;
 
-pub use self::parts::{Parts, Service};
 pub use self::caller::{Caller, Rights, Role, Scope};
 pub use self::cancelling::Stop;
 pub use self::draft::Draft;
 pub use self::languages::{LanguageAvailability, Offered, off_here};
+pub use self::parts::{Parts, Service};
 pub use self::reading::submission_id;
 pub use self::refusal::Refusal;
 pub use self::running::{RunState, SnippetDraft};
@@ -44,4 +44,3 @@ pub use self::statements::RenderedStatement;
 pub use self::status::StoreView;
 pub use self::submitting::AcceptedSubmission;
 pub use self::watching::Watch;
-

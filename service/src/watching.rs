@@ -215,7 +215,7 @@ impl Watch {
     /// queued any more.
     pub fn moves(&mut self) -> Option<Vec<String>> {
         let (service, mut messages) = (&self.service, Vec::new());
-        self.positions.retain(|id, said| {
+        self.positions.retain(|id, last_position| {
             // An unknown submission either arrives later or is unsubscribed.
             let Ok((found, visibility)) = service.find(&self.caller, *id) else {
                 return true;
@@ -223,7 +223,7 @@ impl Watch {
             let waits = found.state == State::Queued && sees(visibility.audience, "", "queue");
             if waits
                 && let Some(place) = service.parts.reception.gate().place(*id)
-                && std::mem::replace(said, place.position) != place.position
+                && std::mem::replace(last_position, place.position) != place.position
             {
                 messages.push(feed::position(*id, place.into()));
             }

@@ -133,7 +133,7 @@ fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
 
 impl Service {
     pub fn webhooks(&self, caller: &Caller) -> Result<Vec<WebhookView>, Refusal> {
-        let all = self.standing(managed_tenant(caller, Scope::Admin)?)?;
+        let all = self.registered(managed_tenant(caller, Scope::Admin)?)?;
         Ok(all.into_iter().map(|one| one.view(None)).collect())
     }
 
@@ -144,7 +144,7 @@ impl Service {
         mut asked: WebhookRequest,
     ) -> Result<WebhookView, Refusal> {
         let tenant = managed_tenant(caller, Scope::Admin)?;
-        if self.standing(tenant)?.len() >= MOST {
+        if self.registered(tenant)?.len() >= MOST {
             return Err(Refusal::Conflict(format!(
                 "a tenant can have at most {MOST} webhooks; remove one first"
             )));
@@ -225,7 +225,7 @@ impl Service {
         Ok(())
     }
 
-    fn standing(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
+    fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
         let all = self.parts.records.all(WEBHOOK, &format!("{tenant}/"))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }

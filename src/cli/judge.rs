@@ -127,11 +127,11 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 /// Prints the interaction transcript of each testcase.
 fn transcripts(done: &SubmissionView) {
     for run in &done.runs {
-        let said = run
+        let message = run
             .attachments
             .iter()
             .find(|attachment| attachment.name == "interaction.txt");
-        if let Some(text) = said.and_then(|attachment| attachment.text.as_ref()) {
+        if let Some(text) = message.and_then(|attachment| attachment.text.as_ref()) {
             anstream::println!("\n{}\n{}", run.testcase, table::plain(text.trim_end()));
         }
     }

@@ -186,7 +186,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     } else {
         anstream::println!("judging as {}", name(&config));
     }
-    service_manager::tell("READY=1");
+    service_manager::notify("READY=1");
     let code = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "draining");
@@ -195,7 +195,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
         }
         () = system.gave_up() => ExitCode::from(GAVE_UP),
     };
-    service_manager::tell("STOPPING=1");
+    service_manager::notify("STOPPING=1");
     signals.exit_on_next_signal();
     system.begin_draining();
     if system.gateway().is_some() {

@@ -252,8 +252,8 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
     } = opened;
     show.opened(&package, &bench.wishes);
     bench.system.problems.insert(package.clone());
-    let tell = |line| show.line(&line);
-    let done = PackageVerifier::new(bench, package.clone(), shown, &tell)
+    let notify = |line| show.line(&line);
+    let done = PackageVerifier::new(bench, package.clone(), shown, &notify)
         .verify()
         .await;
     bench.system.problems.remove(&package.id);

@@ -184,8 +184,8 @@ pub(super) async fn connect(
     };
     Err(match &error {
         Error::Http(response) if matches!(response.status().as_u16(), 401 | 403) => {
-            let said = serde_json::from_slice(response.body().as_deref().unwrap_or_default());
-            Broken::Final(said.map_or_else(|_| failed(error), |said| refused(&said)))
+            let problem = serde_json::from_slice(response.body().as_deref().unwrap_or_default());
+            Broken::Final(problem.map_or_else(|_| failed(error), |problem| refused(&problem)))
         }
         Error::Io(cause) if cause.kind() == std::io::ErrorKind::InvalidData => {
             Broken::Final(failed(error))

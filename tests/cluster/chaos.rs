@@ -110,15 +110,15 @@ fn judge_errors(replica: &crate::fixture::replica::Replica, submitted: &Submitte
 
 /// Waits until no submission is pending.
 fn settle(fixture: &Fixture, crew: &Crew) {
-    let (began, mut told) = (Instant::now(), Instant::now());
+    let (began, mut last_report) = (Instant::now(), Instant::now());
     loop {
         let pending = crew.pending(fixture);
         if pending == Some(0) {
             break;
         }
         let waited = began.elapsed();
-        if told.elapsed() > Duration::from_secs(10) {
-            told = Instant::now();
+        if last_report.elapsed() > Duration::from_secs(10) {
+            last_report = Instant::now();
             eprintln!("{pending:?} have no verdict {waited:.0?} after the last fault");
         }
         assert!(waited < SETTLING, "{pending:?} have no verdict");

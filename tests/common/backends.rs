@@ -85,16 +85,16 @@ fn microvm() -> Vec<String> {
 /// Runs `docker` against the daemon of `DOCKER_HOST`.
 pub(crate) fn docker(arguments: &[&str]) -> String {
     let output = Command::new("docker").args(arguments).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "docker {arguments:?}: {said}");
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "docker {arguments:?}: {message}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
 /// Runs `docker` for an object that may be gone. Returns `None` on failure.
 pub(crate) fn try_docker(arguments: &[&str]) -> Option<String> {
     let output = Command::new("docker").args(arguments).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    output.status.success().then_some(said)
+    let message = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+    output.status.success().then_some(message)
 }
 
 /// Breaks the only pool of the server at `host`. Asserts that the server that takes submissions

@@ -56,13 +56,19 @@ fn a_fault_of_the_package_is_a_judge_error_that_names_it() {
             .env("XDG_CACHE_HOME", cache.path())
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        let judged: Value = serde_json::from_str(&said).unwrap_or_else(|_| {
-            panic!("{name}: {said}{}", String::from_utf8_lossy(&output.stderr))
+        let message = String::from_utf8_lossy(&output.stdout).into_owned();
+        let judged: Value = serde_json::from_str(&message).unwrap_or_else(|_| {
+            panic!(
+                "{name}: {message}{}",
+                String::from_utf8_lossy(&output.stderr)
+            )
         });
-        assert_eq!(judged["verdict"], verdict, "{name}: {said}");
+        assert_eq!(judged["verdict"], verdict, "{name}: {message}");
         for word in words {
-            assert!(said.contains(word), "{name}: {word:?} is not in {said}");
+            assert!(
+                message.contains(word),
+                "{name}: {word:?} is not in {message}"
+            );
         }
     }
 }
@@ -114,17 +120,17 @@ fn lint_lists_deviations_with_their_rules() {
             String::from_utf8(output.stdout).unwrap(),
         )
     };
-    let (code, said) = lint(&["answer-missing", "validator-loops"], false);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("answer-missing/data/secret/2.in: has no answer file: every .in needs a .ans beside it [package_missing_answer]"), "{said}");
+    let (code, message) = lint(&["answer-missing", "validator-loops"], false);
+    assert_eq!(code, Some(1), "{message}");
+    assert!(message.contains("answer-missing/data/secret/2.in: has no answer file: every .in needs a .ans beside it [package_missing_answer]"), "{message}");
     assert!(
-        said.contains(
+        message.contains(
             "validator-loops/input_validators: contains no input validator [missing_input_validator]"
         ),
-        "{said}"
+        "{message}"
     );
-    let (code, said) = lint(&["answer-missing"], true);
-    let line: Value = serde_json::from_str(said.trim()).unwrap();
+    let (code, message) = lint(&["answer-missing"], true);
+    let line: Value = serde_json::from_str(message.trim()).unwrap();
     assert_eq!(
         (code, &line["rule"], &line["file"]),
         (

@@ -46,11 +46,11 @@ fn an_empty_directory_has_the_built_in_problems_and_their_contest() {
         assert!(server.terminate().success());
         server.start_again();
     }
-    let said = server
+    let message = server
         .log()
         .matches("set paths.problems or --problems")
         .count();
-    assert_eq!(said, 3, "once for each start:\n{}", server.log());
+    assert_eq!(message, 3, "once for each start:\n{}", server.log());
 }
 
 #[test]
@@ -98,9 +98,9 @@ fn gavel(args: &[&str], directory: &Path) -> Output {
 
 fn check(args: &[&str], directory: &Path, code: i32, expected: &str) {
     let output = gavel(args, directory);
-    let said = [output.stdout, output.stderr].map(|said| String::from_utf8(said).unwrap());
-    assert_eq!(output.status.code(), Some(code), "{args:?}: {said:?}");
-    assert!(said.concat().contains(expected), "{args:?}: {said:?}");
+    let message = [output.stdout, output.stderr].map(|message| String::from_utf8(message).unwrap());
+    assert_eq!(output.status.code(), Some(code), "{args:?}: {message:?}");
+    assert!(message.concat().contains(expected), "{args:?}: {message:?}");
 }
 
 #[test]

@@ -237,29 +237,35 @@ fn refused(dir: &std::path::Path, text: &str) -> String {
         .output()
         .unwrap();
     assert!(!output.status.success());
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(!said.contains("panic"), "{said}");
-    said.replace(&file.display().to_string(), "FILE")
+    let message = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(!message.contains("panic"), "{message}");
+    message.replace(&file.display().to_string(), "FILE")
 }
 
 #[test]
 fn what_a_backend_refuses_names_the_line_to_change() {
     let dir = tempfile::tempdir().unwrap();
     let image = format!("sha256:{}", "0".repeat(64));
-    let said = refused(
+    let message = refused(
         dir.path(),
         &format!(
             "[pools.container]\nwall = 'docker'\ndocker = 'unix:///nonexistent.sock'\nimage = '{image}'\n"
         ),
     );
-    assert!(said.contains("the container pool cannot start"), "{said}");
-    assert!(said.contains("pools.container.docker (FILE:3)"), "{said}");
+    assert!(
+        message.contains("the container pool cannot start"),
+        "{message}"
+    );
+    assert!(
+        message.contains("pools.container.docker (FILE:3)"),
+        "{message}"
+    );
     // The files exist but do not match the manifest.
     for name in ["kernel", "initramfs", "root", "manifest.toml", "listing"] {
         std::fs::write(dir.path().join(name), "").unwrap();
     }
     let place = |name: &str| dir.path().join(name).display().to_string();
-    let said = refused(
+    let message = refused(
         dir.path(),
         &format!(
             "[pools.microvm]\nwall = 'microvm'\nkernel = '{}'\ninitramfs = '{}'\nroot = '{}'\nqemu = 'no-such-emulator'\n",
@@ -268,14 +274,14 @@ fn what_a_backend_refuses_names_the_line_to_change() {
             place("root")
         ),
     );
-    assert!(said.contains("pools.microvm.qemu (FILE:6)"), "{said}");
-    let said = refused(
+    assert!(message.contains("pools.microvm.qemu (FILE:6)"), "{message}");
+    let message = refused(
         dir.path(),
         "[pools.container]\nwall = 'native'\n\nmax_run_memory = '4000GiB'\n",
     );
     assert!(
-        said.contains("pools.container.max_run_memory (FILE:4): 4000GiB is more than"),
-        "{said}"
+        message.contains("pools.container.max_run_memory (FILE:4): 4000GiB is more than"),
+        "{message}"
     );
 }
 
@@ -283,14 +289,17 @@ fn what_a_backend_refuses_names_the_line_to_change() {
 fn docker_refuses_an_image_that_its_daemon_does_not_have() {
     let dir = tempfile::tempdir().unwrap();
     let image = format!("sha256:{}", "0".repeat(64));
-    let said = refused(
+    let message = refused(
         dir.path(),
         &format!("[pools.container]\nwall = 'docker'\nimage = '{image}'\n"),
     );
-    assert!(said.contains("pools.container.image (FILE:3)"), "{said}");
     assert!(
-        said.contains("is not there; make it with `deploy/images/build`"),
-        "{said}"
+        message.contains("pools.container.image (FILE:3)"),
+        "{message}"
+    );
+    assert!(
+        message.contains("is not there; make it with `deploy/images/build`"),
+        "{message}"
     );
 }
 
@@ -308,7 +317,7 @@ fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
         .output()
         .unwrap();
     assert!(!output.status.success());
-    let said = String::from_utf8_lossy(&output.stderr);
+    let message = String::from_utf8_lossy(&output.stderr);
     for expected in [
         "pools.fallback (FILE:2): unknown pool \"moon\"",
         "pools.container.runtime (FILE:6): unknown runtime \"kata\"",
@@ -321,6 +330,6 @@ fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
         "(environment variable GAVEL_POOLS_TRUSTED_CPU_BUDGET): 9999 is more than the",
     ] {
         let expected = expected.replace("FILE", &file.display().to_string());
-        assert!(said.contains(&expected), "{expected}\n{said}");
+        assert!(message.contains(&expected), "{expected}\n{message}");
     }
 }

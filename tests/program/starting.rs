@@ -15,10 +15,10 @@ fn gavel(dir: &Path, args: &[&str]) -> Output {
 
 /// Returns the stderr lines of a process that exited with Gavel's own failure status.
 fn refusal(output: &Output) -> Vec<String> {
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(2), "{said}");
+    let message = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(2), "{message}");
     assert!(output.stdout.is_empty(), "{output:?}");
-    said.lines().map(str::to_owned).collect()
+    message.lines().map(str::to_owned).collect()
 }
 
 #[test]
@@ -37,9 +37,9 @@ fn a_port_in_use_is_one_line_with_the_address() {
     assert!(!dir.path().join("own").exists(), "nothing was begun");
     let health = format!("cluster.health={address}");
     let output = gavel(dir.path(), &["judgehost", "--set", &health]);
-    let said = refusal(&output);
-    assert_eq!(said.len(), 1, "{said:?}");
-    assert!(said[0].contains(address), "{said:?}");
+    let message = refusal(&output);
+    assert_eq!(message.len(), 1, "{message:?}");
+    assert!(message[0].contains(address), "{message:?}");
 }
 
 #[test]
@@ -52,26 +52,26 @@ fn a_data_directory_in_use_is_named() {
         dir.path(),
         &["serve", "--listen", "127.0.0.1:0", "--data", data],
     );
-    let said = refusal(&output);
+    let message = refusal(&output);
     let is_log = |line: &&String| line.starts_with('{');
-    let (log, said): (Vec<_>, Vec<_>) = said.iter().partition(is_log);
+    let (log, message): (Vec<_>, Vec<_>) = message.iter().partition(is_log);
     assert!(!log.iter().any(|line| line.contains("ERROR")), "{log:?}");
     let expected = format!(
         "gavel: failed to open the store: data directory {data} is in use by another process"
     );
-    assert_eq!(said, [&expected]);
+    assert_eq!(message, [&expected]);
 }
 
 /// Starts the filter that `deploy/run` pipes the server's output to, and writes the given text to
 /// it.
-fn greeter(said: &str) -> Child {
+fn greeter(message: &str) -> Child {
     let greeter = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/greet"))
         .arg("./gavel")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    writeln!(greeter.stdin.as_ref().unwrap(), "{said}").unwrap();
+    writeln!(greeter.stdin.as_ref().unwrap(), "{message}").unwrap();
     greeter
 }
 
@@ -92,9 +92,12 @@ fn the_greeting_has_the_address_that_the_server_took() {
 fn a_server_that_ends_first_is_not_called_ready() {
     let mut server = Server::start(Options::default());
     server.kill();
-    for said in ["[paths]", &format!("listening on {}", server.url())] {
-        let output = greeter(said).wait_with_output().unwrap();
+    for message in ["[paths]", &format!("listening on {}", server.url())] {
+        let output = greeter(message).wait_with_output().unwrap();
         assert!(output.status.success());
-        assert_eq!(String::from_utf8_lossy(&output.stdout), format!("{said}\n"));
+        assert_eq!(
+            String::from_utf8_lossy(&output.stdout),
+            format!("{message}\n")
+        );
     }
 }

@@ -67,8 +67,8 @@ impl VerifyFixture {
             .unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
         let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        (output.status.code(), lines.collect(), said)
+        let message = String::from_utf8_lossy(&output.stderr).into_owned();
+        (output.status.code(), lines.collect(), message)
     }
 
     fn is_tidy(&self) {
@@ -85,8 +85,8 @@ fn line<'a>(lines: &'a [Value], submission: &str) -> &'a Value {
 fn check(line: &Value, verdict: &str, ok: bool, reason: &str) {
     assert_eq!(line["verdict"], verdict, "{line:#}");
     assert_eq!(line["ok"], ok, "{line:#}");
-    let said = line["reason"].as_str().unwrap();
-    assert!(said.contains(reason), "{reason:?} is not in {line:#}");
+    let message = line["reason"].as_str().unwrap();
+    assert!(message.contains(reason), "{reason:?} is not in {line:#}");
 }
 
 #[test]
@@ -100,8 +100,8 @@ fn every_kept_promise_is_a_line_and_the_sums_come_last() {
         "mixed/annotated.py",
         &format!("# @EXPECTED_RESULTS@: RUN-ERROR\n{CRASHING}"),
     );
-    let (code, lines, said) = shop.verify(&["sum"]);
-    assert_eq!(code, Some(0), "{lines:#?}\n{said}");
+    let (code, lines, message) = shop.verify(&["sum"]);
+    assert_eq!(code, Some(0), "{lines:#?}\n{message}");
     assert_eq!(lines.len(), 7);
     let accepted = line(&lines, "accepted/sum.py");
     check(accepted, "AC", true, "");
@@ -230,10 +230,11 @@ fn a_broken_package_is_one_message_and_the_others_go_on() {
     }
     fs::remove_file(shop.path().join("noanswer/data/secret/01.ans")).unwrap();
     fs::write(shop.path().join("notes.txt"), "no package").unwrap();
-    let (code, lines, said) = shop.verify(&["before", "noanswer", "nowhere", "notes.txt", "after"]);
+    let (code, lines, message) =
+        shop.verify(&["before", "noanswer", "nowhere", "notes.txt", "after"]);
     assert_eq!(code, Some(2), "{lines:#?}");
     for expected in ["01.in", "package_missing_answer", "nowhere", "notes.txt"] {
-        assert!(said.contains(expected), "{expected} is not in {said}");
+        assert!(message.contains(expected), "{expected} is not in {message}");
     }
     let judged = lines.iter().filter(|line| line["verdict"] == "AC").count();
     assert_eq!(judged, 2);
@@ -269,8 +270,8 @@ fn a_time_limit_that_is_left_open_is_found_first() {
         |ms: u32| format!("import time\nwhile time.process_time() < {ms} / 1000: pass\n{RIGHT}");
     shop.submit("accepted/busy.py", &busy(300));
     shop.submit("time_limit_exceeded/endless.py", SLOW);
-    let (code, lines, said) = shop.verify(&["sum"]);
-    assert_eq!(code, Some(0), "{lines:#?}\n{said}");
+    let (code, lines, message) = shop.verify(&["sum"]);
+    assert_eq!(code, Some(0), "{lines:#?}\n{message}");
     // Five times slightly over 0.3 s is at least 1.5 s, which is rounded to whole seconds.
     for name in [
         "accepted/sum.py",
@@ -300,8 +301,8 @@ fn time_factors_languages_and_globs_are_obeyed() {
     assert_eq!(line(&lines, "wrong_answer/three.py")["runs"], 3);
     let (code, ..) = shop.verify(&["sum", "--submission", "nothing/*"]);
     assert_eq!(code, Some(2));
-    let (code, _, said) = shop.verify(&["sum", "--language", "klingon"]);
-    assert_eq!(code, Some(2), "{said}");
+    let (code, _, message) = shop.verify(&["sum", "--language", "klingon"]);
+    assert_eq!(code, Some(2), "{message}");
 }
 
 #[test]
@@ -317,14 +318,14 @@ fn an_interrupt_ends_it_soon_and_leaves_nothing() {
     let pid = rustix::process::Pid::from_child(&child);
     rustix::process::kill_process(pid, rustix::process::Signal::INT).unwrap();
     let Output { status, stderr, .. } = child.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&stderr).into_owned();
-    assert_eq!(status.code(), Some(130), "{said}");
+    let message = String::from_utf8_lossy(&stderr).into_owned();
+    assert_eq!(status.code(), Some(130), "{message}");
     assert!(
         began.elapsed() < Duration::from_secs(30),
         "{:?}",
         began.elapsed()
     );
-    assert!(!said.contains("panicked"), "{said}");
+    assert!(!message.contains("panicked"), "{message}");
     shop.is_tidy();
 }
 
@@ -339,19 +340,19 @@ fn archives_are_packages_too_and_what_is_unpacked_goes_away() {
         .unwrap();
     }
     fs::write(shop.path().join("junk.zip"), "junk").unwrap();
-    let (code, lines, said) = shop.verify(&["flat.zip", "deep.kpp"]);
-    assert_eq!(code, Some(0), "{lines:#?}\n{said}");
+    let (code, lines, message) = shop.verify(&["flat.zip", "deep.kpp"]);
+    assert_eq!(code, Some(0), "{lines:#?}\n{message}");
     let mut problems: Vec<_> = lines[..2]
         .iter()
         .map(|line| line["problem"].as_str().unwrap())
         .collect();
     problems.sort_unstable();
     assert_eq!(problems, ["deep", "flat"]);
-    let (code, _, said) = shop.verify(&["flat.zip", "junk.zip"]);
+    let (code, _, message) = shop.verify(&["flat.zip", "junk.zip"]);
     assert_eq!(code, Some(2));
     assert!(
-        said.contains("junk.zip") && said.contains("package_archive_invalid"),
-        "{said}"
+        message.contains("junk.zip") && message.contains("package_archive_invalid"),
+        "{message}"
     );
     shop.is_tidy();
 }
@@ -367,23 +368,26 @@ fn what_may_change_a_verdict_is_said_beside_it() {
     let program = "print(sum(int(n.strip('\\ufeff')) for n in input().split()))\n";
     shop.submit("accepted/sum.py", program);
     let ended = shop.command(&["sum"]).output().unwrap();
-    let said = String::from_utf8_lossy(&ended.stderr).into_owned();
-    assert_eq!(ended.status.code(), Some(0), "{said}");
+    let message = String::from_utf8_lossy(&ended.stderr).into_owned();
+    assert_eq!(ended.status.code(), Some(0), "{message}");
     assert!(
-        said.contains("a b.in: is ignored because of its name"),
-        "{said}"
+        message.contains("a b.in: is ignored because of its name"),
+        "{message}"
     );
     assert!(
-        said.contains("03.in: begins with a byte-order mark"),
-        "{said}"
+        message.contains("03.in: begins with a byte-order mark"),
+        "{message}"
     );
     let judged = Command::new(GAVEL)
         .args(["judge", "sum", "sum/submissions/accepted/sum.py"])
         .current_dir(shop.path())
         .env("XDG_CACHE_HOME", shop.path().join("cache"))
         .output();
-    let said = String::from_utf8_lossy(&judged.unwrap().stderr).into_owned();
-    assert!(said.contains("warning: sum/data/secret/a b.in"), "{said}");
+    let message = String::from_utf8_lossy(&judged.unwrap().stderr).into_owned();
+    assert!(
+        message.contains("warning: sum/data/secret/a b.in"),
+        "{message}"
+    );
 }
 
 /// Judging no submissions must not exit with 0, which would look like a valid package.
@@ -430,8 +434,8 @@ self_test.source = "print(sum(map(int, input().split())))"
             } else {
                 fs::write(&limit, "1\n").unwrap();
             }
-            let (code, lines, said) = shop.verify(&["sum"]);
-            assert_eq!(code, Some(1), "{program} {lines:#?} {said}");
+            let (code, lines, message) = shop.verify(&["sum"]);
+            assert_eq!(code, Some(1), "{program} {lines:#?} {message}");
             check(line(&lines, "accepted/sum.py"), "AC", true, "");
             check(line(&lines, "accepted/three.py"), "WA", false, "got WA");
             check(line(&lines, "wrong_answer/sum.py"), "AC", false, "got AC");
@@ -464,9 +468,9 @@ fn links_to_a_named_directory_are_followed() {
         "accepted/sum.py",
         "from adding import add\nprint(add(input()))\n",
     );
-    let (code, _, said) = shop.verify(&["sum"]);
-    assert_eq!(code, Some(2), "{said}");
-    assert!(said.contains("--linked DIR"), "{said}");
-    let (code, lines, said) = shop.verify(&["sum", "--linked", "shared"]);
-    assert_eq!(code, Some(0), "{lines:#?} {said}");
+    let (code, _, message) = shop.verify(&["sum"]);
+    assert_eq!(code, Some(2), "{message}");
+    assert!(message.contains("--linked DIR"), "{message}");
+    let (code, lines, message) = shop.verify(&["sum", "--linked", "shared"]);
+    assert_eq!(code, Some(0), "{lines:#?} {message}");
 }

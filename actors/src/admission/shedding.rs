@@ -110,10 +110,10 @@ mod tests {
     #[test]
     fn hysteresis_between_the_marks() {
         let (config, mut shedding) = (SheddingConfig::default(), Shedding::default());
-        let said: Vec<bool> = [1000, 1001, 1000, 500, 499, 1000, 1001]
+        let results: Vec<bool> = [1000, 1001, 1000, 500, 499, 1000, 1001]
             .map(|total| shedding.follow(&config, total))
             .into();
-        assert_eq!(said, [false, true, true, true, false, false, true]);
+        assert_eq!(results, [false, true, true, true, false, false, true]);
     }
 
     #[test]

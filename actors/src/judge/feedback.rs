@@ -79,10 +79,10 @@ impl Feedback {
             let (_, bytes) = contents.get(name)?;
             Some(cut(String::from_utf8_lossy(bytes).trim_end(), cap).to_owned())
         };
-        let said = |name, cap| text(name, cap).filter(|text| !text.is_empty());
+        let non_empty = |name, cap| text(name, cap).filter(|text| !text.is_empty());
         Self {
-            judge_message: said(JUDGE_MESSAGE.name, MESSAGE_BYTES),
-            team_message: said(TEAM_MESSAGE.name, MESSAGE_BYTES),
+            judge_message: non_empty(JUDGE_MESSAGE.name, MESSAGE_BYTES),
+            team_message: non_empty(TEAM_MESSAGE.name, MESSAGE_BYTES),
             score: text(SCORE.name, MESSAGE_BYTES),
             score_multiplier: text(SCORE_MULTIPLIER.name, MESSAGE_BYTES),
             next_pass,

@@ -168,16 +168,16 @@ fn refusal(
     if !stopped && evidence.exit == Exit::Code(accepts) {
         return Ok(None);
     }
-    let mut said = outcome.stderr;
-    said.truncate(OUTPUT_BYTES as usize);
-    if said.is_empty() {
-        said = outcome.stdout.start(OUTPUT_BYTES).unwrap_or_default();
+    let mut message = outcome.stderr;
+    message.truncate(OUTPUT_BYTES as usize);
+    if message.is_empty() {
+        message = outcome.stdout.start(OUTPUT_BYTES).unwrap_or_default();
     }
-    let said = String::from_utf8_lossy(&said);
+    let message = String::from_utf8_lossy(&message);
     let reason = ended(&evidence, accepts);
-    Ok(Some(match said.trim() {
+    Ok(Some(match message.trim() {
         "" => reason,
-        said => format!("{reason}: {said}"),
+        message => format!("{reason}: {message}"),
     }))
 }
 

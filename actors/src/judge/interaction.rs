@@ -164,13 +164,13 @@ impl SlotRuns<'_> {
                 None => validators.left_for_checker().await?,
             };
             output = Some(left.clone());
-            let (checked, said) = validators.check(*index, turn, left).await?;
+            let (checked, message) = validators.check(*index, turn, left).await?;
             *decision = checked;
-            if said.points.is_some() && !has_checker_points {
+            if message.points.is_some() && !has_checker_points {
                 // A checker's points replace the interactor's.
                 (feedback.points, has_checker_points) = (None, true);
             }
-            feedback.merge(said);
+            feedback.merge(message);
         }
         Ok(())
     }
@@ -242,8 +242,9 @@ impl SlotRuns<'_> {
         };
         let (decision, mut feedback) = validators.conclude(validator, talked.validator).await?;
         if silent {
-            let said = feedback.judge_message.get_or_insert_default();
-            said.push_str("\n(the validator gave no verdict in time, which counts as a rejection)");
+            let message = feedback.judge_message.get_or_insert_default();
+            message
+                .push_str("\n(the validator gave no verdict in time, which counts as a rejection)");
         }
         let first = talked.validator_first && !silent;
         self.pass_of(submission, decision, feedback, first, conditions)

@@ -117,7 +117,7 @@ async fn a_contestant_is_told_about_an_invisible_character() {
     for problem in ["default", "custom"] {
         let source = r"printf '\xef\xbb\xbf1\n'";
         let report = world.judge_file(problem, "bash", "a.sh", source).await;
-        let said = "the output is wrong; it contains a byte order mark (U+FEFF)";
-        assert_eq!(report.runs[0].message, said, "{problem}");
+        let message = "the output is wrong; it contains a byte order mark (U+FEFF)";
+        assert_eq!(report.runs[0].message, message, "{problem}");
     }
 }

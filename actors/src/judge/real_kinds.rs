@@ -27,7 +27,7 @@ async fn python(world: &World, problem: &str, source: &str) -> VerdictReport {
         .await
 }
 
-pub(super) fn told(report: &VerdictReport) -> String {
+pub(super) fn describe(report: &VerdictReport) -> String {
     let run = report.runs.last();
     let run = run.map(|run| (&run.message, &run.judge_message, run.evidence));
     format!("{:?}, {:?}, {run:?}", report.message, report.staff_message)
@@ -40,7 +40,7 @@ pub(super) async fn check(
     verdict: Verdict,
 ) -> VerdictReport {
     let report = python(world, problem, source).await;
-    assert_eq!(report.verdict, verdict, "{source}: {}", told(&report));
+    assert_eq!(report.verdict, verdict, "{source}: {}", describe(&report));
     report
 }
 
@@ -107,7 +107,7 @@ async fn passes_follow_each_other() {
     ];
     for (source, verdict) in cases {
         let report = check(&world, "passes", source, verdict).await;
-        assert_eq!(report.runs.len(), 1, "{}", told(&report));
+        assert_eq!(report.runs.len(), 1, "{}", describe(&report));
     }
     let report = check(&world, "endless", "print(int(input()) + 1)", Verdict::Je).await;
     let reason = report.staff_message.unwrap();
@@ -166,7 +166,7 @@ async fn answers_are_judged_without_running_anything() {
         (report.verdict, report.score),
         (Verdict::Ac, Some(75.0)),
         "{}",
-        told(&report)
+        describe(&report)
     );
     assert!(report.compile.is_none());
     let report = world
@@ -176,21 +176,21 @@ async fn answers_are_judged_without_running_anything() {
         (report.verdict, report.score),
         (Verdict::Ac, Some(50.0)),
         "{}",
-        told(&report)
+        describe(&report)
     );
     assert_eq!(report.runs[1].verdict, Verdict::Wa);
     let both = [("1.ans", "1"), ("002", " 2 ")];
     let report = world.judge_files("plain", "bash", &both[1..]).await;
-    assert_eq!(report.verdict, Verdict::Wa, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Wa, "{}", describe(&report));
     let report = world
         .judge_files("plain", "bash", &[("001", "1"), ("002", " 2 ")])
         .await;
-    assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ac, "{}", describe(&report));
     let large = "x".repeat(1 << 20) + "1";
     let report = world
         .judge_files("plain", "bash", &[("001", large.as_str()), ("002", "2")])
         .await;
-    assert_eq!(report.verdict, Verdict::Ole, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ole, "{}", describe(&report));
 }
 
 /// Adds scores up, but only of groups of which at least half is accepted.
@@ -239,7 +239,7 @@ async fn graders_add_groups_up() {
         graded("flood", "while True: print('AC 1')\n"),
     ]);
     let report = check(&world, "graded", ECHO, Verdict::Ac).await;
-    assert_eq!(report.score, Some(14.0), "{}", told(&report));
+    assert_eq!(report.score, Some(14.0), "{}", describe(&report));
     let report = check(
         &world,
         "graded",
@@ -251,10 +251,10 @@ async fn graders_add_groups_up() {
         (report.score, report.runs.len()),
         (Some(12.0), 4),
         "{}",
-        told(&report)
+        describe(&report)
     );
     check(&world, "graded", "print(0)", Verdict::Wa).await;
-    for (problem, said) in [
+    for (problem, message) in [
         ("crashes", "exited with code 1: no idea"),
         ("silent", "gave no result"),
         ("flood", "wrote too much output"),
@@ -265,7 +265,7 @@ async fn graders_add_groups_up() {
             reason.contains("the grader grade.py of secret/a"),
             "{reason}"
         );
-        assert!(reason.contains(said), "{reason}");
+        assert!(reason.contains(message), "{reason}");
     }
 }
 
@@ -292,14 +292,14 @@ sys.exit(42)
     let yaml = "name: Static\nproblem_format_version: 2025-09\ntype: scoring\n";
     let world = World::real(&[package("static", yaml, &files)]);
     let report = check(&world, "static", ECHO, Verdict::Ac).await;
-    assert_eq!(report.score, Some(97.0), "{}", told(&report));
+    assert_eq!(report.score, Some(97.0), "{}", describe(&report));
     assert_eq!(report.runs.len(), 3);
     assert_eq!(
         report.runs[0].judge_message.as_deref(),
         Some("14 characters")
     );
     let report = check(&world, "static", "# goto\nprint(input())", Verdict::Ac).await;
-    assert_eq!(report.score, Some(90.0), "{}", told(&report));
+    assert_eq!(report.score, Some(90.0), "{}", describe(&report));
     assert_eq!(report.runs[0].verdict, Verdict::Wa);
 }
 
@@ -425,7 +425,7 @@ async fn large_testcases_cost_no_memory() {
         ("plain", says, Verdict::Ac),
     ] {
         let report = world.judge_file(problem, "c", "main.c", source).await;
-        assert_eq!(report.verdict, verdict, "{problem}: {}", told(&report));
+        assert_eq!(report.verdict, verdict, "{problem}: {}", describe(&report));
     }
     let mib = |bytes: u64| bytes >> 20;
     let (import, judging) = (imported - before, peak_memory_bytes() - imported);
@@ -462,7 +462,7 @@ async fn newer_packages_forbid_writing_and_count_all_output() {
         ("helper.py", "def it():\n    open('x', 'w')"),
     ];
     let report = world.judge_files("strict", "python3", &two_files).await;
-    assert_eq!(report.verdict, Verdict::Rte, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Rte, "{}", describe(&report));
 
     let noise = |to_errors: u32| {
         format!("import sys\nsys.stderr.write('x' * {to_errors})\nprint(' ' * 700000 + input())")

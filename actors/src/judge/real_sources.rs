@@ -3,7 +3,7 @@
 
 use judging::verdicts::Verdict;
 
-use super::real_kinds::{ECHO, check, package, told};
+use super::real_kinds::{ECHO, check, describe, package};
 use crate::testing::World;
 
 const NEWER: &str = "name: Newer\nproblem_format_version: 2025-09\nlimits:\n  code: 1\n";
@@ -19,8 +19,8 @@ async fn code_above_the_limit_does_not_compile() {
         Verdict::Ce,
     )
     .await;
-    let said = report.compile.unwrap().message;
-    assert!(said.contains("1039 bytes of code"), "{said}");
+    let message = report.compile.unwrap().message;
+    assert!(message.contains("1039 bytes of code"), "{message}");
 }
 
 #[actix::test]
@@ -33,11 +33,11 @@ async fn only_languages_that_the_problem_names_are_judged() {
         world.judge_file("named", language, name, source).await
     };
     let report = judge("pypy3", "main.py", ECHO).await;
-    assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ac, "{}", describe(&report));
     let report = judge("bash", "main.sh", "cat").await;
-    assert_eq!(report.verdict, Verdict::Ce, "{}", told(&report));
-    let said = report.compile.unwrap().message;
-    assert!(said.contains("only in: c, python3"), "{said}");
+    assert_eq!(report.verdict, Verdict::Ce, "{}", describe(&report));
+    let message = report.compile.unwrap().message;
+    assert!(message.contains("only in: c, python3"), "{message}");
 }
 
 #[actix::test]
@@ -49,7 +49,7 @@ async fn compiled_programs_start_beside_included_data() {
     let world = World::real(&[package("beside", "name: Beside\n", &files)]);
     let source = "#include <stdio.h>\n#include \"io.h\"\nint main(void) { int n, seven = 0; scanf(\"%d\", &n); fscanf(fopen(NAME, \"r\"), \"%d\", &seven); printf(\"%d\", n + seven - 7); }";
     let report = world.judge_file("beside", "c", "main.c", source).await;
-    assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ac, "{}", describe(&report));
 }
 
 /// Otherwise a package's broken validator would be compiled for every submission.
@@ -59,7 +59,7 @@ async fn what_the_compiler_refused_is_not_compiled_again_at_once() {
     let judge = async || {
         let source = "int main(void) { return missing; }";
         let report = world.judge_file("refused", "c", "main.c", source).await;
-        assert_eq!(report.verdict, Verdict::Ce, "{}", told(&report));
+        assert_eq!(report.verdict, Verdict::Ce, "{}", describe(&report));
         report.compile.unwrap()
     };
     // No two compilations take the same time to the nanosecond.
@@ -90,13 +90,18 @@ async fn sources_of_their_time_compile() {
         ("bool more(int &n) { return cin >> n; }", "more(n);"),
     ] {
         let report = judge(globals, read).await;
-        assert_eq!(report.verdict, Verdict::Ac, "{globals}: {}", told(&report));
+        assert_eq!(
+            report.verdict,
+            Verdict::Ac,
+            "{globals}: {}",
+            describe(&report)
+        );
     }
     let report = judge("int size;", "cin >> size; n = sizes;").await;
-    let said = report.compile.unwrap().message;
+    let message = report.compile.unwrap().message;
     assert!(
-        said.contains("is ambiguous"),
-        "the first word counts: {said}"
+        message.contains("is ambiguous"),
+        "the first word counts: {message}"
     );
 }
 
@@ -110,11 +115,11 @@ async fn large_programs_run_and_larger_ones_are_named() {
         world.judge_file("large", "c", "main.c", &source).await
     };
     let report = judge(512).await;
-    assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ac, "{}", describe(&report));
     let report = judge(700).await;
-    assert_eq!(report.verdict, Verdict::Ce, "{}", told(&report));
-    let said = report.compile.unwrap().message;
-    assert!(said.contains("larger than 640 MiB"), "{said}");
+    assert_eq!(report.verdict, Verdict::Ce, "{}", describe(&report));
+    let message = report.compile.unwrap().message;
+    assert!(message.contains("larger than 640 MiB"), "{message}");
 }
 
 #[actix::test]
@@ -140,8 +145,8 @@ async fn included_files_replace_those_of_the_submission() {
             ],
         )
         .await;
-    assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ac, "{}", describe(&report));
     let source = "#include <stdio.h>\n#include \"io.h\"\nint main(void) { int n; READ(n); printf(\"%d\", n); }";
     let report = world.judge_file("included", "c", "main.c", source).await;
-    assert_eq!(report.verdict, Verdict::Ac, "{}", told(&report));
+    assert_eq!(report.verdict, Verdict::Ac, "{}", describe(&report));
 }

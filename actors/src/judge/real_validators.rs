@@ -179,14 +179,18 @@ async fn hostile_validators_are_judge_errors_or_harmless() {
     let world = World::real(&packages);
     for (id, _) in HARMLESS {
         let report = check(&world, id, ECHO, Verdict::Ac).await;
-        let said = report.runs[0].judge_message.as_deref();
-        assert_eq!(said == Some("seen"), *id == "unreadable", "{id}: {said:?}");
+        let message = report.runs[0].judge_message.as_deref();
+        assert_eq!(
+            message == Some("seen"),
+            *id == "unreadable",
+            "{id}: {message:?}"
+        );
     }
     for (id, _, expected) in ERRORS {
-        let said = staff_reads(&world, id).await;
+        let message = staff_reads(&world, id).await;
         assert!(
-            said.contains("the output validator bad.cpp") && said.contains(expected),
-            "{id}: {said}"
+            message.contains("the output validator bad.cpp") && message.contains(expected),
+            "{id}: {message}"
         );
     }
 }
@@ -265,8 +269,8 @@ async fn testlib_checkers_speak_their_own_contract() {
         report.runs[0].judge_message.as_deref(),
         Some("a number is expected")
     );
-    for (said, expected) in [("100", "exited with code 9"), ("101", "the jury is wrong")] {
-        let report = check(&world, "plain", &format!("print({said})"), Verdict::Je).await;
+    for (message, expected) in [("100", "exited with code 9"), ("101", "the jury is wrong")] {
+        let report = check(&world, "plain", &format!("print({message})"), Verdict::Je).await;
         let reason = report.staff_message.unwrap();
         assert!(
             reason.contains("check") && reason.contains(expected),
@@ -311,10 +315,10 @@ async fn scores_are_those_the_validator_writes() {
         reason.contains("v.py accepted the output and did not write score.txt"),
         "{reason}"
     );
-    let said = staff_reads(&world, "both").await;
+    let message = staff_reads(&world, "both").await;
     assert!(
-        said.contains("wrote both score.txt and score_multiplier.txt"),
-        "{said}"
+        message.contains("wrote both score.txt and score_multiplier.txt"),
+        "{message}"
     );
 }
 
@@ -385,10 +389,10 @@ async fn programs_of_packages_come_in_many_forms() {
         check(&world, problem, ECHO, Verdict::Ac).await;
         check(&world, problem, "print(0)", Verdict::Wa).await;
     }
-    let said = staff_reads(&world, "broken").await;
+    let message = staff_reads(&world, "broken").await;
     assert!(
-        said.contains("the output validator v.c does not compile"),
-        "{said}"
+        message.contains("the output validator v.c does not compile"),
+        "{message}"
     );
 }
 

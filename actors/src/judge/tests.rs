@@ -98,8 +98,8 @@ async fn nothing_is_run_after_the_first_rejection() {
     // Up to three runs are queued ahead. They are cancelled instead of finishing.
     assert!(started <= 2 + 3, "{:?}", world.script.happened());
     assert_eq!(report.message, "secret/002: the output is wrong");
-    let said = report.runs[1].judge_message.clone().unwrap();
-    assert!(said.contains('2') && said.contains('0'), "{said}");
+    let message = report.runs[1].judge_message.clone().unwrap();
+    assert!(message.contains('2') && message.contains('0'), "{message}");
 }
 
 #[actix::test]
@@ -285,8 +285,8 @@ async fn what_cannot_be_judged_is_a_judge_error_at_once() {
         let id = world.submit_attempt(problem, language, "sum", 1);
         let report = world.verdict(id).await;
         assert_eq!(report.verdict, Verdict::Je);
-        let said = report.staff_message.unwrap();
-        assert!(said.contains(reason), "{said}");
+        let message = report.staff_message.unwrap();
+        assert!(message.contains(reason), "{message}");
         assert!(
             !report.message.contains(reason),
             "contestants do not read it"

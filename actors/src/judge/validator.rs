@@ -104,7 +104,7 @@ impl<'a> Validators<'a> {
         let mut decisions = Vec::new();
         let mut feedback = Feedback::default();
         for index in self.asked(turn.testcase) {
-            let (decision, said) = if self.convention(index).is_checker() {
+            let (decision, text) = if self.convention(index).is_checker() {
                 let output = Content::File(Arc::clone(&output));
                 self.check(index, turn, output).await?
             } else {
@@ -115,7 +115,7 @@ impl<'a> Validators<'a> {
             };
             let done = decision != Decision::Accept;
             decisions.push(decision);
-            feedback.merge(said);
+            feedback.merge(text);
             if done {
                 break;
             }
@@ -302,7 +302,7 @@ pub(super) async fn conclude(
     };
     (feedback.is_of_checker, feedback.points) = (true, checked.points);
     let message = cut(&checked.message, MESSAGE_BYTES).to_owned();
-    feedback.judge_message = Some(message).filter(|said| !said.is_empty());
+    feedback.judge_message = Some(message).filter(|text| !text.is_empty());
     Ok((explained(checked.decision, &[], &feedback), feedback))
 }
 
@@ -311,13 +311,13 @@ fn explained(decision: Decision, stderr: &[u8], feedback: &Feedback) -> Decision
     let Decision::JudgeError(mut reason) = decision else {
         return decision;
     };
-    for said in [
+    for text in [
         String::from_utf8_lossy(stderr).trim(),
         feedback.judge_message.as_deref().unwrap_or(""),
     ] {
-        if !said.is_empty() {
+        if !text.is_empty() {
             reason.push_str(": ");
-            reason.push_str(cut(said, MESSAGE_BYTES));
+            reason.push_str(cut(text, MESSAGE_BYTES));
         }
     }
     Decision::JudgeError(reason)

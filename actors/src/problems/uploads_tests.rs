@@ -200,9 +200,9 @@ fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
         .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
         .unwrap();
     assert_eq!(uploaded.package.testcases.len(), 1);
-    let told = uploaded.warnings.iter().map(ToString::to_string);
-    let told = told.filter(|warning| warning.contains("ignored because of its name"));
-    assert_eq!(told.count(), 2);
+    let messages = uploaded.warnings.iter().map(ToString::to_string);
+    let messages = messages.filter(|warning| warning.contains("ignored because of its name"));
+    assert_eq!(messages.count(), 2);
     let secret = uploaded.package.root.join("data/secret");
     assert_eq!(fs::read_dir(secret).unwrap().count(), 2);
 

@@ -169,14 +169,14 @@ impl Versions {
         for (problem, hash) in self.on_disk()? {
             let dir = self.dir(&problem, hash);
             match read::<Description>(&dir.join(DESCRIPTION)) {
-                Ok(said) => found.push(Version {
+                Ok(message) => found.push(Version {
                     problem,
                     hash,
-                    uploaded_at: said.uploaded_at,
-                    name: said.name,
-                    format: said.format,
-                    testcases: said.testcases,
-                    number: said.number,
+                    uploaded_at: message.uploaded_at,
+                    name: message.name,
+                    format: message.format,
+                    testcases: message.testcases,
+                    number: message.number,
                 }),
                 Err(error) => {
                     tracing::error!(dir = %dir.display(), %error, "a version of a problem cannot be read");

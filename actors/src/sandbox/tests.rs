@@ -43,8 +43,8 @@ async fn whatever_a_frozen_worker_is_asked_has_an_end() {
             3 => sandbox.take("/tmp", &[]).await.map(drop),
             _ => sandbox.collect("/tmp", limits).await.map(drop),
         };
-        let said = answer.unwrap_err().to_string();
-        assert!(said.contains("did not respond in time"), "{said}");
+        let message = answer.unwrap_err().to_string();
+        assert!(message.contains("did not respond in time"), "{message}");
     }
     drop(lease);
     assert_eq!(world.pool.report().busy, 0);

@@ -76,14 +76,14 @@ mod tests {
 
     fn check(at_ms: &[u64], expected: &str) {
         let mut window = RestartWindow::new(Intensity::default());
-        let said: Vec<String> = at_ms
+        let results: Vec<String> = at_ms
             .iter()
             .map(|ms| match window.panicked(Duration::from_millis(*ms)) {
                 Verdict::RestartAfter(delay) => format!("{}", delay.as_millis()),
                 Verdict::GiveUp => "x".to_owned(),
             })
             .collect();
-        assert_eq!(said.join(" "), expected);
+        assert_eq!(results.join(" "), expected);
     }
 
     #[test]

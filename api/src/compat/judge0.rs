@@ -102,14 +102,14 @@ impl Call {
     }
 
     fn is_base64(&self) -> bool {
-        let said = self.params.text("base64_encoded");
+        let value = self.params.text("base64_encoded");
         match self
             .foreign
             .settings
             .is_on("disable_implicit_base64_encoding")
         {
-            true => said.as_deref() == Some("true"),
-            false => said.as_deref() != Some("false"),
+            true => value.as_deref() == Some("true"),
+            false => value.as_deref() != Some("false"),
         }
     }
 

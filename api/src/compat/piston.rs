@@ -111,10 +111,10 @@ fn killed(status: &'static str, message: &str) -> End {
 }
 
 fn compile_stage(report: &CompileReport) -> Value {
-    let (code, said) = results::compiler(report);
+    let (code, message) = results::compiler(report);
     stage(
         code.map_or_else(|| killed("TO", "Time limit exceeded"), exited),
-        [String::new(), said.to_owned()],
+        [String::new(), message.to_owned()],
         (report.cpu, report.wall, 0),
     )
 }

@@ -176,8 +176,8 @@ fn answer(ran: &RunState, fetch: Vec<String>) -> Value {
         Some(_) => envelope("Failed", ""),
     };
     if let Some(compile) = ran.compile() {
-        let (code, said) = results::compiler(compile);
-        answer["compile_result"] = stage(code, compile.wall, "", said);
+        let (code, message) = results::compiler(compile);
+        answer["compile_result"] = stage(code, compile.wall, "", message);
     }
     if let Some(run) = ran.deciding() {
         let left = |path: String| {

@@ -79,12 +79,12 @@ pub(crate) fn counted(
     if matches!(
         identified,
         Ok((_, Grant::Public)) | Err(Refusal::Unauthorized(_))
-    ) && let Some((standing, refusal)) = system
+    ) && let Some((quota, refusal)) = system
         .service()
         .access()
         .limit_anonymous(address(system, request))
     {
-        rate_limits::note(request, vec![standing]);
+        rate_limits::note(request, vec![quota]);
         refusal.map_or(Ok(()), Err)?;
     }
     identified

@@ -121,9 +121,9 @@ async fn work(
         // A disconnected client is noticed when the response is dropped.
         let _ = lines.send(serde_json::to_string(&line).unwrap_or_default() + "\n");
     };
-    let tell = |line: Line| send(VerifyLine::Submission(line));
+    let notify = |line: Line| send(VerifyLine::Submission(line));
     let shown = package.id.to_string();
-    match PackageVerifier::new(&bench, package, shown, &tell)
+    match PackageVerifier::new(&bench, package, shown, &notify)
         .verify()
         .await
     {

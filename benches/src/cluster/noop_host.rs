@@ -111,9 +111,9 @@ async fn pump(
                 tokio::time::sleep(work).await;
             }
             // The slot is free as soon as the program has ended.
-            let told = log.append(vec![judged(&job)]);
+            let appended = log.append(vec![judged(&job)]);
             drop(slot);
-            match told.await {
+            match appended.await {
                 Ok(_) => jobs.settle(job.judgement),
                 Err(_) => jobs.requeue_job(job),
             }

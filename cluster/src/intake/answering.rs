@@ -99,7 +99,7 @@ impl VerdictSender {
                 let own = self.replies.lock().judged(judgement, named, self.now());
                 for to in own {
                     self.parts.faults.deadly("reply-due");
-                    self.tell(to, &judged.report, judged.of.traceparent.as_deref());
+                    self.notify(to, &judged.report, judged.of.traceparent.as_deref());
                 }
             }
             _ => {}
@@ -117,13 +117,13 @@ impl VerdictSender {
         };
         self.replies.lock().wants(submission, address);
         let verdict = self.parts.store.latest_judgement(submission).ok()??;
-        self.replies.lock().told(submission, &to);
+        self.replies.lock().delivered(submission, &to);
         Some(verdict)
     }
 
-    fn tell(&self, to: ReplyTo, report: &VerdictReport, traceparent: Option<&str>) {
+    fn notify(&self, to: ReplyTo, report: &VerdictReport, traceparent: Option<&str>) {
         let reply = traced(verdict_reply(&to, report), traceparent);
-        if !self.parts.publisher.tell(reply) {
+        if !self.parts.publisher.notify(reply) {
             let now = self.now();
             self.replies.lock().again(report.judgement, to, now);
         }
@@ -131,7 +131,7 @@ impl VerdictSender {
 
     fn send_late(&self, judgement: JudgementId, to: ReplyTo) {
         match self.parts.store.judgement(judgement) {
-            Ok(Some(report)) => self.tell(to, &report, None),
+            Ok(Some(report)) => self.notify(to, &report, None),
             Ok(None) => {}
             Err(error) => {
                 tracing::warn!(%judgement, %error, "failed to read a verdict for a producer; retrying");
@@ -158,7 +158,7 @@ impl VerdictSender {
                     && let Some(note) = JobNote::read(&note)
                     && let Some(to) = note.reply
                 {
-                    self.tell(to, report, note.traceparent.as_deref());
+                    self.notify(to, report, note.traceparent.as_deref());
                 }
             }
             tokio::task::yield_now().await;

@@ -86,10 +86,10 @@ pub fn rejected(to: &ReplyTo, message_id: Option<&str>, problem: &Problem) -> Re
 /// Builds the reply with a verdict, which may be `JE`.
 #[must_use]
 pub fn judged(to: &ReplyTo, report: &VerdictReport) -> Reply {
-    let told = verdict(report);
+    let summary = verdict(report);
     let body = match to.form {
-        ReplyForm::Gavel => told,
-        ReplyForm::Celery => celery(to, "SUCCESS", told),
+        ReplyForm::Gavel => summary,
+        ReplyForm::Celery => celery(to, "SUCCESS", summary),
     };
     reply(to, JUDGED, Some(report.judgement.to_string()), body)
 }
@@ -119,7 +119,7 @@ fn celery(to: &ReplyTo, status: &str, result: Value) -> Value {
 fn verdict(report: &VerdictReport) -> Value {
     let SubmissionId(id) = report.judgement.submission;
     let runs: Vec<Value> = report.runs.iter().map(run).collect();
-    let mut told = json!({
+    let mut summary = json!({
         "id": id,
         "status": "done",
         "generation": report.judgement.generation,
@@ -140,12 +140,12 @@ fn verdict(report: &VerdictReport) -> Value {
         "startedAt": format_time(report.started_at),
         "endedAt": format_time(report.ended_at),
     });
-    drop_nulls(&mut told, &["score", "compile", "cancelled"]);
-    told
+    drop_nulls(&mut summary, &["score", "compile", "cancelled"]);
+    summary
 }
 
 fn run(run: &judging::judgements::RunReport) -> Value {
-    let mut told = json!({
+    let mut summary = json!({
         "ordinal": run.ordinal,
         "testcase": run.testcase,
         "verdict": run.verdict,
@@ -155,8 +155,8 @@ fn run(run: &judging::judgements::RunReport) -> Value {
         "wallMs": millis(run.evidence.wall),
         "memoryBytes": run.evidence.memory_bytes,
     });
-    drop_nulls(&mut told, &["score"]);
-    told
+    drop_nulls(&mut summary, &["score"]);
+    summary
 }
 
 fn drop_nulls(value: &mut Value, names: &[&str]) {

@@ -365,7 +365,7 @@ impl Shared {
             }
             match self.acceptor.accept(request.clone()).await {
                 Ok(accepted) => {
-                    self.tell(request, &accepted);
+                    self.notify(request, &accepted);
                     let repeated = accepted.repeated;
                     return Settled::Done(if repeated { "repeated" } else { "accepted" });
                 }
@@ -385,7 +385,7 @@ impl Shared {
         }
     }
 
-    fn tell(&self, request: &SubmissionRequest, accepted: &Accepted) {
+    fn notify(&self, request: &SubmissionRequest, accepted: &Accepted) {
         let Some(to) = &request.reply else { return };
         let taken = reply::accepted(to, request, accepted.seq, accepted.repeated);
         let of_trace = |message| amqp::traced(message, request.traceparent.as_deref());
@@ -398,7 +398,7 @@ impl Shared {
         };
         let verdict = of_trace(amqp::verdict_reply(to, report));
         for message in taken.into_iter().chain([verdict]) {
-            self.publisher.tell(message);
+            self.publisher.notify(message);
         }
     }
 
@@ -428,8 +428,8 @@ impl Shared {
             }
             tokio::time::sleep_until(again).await;
         }
-        let told = refusal.to.is_some();
-        metrics::counter!("gavel_intake_rejected_total", "code" => code, "told" => told.to_string())
+        let can_reply = refusal.to.is_some();
+        metrics::counter!("gavel_intake_rejected_total", "code" => code, "told" => can_reply.to_string())
             .increment(1);
         if let Some(to) = &refusal.to {
             tracing::info!(
@@ -439,7 +439,7 @@ impl Shared {
                 "rejected and parked a message"
             );
             let reply = reply::rejected(to, refusal.message_id.as_deref(), &refusal.problem);
-            self.publisher.tell(amqp::message(reply));
+            self.publisher.notify(amqp::message(reply));
         } else {
             tracing::warn!(
                 code,

@@ -221,14 +221,14 @@ fn nobody_is_made_to_write_into_a_foreign_queue() {
             m.user_id = Some(user.to_owned());
             m.reply_to = Some(queue.to_owned());
         });
-        let told = address(&incoming, &bounds());
+        let target = address(&incoming, &bounds());
         match read(&incoming, &bounds()) {
             Ok(request) => {
-                assert_eq!(request.reply, told);
+                assert_eq!(request.reply, target);
                 true
             }
             Err(problem) => {
-                assert_eq!((problem.code, told), ("forbidden_reply_to", None));
+                assert_eq!((problem.code, target), ("forbidden_reply_to", None));
                 false
             }
         }
@@ -372,8 +372,8 @@ proptest::proptest! {
             ..Incoming::default()
         };
         read(&incoming, &bounds()).ok();
-        let told = address(&incoming, &bounds());
-        proptest::prop_assert!(told.is_none_or(|to| !to.queue.starts_with("gavel.v1")));
+        let target = address(&incoming, &bounds());
+        proptest::prop_assert!(target.is_none_or(|to| !to.queue.starts_with("gavel.v1")));
     }
 
     #[test]

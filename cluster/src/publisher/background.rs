@@ -58,7 +58,7 @@ impl BackgroundSender {
     }
 
     /// Queues a message. Returns `false` if that would exceed the byte limit.
-    pub(super) fn tell(&self, message: Message) -> bool {
+    pub(super) fn notify(&self, message: Message) -> bool {
         let bytes = u32::try_from(message.body.len() + OVERHEAD).unwrap_or(u32::MAX);
         let Ok(room) = Arc::clone(&self.room).try_acquire_many_owned(bytes) else {
             return false;
@@ -77,7 +77,7 @@ impl BackgroundSender {
     }
 
     /// Waits until no message is pending.
-    pub(super) async fn told(&self) {
+    pub(super) async fn flushed(&self) {
         // The semaphore is never closed.
         let _ = self.room.acquire_many(BYTES).await;
     }

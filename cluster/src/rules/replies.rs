@@ -91,7 +91,7 @@ impl<T: Clone + PartialEq> Replies<T> {
     }
 
     /// Removes an address that has received the verdict.
-    pub fn told(&mut self, submission: SubmissionId, to: &T) {
+    pub fn delivered(&mut self, submission: SubmissionId, to: &T) {
         if let Some((_, addresses)) = self.wanted.get_mut(&submission) {
             addresses.retain(|known| known.to != *to);
             if addresses.is_empty() {
@@ -251,13 +251,13 @@ mod tests {
         let [_, mut two] = both();
         two.wants(first(1).submission, address("new", "g2"));
         two.wants(first(1).submission, address("new", "g2"));
-        let told = two.judged(first(1), Some(address("a", "g1")), 0);
-        assert_eq!(told, ["new"]);
+        let delivered = two.judged(first(1), Some(address("a", "g1")), 0);
+        assert_eq!(delivered, ["new"]);
         let [_, mut two] = both();
         two.wants(first(1).submission, address("new", "g2"));
-        two.told(first(1).submission, &"new");
+        two.delivered(first(1).submission, &"new");
         assert_eq!(two.wanted.len(), 1, "the other one was not told");
-        two.told(first(1).submission, &"a");
+        two.delivered(first(1).submission, &"a");
         assert_eq!((two.wanted.len(), two.order.len()), (0, 0));
         for (n, to) in ["b", "c", "d", "e", "f"].into_iter().enumerate() {
             two.wants(first(2).submission, address(to, "g2"));

@@ -203,7 +203,10 @@ impl Shared {
             at: received.written_at(self),
             events,
             deferral,
-            aside: received.message.as_ref().and_then(|said| self.aside(said)),
+            aside: received
+                .message
+                .as_ref()
+                .and_then(|message| self.aside(message)),
             restored: meaning.restored,
             decides: meaning.decides,
         })

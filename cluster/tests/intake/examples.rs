@@ -104,11 +104,11 @@ async fn each_example_says_when_it_is_refused() {
     let commands = commands().await;
     for command in &commands {
         let output = run(command, &bench.topology.intake_exchange()).await;
-        let said = String::from_utf8_lossy(&output.stderr);
+        let message = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(1), "{command}: {output:?}");
         assert!(
-            said.contains("there is no problem like that"),
-            "{command}: {said}"
+            message.contains("there is no problem like that"),
+            "{command}: {message}"
         );
         bench.parked().await;
     }
@@ -127,10 +127,10 @@ async fn each_example_with_confirms_notices_that_nobody_reads() {
         // This exchange exists, but has no binding for these routing keys.
         let output = run(command, &bench.topology.wake_exchange()).await;
         assert_eq!(output.status.code(), Some(1), "{command}: {output:?}");
-        let said = String::from_utf8_lossy(&output.stderr);
+        let message = String::from_utf8_lossy(&output.stderr);
         assert!(
-            !said.contains("minute") && !said.contains("Timeout"),
-            "{command}: {said}"
+            !message.contains("minute") && !message.contains("Timeout"),
+            "{command}: {message}"
         );
     }
     bench.end(0, 0).await;

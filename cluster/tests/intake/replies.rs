@@ -35,27 +35,27 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
     let proxy = Proxy::new(&bench::url(), b"", b"").await;
     let config = BrokerConfig::new(std::slice::from_ref(&proxy.url), "gavel-test-told").unwrap();
     let publisher = Publisher::start(&Broker::new(config), &bench.topology);
-    let tell = |n: u128| {
+    let notify = |n: u128| {
         let to = to(&bench.replies, &n.to_string());
-        assert!(publisher.tell(verdict_reply(&to, &verdict(id(n)))));
+        assert!(publisher.notify(verdict_reply(&to, &verdict(id(n)))));
     };
     // Send replies before the first connection and around a connection loss.
-    tell(0);
+    notify(0);
     bench.reply().await;
     proxy.cut();
     let mut waiting: Vec<String> = (1..40).map(|n: u128| n.to_string()).collect();
     for n in 1..40 {
-        tell(n);
+        notify(n);
         if n == 20 {
             proxy.cut();
         }
     }
     while !waiting.is_empty() {
         let (_, _, properties) = bench.reply().await;
-        let told = properties.correlation_id().clone().unwrap().to_string();
-        waiting.retain(|one| *one != told);
+        let id_text = properties.correlation_id().clone().unwrap().to_string();
+        waiting.retain(|one| *one != id_text);
     }
-    tokio::time::timeout(Duration::from_secs(20), publisher.told())
+    tokio::time::timeout(Duration::from_secs(20), publisher.flushed())
         .await
         .expect("nothing is on its way any more");
     bench.end(0, 0).await;
@@ -96,12 +96,12 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
     assert!(address.starts_with("amq.rabbitmq.reply-to."), "{address}");
     for (n, queue) in [(1, "gavel.reply.nobody"), (2, &address)] {
         let message = verdict_reply(&to(queue, "17"), &verdict(id(n)));
-        assert!(bench.publisher.tell(message));
+        assert!(bench.publisher.notify(message));
     }
-    let told = replies.next().await.unwrap().unwrap();
-    let correlation_id = told.properties.correlation_id().clone().unwrap();
+    let id_text = replies.next().await.unwrap().unwrap();
+    let correlation_id = id_text.properties.correlation_id().clone().unwrap();
     assert_eq!(correlation_id.as_str(), "17");
-    tokio::time::timeout(Duration::from_secs(5), bench.publisher.told())
+    tokio::time::timeout(Duration::from_secs(5), bench.publisher.flushed())
         .await
         .expect("it is done with both");
     let more = tokio::time::timeout(Duration::from_millis(1500), replies.next()).await;
@@ -145,11 +145,12 @@ async fn who_hears_nothing_is_counted() {
     bench.send_raw(b"{", usual()).await;
     assert_eq!(bench.reply().await.0, "submission.rejected.v1");
     let counted = recorder.handle().render();
-    for (code, told, count) in [
+    for (code, id_text, count) in [
         ("forbidden_reply_to", false, silent.len()),
         ("malformed_json", true, 1),
     ] {
-        let line = format!(r#"gavel_intake_rejected_total{{code="{code}",told="{told}"}} {count}"#);
+        let line =
+            format!(r#"gavel_intake_rejected_total{{code="{code}",told="{id_text}"}} {count}"#);
         assert!(counted.contains(&line), "{line} is not in {counted}");
     }
     assert!(bench.requests().is_empty());

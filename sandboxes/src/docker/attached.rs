@@ -34,7 +34,10 @@ impl Attached {
     fn closed(&self) -> Error {
         match self.stderr.trim() {
             "" => closed(),
-            said => Error::new(closed().kind(), format!("the container reported: {said}")),
+            message => Error::new(
+                closed().kind(),
+                format!("the container reported: {message}"),
+            ),
         }
     }
 }

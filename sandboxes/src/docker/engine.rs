@@ -160,11 +160,11 @@ fn unreachable(endpoint: Option<&str>, why: &str) -> BackendError {
 /// Converts a Docker API error into a failure of the named step.
 pub(crate) fn failed(name: &'static str) -> impl FnOnce(Error) -> BackendError {
     move |error| {
-        let said = match error {
+        let text = match error {
             Error::DockerResponseServerError { message, .. } => message,
             other => other.to_string(),
         };
-        step(name)(std::io::Error::other(said))
+        step(name)(std::io::Error::other(text))
     }
 }
 

@@ -130,9 +130,9 @@ impl Suite {
             },
         };
         if !is_right {
-            let said = String::from_utf8_lossy(&outcome.stderr);
+            let message = String::from_utf8_lossy(&outcome.stderr);
             ruling.hole(format!(
-                "it printed {text:.500?}, with standard error {said:.500?}"
+                "it printed {text:.500?}, with standard error {message:.500?}"
             ));
         }
         Ok(())

@@ -106,12 +106,12 @@ impl Honest {
             .to_owned();
         let is_right = printed == self.prints
             && (outcome.exit, outcome.stop, outcome.oom_kills) == (Exit::Code(0), None, 0);
-        let said = || {
+        let message = || {
             format!(
                 "{} printed {printed:.80?}, {:?} {:?}, {} killed",
                 self.name, outcome.exit, outcome.stop, outcome.oom_kills
             )
         };
-        Ok((!is_right).then(said))
+        Ok((!is_right).then(message))
     }
 }

@@ -418,8 +418,8 @@ mod tests {
             .stdout(std::process::Stdio::piped())
             .spawn()
             .unwrap();
-        let mut said = [0; 4];
-        std::io::Read::read_exact(&mut other.stdout.take().unwrap(), &mut said).unwrap();
+        let mut buffer = [0; 4];
+        std::io::Read::read_exact(&mut other.stdout.take().unwrap(), &mut buffer).unwrap();
         assert_eq!(HostSnapshot::memory_lost_since(&before), None);
         drop(other.stdin.take());
         other.wait().unwrap();

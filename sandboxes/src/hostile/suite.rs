@@ -352,14 +352,14 @@ impl Suite {
             _ => None,
         };
         if let Some(wrong) = wrong {
-            let said = format!(
+            let message = format!(
                 "{wrong}: {:?} CPU, {:?} wall time",
                 outcome.cpu, outcome.wall
             );
             match attack.evidence {
-                Some(Evidence::LeftOver) => ruling.hole(said),
+                Some(Evidence::LeftOver) => ruling.hole(message),
                 // Timing also depends on the machine, so it is reported only if it is reproducible.
-                _ => ruling.doubt(said),
+                _ => ruling.doubt(message),
             }
         }
         if outcome.stdout.len > limits.output_bytes

@@ -37,14 +37,14 @@ pub enum PrecompileError {
     #[error("the sandbox failed")]
     Sandbox(#[from] BackendError),
     /// A command failed.
-    #[error("{command} failed ({end}): {said}")]
+    #[error("{command} failed ({end}): {stderr}")]
     Command {
         /// The command line.
         command: String,
         /// How the command ended.
         end: String,
         /// The start of its standard error.
-        said: String,
+        stderr: String,
     },
     /// The commands succeeded but produced no files.
     #[error("the commands produced no files")]
@@ -212,7 +212,7 @@ fn failed(command: &str, outcome: &Outcome) -> PrecompileError {
     PrecompileError::Command {
         command: shorten(command),
         end: format!("{:?} {:?}", outcome.stop, outcome.exit),
-        said: shorten(&String::from_utf8_lossy(&outcome.stderr)),
+        stderr: shorten(&String::from_utf8_lossy(&outcome.stderr)),
     }
 }
 

@@ -261,16 +261,16 @@ fn describe(outcome: &Outcome) -> String {
         (None, Exit::Code(code)) => format!("exit code {code}"),
         (None, Exit::Signal(signal)) => format!("signal {signal}"),
     };
-    let said = first_lines(&String::from_utf8_lossy(&outcome.stderr));
+    let message = first_lines(&String::from_utf8_lossy(&outcome.stderr));
     let oom = if outcome.oom_kills > 0 {
         ", out of memory"
     } else {
         ""
     };
-    if said.is_empty() {
+    if message.is_empty() {
         format!("{end}{oom}")
     } else {
-        format!("{end}{oom}, {said}")
+        format!("{end}{oom}, {message}")
     }
 }
 

@@ -181,7 +181,8 @@ impl Factory {
     ) -> Result<Asleep, BackendError> {
         let memory = Memory::Saved {
             memory: &template.memory,
-            devices: told(&template.devices).map_err(step("open a virtual machine snapshot"))?,
+            devices: handshake(&template.devices)
+                .map_err(step("open a virtual machine snapshot"))?,
         };
         let Started {
             mut asleep,
@@ -189,7 +190,7 @@ impl Factory {
         } = self.start(Some(slot), memory, "").await?;
         let uri = format!("fd:{}", devices.unwrap_or(-1));
         let monitor = &mut asleep.monitor;
-        let told = async {
+        let handshake = async {
             monitor.send_command("qmp_capabilities", &json!({})).await?;
             let ignore_shared =
                 json!({"capabilities": [{"capability": "x-ignore-shared", "state": true}]});
@@ -200,7 +201,7 @@ impl Factory {
                 .send_command("migrate-incoming", &json!({"uri": uri}))
                 .await
         };
-        match told.await {
+        match handshake.await {
             Ok(()) => Ok(asleep),
             Err(error) => Err(explain(
                 step("restore a virtual machine snapshot")(error),
@@ -239,7 +240,7 @@ impl Factory {
 
 /// Streams a file through a pipe, because QEMU 11 and later cannot restore a snapshot from a
 /// regular file.
-fn told(file: &File) -> std::io::Result<File> {
+fn handshake(file: &File) -> std::io::Result<File> {
     let mut file = File::open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
     let (reader, mut writer) = std::io::pipe()?;
     // The copy also stops if QEMU exits before reading everything.

@@ -64,9 +64,9 @@ impl Qmp {
             }
             let mut message: Value = serde_json::from_str(&line).map_err(Error::other)?;
             if let Some(error) = message.get("error") {
-                let said = error.get("desc").and_then(Value::as_str);
-                let said = said.unwrap_or("unknown error");
-                return Err(Error::other(format!("{command}: {said}")));
+                let text = error.get("desc").and_then(Value::as_str);
+                let text = text.unwrap_or("unknown error");
+                return Err(Error::other(format!("{command}: {text}")));
             }
             if let Some(response) = message.get_mut("return") {
                 return Ok(response.take());

@@ -24,7 +24,7 @@ pub struct Finding {
     /// A description of what was found.
     pub detail: String,
     /// How to fix it if it is not met.
-    pub mend: String,
+    pub fix: String,
 }
 
 /// Checks all prerequisites without changing anything. Some problems, such as a container that
@@ -50,14 +50,14 @@ pub(crate) fn require(mode: &Mode) -> Result<(), BackendError> {
         Some(Finding {
             mechanism,
             detail,
-            mend,
+            fix,
             ..
         }) => Err(BackendError::Missing {
             mechanism,
-            reason: if mend.is_empty() {
+            reason: if fix.is_empty() {
                 detail
             } else {
-                format!("{detail}; {mend}")
+                format!("{detail}; {fix}")
             },
         }),
         None => Ok(()),
@@ -86,14 +86,14 @@ fn mode(mode: &Mode) -> Finding {
         mechanism: "mode",
         ok: refusal.is_none(),
         detail,
-        mend: "start it without supplementary groups (setpriv --clear-groups), with subordinate users \
+        fix: "start it without supplementary groups (setpriv --clear-groups), with subordinate users \
                (apt-get install uidmap; usermod --add-subuids 200000-265535 --add-subgids 200000-265535 USER), or as root"
             .to_owned(),
     }
 }
 
 fn groups() -> Finding {
-    let (ok, detail, mend) = match Hierarchy::detect() {
+    let (ok, detail, fix) = match Hierarchy::detect() {
         Ok(Hierarchy::V1 { memory, .. }) => (
             true,
             format!("version 1, memory at {}", memory.display()),
@@ -119,7 +119,7 @@ fn groups() -> Finding {
         mechanism: "cgroups",
         ok,
         detail,
-        mend: mend.to_owned(),
+        fix: fix.to_owned(),
     }
 }
 
@@ -148,7 +148,7 @@ fn user_namespaces(mode: &Mode) -> Finding {
         mechanism: "user namespaces",
         ok,
         detail,
-        mend: forbidden_by().to_owned(),
+        fix: forbidden_by().to_owned(),
     }
 }
 
@@ -214,7 +214,7 @@ fn limits() -> Finding {
         } else {
             format!("hard limits are too low: {}", low.join(", "))
         },
-        mend: format!(
+        fix: format!(
             "LimitCPU=, LimitFSIZE= and LimitSTACK=infinity and LimitNOFILE={OPEN_FILES} in the service, or run as root"
         ),
     }
@@ -234,7 +234,7 @@ fn seccomp() -> Finding {
         } else {
             format!("offers only {actions:?}")
         },
-        mend: "boot a kernel with CONFIG_SECCOMP_FILTER".to_owned(),
+        fix: "boot a kernel with CONFIG_SECCOMP_FILTER".to_owned(),
     }
 }
 
@@ -251,7 +251,7 @@ fn namespaces() -> Finding {
         } else {
             format!("no {}", missing.join(", "))
         },
-        mend: "boot a kernel with CONFIG_NAMESPACES and its parts".to_owned(),
+        fix: "boot a kernel with CONFIG_NAMESPACES and its parts".to_owned(),
     }
 }
 
@@ -269,7 +269,7 @@ fn landlock() -> Finding {
         } else {
             "not supported by the kernel".to_owned()
         },
-        mend: "boot with landlock in the list of security modules: lsm=landlock,... (Linux 5.13 or newer)".to_owned(),
+        fix: "boot with landlock in the list of security modules: lsm=landlock,... (Linux 5.13 or newer)".to_owned(),
     }
 }
 
@@ -284,6 +284,6 @@ fn kernel() -> Finding {
         mechanism: "kernel",
         ok: version >= (5, 13),
         detail: format!("Linux {release}"),
-        mend: "boot Linux 5.13 or newer (5.19 with control groups of version 2)".to_owned(),
+        fix: "boot Linux 5.13 or newer (5.19 with control groups of version 2)".to_owned(),
     }
 }

@@ -128,8 +128,8 @@ pub(crate) async fn new_namespaces_are_denied(test_backend: Arc<TestBackend>) {
 
 /// Dangerous system calls fail.
 pub(crate) async fn dangerous_calls_are_denied(test_backend: Arc<TestBackend>) {
-    let said = test_backend.succeeds(escape(&["calls"])).await;
-    assert!(said.lines().count() > 50, "{said}");
+    let output = test_backend.succeeds(escape(&["calls"])).await;
+    assert!(output.lines().count() > 50, "{output}");
 }
 
 /// A system call of another architecture kills the program.
@@ -156,17 +156,17 @@ pub(crate) async fn foreign_call_tables_kill(test_backend: Arc<TestBackend>) {
 
 /// Programs have no capabilities and cannot gain any, and the seccomp filter is active.
 pub(crate) async fn programs_have_no_privileges(test_backend: Arc<TestBackend>) {
-    let said = test_backend.succeeds(action(&["identity"])).await;
+    let output = test_backend.succeeds(action(&["identity"])).await;
     for set in ["CapInh", "CapPrm", "CapEff", "CapBnd"] {
         assert!(
-            said.contains(&format!("{set}:\t0000000000000000\n")),
-            "{said}"
+            output.contains(&format!("{set}:\t0000000000000000\n")),
+            "{output}"
         );
     }
-    assert!(!said.contains("ambient"), "{said}");
+    assert!(!output.contains("ambient"), "{output}");
     assert!(
-        said.contains("NoNewPrivs:\t1\n") && said.contains("Seccomp:\t2\n"),
-        "{said}"
+        output.contains("NoNewPrivs:\t1\n") && output.contains("Seccomp:\t2\n"),
+        "{output}"
     );
 }
 

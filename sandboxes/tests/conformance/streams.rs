@@ -138,14 +138,14 @@ pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBa
 pub(crate) async fn arguments_and_variables_arrive(test_backend: Arc<TestBackend>) {
     let mut run = action(&["say", "a b\tc"]);
     run.env = vec!["WORD=w".to_owned()];
-    let said = test_backend.succeeds(run).await;
+    let output = test_backend.succeeds(run).await;
     let expected = if test_backend.backend.name() == "trusted" {
         "/work"
     } else {
         "|/tmp"
     };
-    assert!(said.starts_with("actions|a b\tc|w|"), "{said}");
-    assert!(said.trim_end().ends_with(expected), "{said}");
+    assert!(output.starts_with("actions|a b\tc|w|"), "{output}");
+    assert!(output.trim_end().ends_with(expected), "{output}");
 }
 
 /// A program inherits only its three standard streams.

@@ -20,8 +20,8 @@ fn idle_worker() -> u32 {
 
 /// Returns the pid of a sandbox's first program and the peak memory that it inherits, in KiB.
 async fn inherited(test_backend: &TestBackend) -> (u32, u64) {
-    let said = test_backend.succeeds(action(&["inherited"])).await;
-    let (pid, peak) = said.split_once(' ').unwrap();
+    let output = test_backend.succeeds(action(&["inherited"])).await;
+    let (pid, peak) = output.split_once(' ').unwrap();
     (pid.parse().unwrap(), peak.parse().unwrap())
 }
 

@@ -35,7 +35,7 @@ files."word" = "from the definition"
 commands = [["{sh}", "-euc", 'cp "{box}/word" "{out}/word"']]
 "#;
 
-async fn told(backend: &dyn Backend, definition: &str) -> Arc<Toolchain> {
+async fn toolchain_from(backend: &dyn Backend, definition: &str) -> Arc<Toolchain> {
     let texts = vec![("told.toml".to_owned(), definition.to_owned())];
     let catalogue = Catalogue::from_texts(texts).unwrap();
     let language = catalogue.get("told").unwrap();
@@ -72,7 +72,7 @@ fn programs_use_what_is_prepared_and_cannot_change_it() {
     let prepared = Prepared::new(home.path().join("prepared")).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
-        let plain = told(backend, DEFINITION).await;
+        let plain = toolchain_from(backend, DEFINITION).await;
         let program = plain.single_source(
             r#"cat "$1"; echo; cd "$(dirname "$1")"
 for attempt in "echo spoilt >word" "rm word" "mv word other" "touch more" "ln word /tmp/link" "mkdir ../told.word.mine" "chmod 777 word"; do
@@ -87,8 +87,8 @@ ls .. | wc -l; ls"#,
         assert!(!prepared.lacks(&plain));
         let equipped = prepared.equip(&plain);
         for _ in 0..2 {
-            let said = printed(backend, &equipped, &program).await;
-            assert_eq!(said, "from the definition\n1\nword\n");
+            let output = printed(backend, &equipped, &program).await;
+            assert_eq!(output, "from the definition\n1\nword\n");
         }
     });
 }
@@ -100,18 +100,19 @@ fn a_changed_definition_has_everything_made_anew() {
     let prepared = Prepared::new(&directory).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
-        let first = told(backend, DEFINITION).await;
+        let first = toolchain_from(backend, DEFINITION).await;
         prepared.make(&first, backend, *SLOT).await.unwrap();
         let before = names(&directory);
-        let second = told(backend, &DEFINITION.replace("from the definition", "anew")).await;
+        let second =
+            toolchain_from(backend, &DEFINITION.replace("from the definition", "anew")).await;
         assert!(prepared.lacks(&second));
         prepared.make(&second, backend, *SLOT).await.unwrap();
         let after = names(&directory);
         assert_eq!((before.len(), after.len()), (1, 1), "{before:?} {after:?}");
         assert_ne!(before, after);
         let program = second.single_source("cat \"$1\"");
-        let said = printed(backend, &prepared.equip(&second), &program).await;
-        assert_eq!(said, "anew");
+        let output = printed(backend, &prepared.equip(&second), &program).await;
+        assert_eq!(output, "anew");
     });
 }
 
@@ -126,7 +127,7 @@ fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
     ) + "\n[[compile]]\nargs = [\"{sh}\", \"-c\", \"{check}\"]\n";
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
-        let toolchain = told(backend, &deadly).await;
+        let toolchain = toolchain_from(backend, &deadly).await;
         prepared.make(&toolchain, backend, *SLOT).await.unwrap();
         let equipped = prepared.equip(&toolchain);
         let program = toolchain.single_source("cat \"$1\"");
@@ -172,7 +173,7 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
     );
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
-        let toolchain = told(backend, &large).await;
+        let toolchain = toolchain_from(backend, &large).await;
         let failed = prepared.make(&toolchain, backend, *SLOT).await;
         assert!(
             matches!(failed, Err(PrecompileError::Keep { .. })),
@@ -180,8 +181,8 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
         );
         assert!(names(&directory).is_empty(), "its room is free again");
         let program = toolchain.single_source("echo works");
-        let said = printed(backend, &prepared.equip(&toolchain), &program).await;
-        assert_eq!(said, "works\n");
+        let output = printed(backend, &prepared.equip(&toolchain), &program).await;
+        assert_eq!(output, "works\n");
     });
 }
 

@@ -71,7 +71,7 @@ impl Gateway {
             clock: Arc::clone(&clock),
             name: wire.name.clone(),
         });
-        let told = answering.clone();
+        let responder = answering.clone();
         let log = StreamLog::new(LogParts {
             broker: wire.broker.clone(),
             topology: wire.topology.clone(),
@@ -80,7 +80,7 @@ impl Gateway {
             clock: Arc::clone(&clock),
             route: route(problems, routing),
             name: wire.name.clone(),
-            hook: Arc::new(move |said, at, is_new| told.heard(said, at, is_new)),
+            hook: Arc::new(move |message, at, is_new| responder.heard(message, at, is_new)),
         });
         Self {
             wire,

@@ -180,9 +180,9 @@ impl ClusterLink {
         }
         if let Some(runtime) = self.runtime.lock().take() {
             // Publish pending replies before the process exits.
-            let told =
-                async { tokio::time::timeout(REPLY_FLUSH_TIMEOUT, self.publisher.told()).await };
-            if runtime.block_on(told).is_err() {
+            let flushed =
+                async { tokio::time::timeout(REPLY_FLUSH_TIMEOUT, self.publisher.flushed()).await };
+            if runtime.block_on(flushed).is_err() {
                 tracing::warn!("the broker did not confirm all replies in time");
             }
             runtime.shutdown_background();

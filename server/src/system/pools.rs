@@ -207,8 +207,8 @@ pub fn backends(
     launch: &Launch,
 ) -> anyhow::Result<Vec<StartedBackend>> {
     let stand = |(kind, settings): (PoolKind, &Settings)| {
-        let standing = backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
-        standing.map_err(|error| {
+        let started = backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
+        started.map_err(|error| {
             let to_change = config.places.to_change(kind, &format!("{error:#}"));
             error.context(format!(
                 "the {} pool cannot start; to change: {to_change}",
@@ -247,11 +247,11 @@ pub(super) fn start(
     let machine =
         Machine::new(machine::Machine::this().for_programs() - config.workspaces.memory.0);
     let mut pools = Vec::new();
-    for ((kind, settings), standing) in config.pools.on().zip(backends) {
+    for ((kind, settings), started) in config.pools.on().zip(backends) {
         pools.push(start_one(
             kind,
             settings,
-            standing,
+            started,
             config,
             &machine,
             catalogue,
@@ -277,7 +277,7 @@ pub(super) fn start(
 fn start_one(
     kind: PoolKind,
     settings: &Settings,
-    standing: StartedBackend,
+    started: StartedBackend,
     config: &Config,
     machine: &Machine,
     catalogue: &Catalogue,
@@ -290,13 +290,13 @@ fn start_one(
     log_slot_limit(kind, settings, max_leases);
     let remembered = SelfTestCache::new(
         cache.join("languages").join(kind.name()),
-        &format!("{} {}", standing.backend.name(), standing.origin),
+        &format!("{} {}", started.backend.name(), started.origin),
     );
     let kept = Kept {
         remembered: Some(remembered),
-        prepared: standing.prepared,
+        prepared: started.prepared,
     };
-    let toolchains = Toolchains::remembering(catalogue.clone(), standing.host, kept);
+    let toolchains = Toolchains::remembering(catalogue.clone(), started.host, kept);
     let most = u32::try_from(max_leases).unwrap_or(u32::MAX);
     let min = match config.pools.autoscale.mode {
         AutoscaleMode::Local => settings.least(most),
@@ -316,10 +316,10 @@ fn start_one(
         },
         health_check: config.pools.health_check.0,
         toolchains,
-        origin: standing.origin,
+        origin: started.origin,
         sandbox_bytes: (settings.wall == BackendKind::Microvm).then(|| settings.whole_sandbox()),
     };
-    Pool::start(pool, standing.backend, Arc::clone(clock), supervision)
+    Pool::start(pool, started.backend, Arc::clone(clock), supervision)
 }
 
 /// Returns the configured limits of a run, capped at the pool's memory budget.

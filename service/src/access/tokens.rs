@@ -43,7 +43,7 @@ pub enum IssuerError {
 pub struct Issuers(Vec<Issuer>);
 
 struct Issuer {
-    said: access::Issuer,
+    config: access::Issuer,
     keys: Vec<Key>,
     files: Vec<Reloadable<Vec<Key>>>,
 }
@@ -70,7 +70,7 @@ impl Issuers {
         let mut genuine = self
             .0
             .iter()
-            .filter(|it| claims["iss"] == it.said.issuer && it.has(signs))
+            .filter(|it| claims["iss"] == it.config.issuer && it.has(signs))
             .peekable();
         // RFC 7515, 4.1.11: `crit` lists extensions that must be understood, and none are
         // supported.
@@ -80,28 +80,32 @@ impl Issuers {
         let audiences = claims["aud"]
             .as_array()
             .map_or(std::slice::from_ref(&claims["aud"]), Vec::as_slice);
-        let issuer = genuine.find(|it| audiences.iter().any(|one| *one == it.said.audience));
+        let issuer = genuine.find(|it| audiences.iter().any(|one| *one == it.config.audience));
         let issuer = issuer.ok_or("this token is for another audience: check its `aud` claim")?;
-        bearer(&claims, &issuer.said.tenant, now)
+        bearer(&claims, &issuer.config.tenant, now)
     }
 }
 
 impl Issuer {
-    fn open(said: access::Issuer) -> Result<Self, IssuerError> {
+    fn open(config: access::Issuer) -> Result<Self, IssuerError> {
         let mut files = Vec::new();
-        if let Some(path) = &said.jwks_file {
+        if let Some(path) = &config.jwks_file {
             files.push(Reloadable::open(vec![path.clone()], |it| {
                 key_sets::of_file(&it[0])
             })?);
         }
-        if let Some(path) = &said.secret_file {
+        if let Some(path) = &config.secret_file {
             files.push(Reloadable::open(vec![path.clone()], |it| {
                 key_sets::of_secret(&it[0])
             })?);
         }
-        let keys = key_sets::of_list(&serde_json::json!(said.keys));
-        let keys = keys.map_err(|reason| IssuerError::Keys(said.issuer.clone(), reason))?;
-        Ok(Self { said, keys, files })
+        let keys = key_sets::of_list(&serde_json::json!(config.keys));
+        let keys = keys.map_err(|reason| IssuerError::Keys(config.issuer.clone(), reason))?;
+        Ok(Self {
+            config,
+            keys,
+            files,
+        })
     }
 
     fn has(&self, is_it: impl Fn(&Key) -> bool) -> bool {

@@ -178,12 +178,12 @@ impl Following {
         event: Stage,
     ) -> Result<(), Refusal> {
         let tenant = owner(&head.tenant);
-        let standing = self.service.standing(tenant)?;
-        let standing = standing
+        let registered = self.service.registered(tenant)?;
+        let registered = registered
             .iter()
             .filter(|it| one.seq > it.since.0 || one.at > it.since.1);
         let own = head.extras.webhook.as_deref().map(|it| (None, it));
-        for (id, webhook) in standing
+        for (id, webhook) in registered
             .map(|it| (Some(it.id.clone()), &it.webhook))
             .chain(own)
         {

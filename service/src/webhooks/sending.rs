@@ -62,7 +62,7 @@ impl Service {
         let (tenant, sealer) = (owner(&found.submission.tenant), &self.parts.webhooks.sealer);
         let webhook = match &letter.webhook {
             Some(id) => self
-                .standing(tenant)?
+                .registered(tenant)?
                 .into_iter()
                 .find(|it| it.id == *id)
                 .map(|it| it.webhook),

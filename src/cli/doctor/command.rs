@@ -90,16 +90,16 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let several = config.pools.on().count() > 1;
     let mut working = 0;
     for (kind, settings) in config.pools.on() {
-        let (standing, mut finding) = backend(kind, settings, &catalogue, &config.paths.data).await;
+        let (started, mut finding) = backend(kind, settings, &catalogue, &config.paths.data).await;
         if several {
             finding.name = format!("{}: {}", kind.name(), finding.name);
         }
         findings.push(finding);
         // If the backend does not work, look for the languages on this host instead.
-        let host = standing
+        let host = started
             .as_ref()
-            .map_or_else(Host::this, |standing| standing.host.clone());
-        let backend = standing.as_ref().map(|standing| standing.backend.as_ref());
+            .map_or_else(Host::this, |started| started.host.clone());
+        let backend = started.as_ref().map(|started| started.backend.as_ref());
         for language in catalogue.languages() {
             let mut finding = examine_language(language, &host, backend.filter(|_| !quick)).await;
             working += u32::from(finding.health == Health::Ok);
@@ -126,13 +126,13 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
 fn testlib(config: &Config) -> Finding {
     let configured = &config.judging.testlib;
     let configured = (!configured.as_os_str().is_empty()).then_some(configured.as_path());
-    let mend = "deploy/testlib fetches it and prints the path for judging.testlib";
+    let fix = "deploy/testlib fetches it and prints the path for judging.testlib";
     match actors::judge::testlib_here(configured) {
         Ok(path) => Finding::new("testlib", Health::Ok, path.display().to_string()),
         Err(why) if configured.is_some() => {
-            Finding::new("testlib", Health::Missing, why).with_fix(mend)
+            Finding::new("testlib", Health::Missing, why).with_fix(fix)
         }
-        Err(why) => Finding::new("testlib", Health::Off, why).with_fix(mend),
+        Err(why) => Finding::new("testlib", Health::Off, why).with_fix(fix),
     }
 }
 
@@ -144,10 +144,10 @@ fn mechanisms() -> Vec<Finding> {
             let health = if part.ok { Health::Ok } else { Health::Missing };
             let finding = Finding::new(format!("wall: {}", part.mechanism), health, part.detail);
             // Some results already include the fix in their detail text.
-            if part.ok || part.mend.is_empty() {
+            if part.ok || part.fix.is_empty() {
                 finding
             } else {
-                finding.with_fix(part.mend)
+                finding.with_fix(part.fix)
             }
         })
         .collect()
@@ -186,19 +186,19 @@ async fn backend(
 ) -> (Option<StartedBackend>, Finding) {
     let name = format!("wall {}", settings.wall.name());
     let stands = match pools::backend(kind, settings, catalogue, cache, cache) {
-        Ok(standing) => match standing.backend.prepare(Slot::in_turn(0)).await {
+        Ok(started) => match started.backend.prepare(Slot::in_turn(0)).await {
             Ok(sandbox) => sandbox
                 .destroy()
                 .await
-                .map(|()| standing)
+                .map(|()| started)
                 .map_err(|error| in_full(&error)),
             Err(error) => Err(in_full(&error)),
         },
         Err(error) => Err(format!("{error:#}")),
     };
     match stands {
-        Ok(standing) => (
-            Some(standing),
+        Ok(started) => (
+            Some(started),
             Finding::new(name, Health::Ok, "created and destroyed a test sandbox"),
         ),
         Err(reason) => (

@@ -36,7 +36,7 @@ fn describe(found: &Survey) -> Vec<Finding> {
         found.version, found.cgroups
     );
     let mut findings = vec![Finding::new("docker", Health::Ok, version)];
-    for (name, what, mend) in RUNTIMES {
+    for (name, what, fix) in RUNTIMES {
         let known = found.runtimes.iter().any(|runtime| runtime == name);
         let (health, detail) = if known {
             (Health::Ok, what.to_owned())
@@ -50,7 +50,7 @@ fn describe(found: &Survey) -> Vec<Finding> {
         findings.push(if known {
             finding
         } else {
-            finding.with_fix(mend)
+            finding.with_fix(fix)
         });
     }
     findings.push(match &found.image {
@@ -77,7 +77,7 @@ mod tests {
             .iter()
             .filter(|finding| finding.health == Health::Off)
             .collect();
-        assert!(missing.iter().all(|finding| finding.mend.is_some()));
+        assert!(missing.iter().all(|finding| finding.fix.is_some()));
         assert_eq!(
             missing
                 .iter()

@@ -29,7 +29,7 @@ pub(super) fn examine(config: Option<&MicroVmConfig>) -> Vec<Finding> {
             if part.ok {
                 Finding::new(name, Health::Ok, part.detail)
             } else {
-                Finding::new(name, lacking, part.detail).with_fix(part.mend)
+                Finding::new(name, lacking, part.detail).with_fix(part.fix)
             }
         })
         .collect()
@@ -55,6 +55,6 @@ mod tests {
             needed.detail.contains("pools.microvm.manifest"),
             "{needed:?}"
         );
-        assert_eq!(needed.mend.as_deref(), Some("run deploy/microvm/build"));
+        assert_eq!(needed.fix.as_deref(), Some("run deploy/microvm/build"));
     }
 }

@@ -26,8 +26,8 @@ pub(super) struct Finding {
     /// A description of the result.
     pub(super) detail: String,
     /// The suggested fix.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) mend: Option<String>,
+    #[serde(rename = "mend", skip_serializing_if = "Option::is_none")]
+    pub(super) fix: Option<String>,
 }
 
 impl Finding {
@@ -37,13 +37,13 @@ impl Finding {
             name: name.into(),
             health,
             detail: detail.into(),
-            mend: None,
+            fix: None,
         }
     }
 
     /// Adds a suggested fix.
     pub(super) fn with_fix(mut self, command: impl Into<String>) -> Self {
-        self.mend = Some(command.into());
+        self.fix = Some(command.into());
         self
     }
 }
@@ -77,8 +77,8 @@ impl Report {
             // `wall` is the released name of a sandbox backend, which `--json` keeps.
             let name = finding.name.replacen("wall", "sandbox", 1);
             println!("{mark}  {name:<24} {}", finding.detail);
-            if let Some(mend) = &finding.mend {
-                println!("{:35}fix: {mend}", "");
+            if let Some(fix) = &finding.fix {
+                println!("{:35}fix: {fix}", "");
             }
         }
         let summary = if self.healthy {

@@ -60,16 +60,16 @@ impl<'a> Producer<'a> {
     }
 
     /// Waits for a reply of this type.
-    fn told(&self, replies: &str, kind: &str) -> Value {
-        let mut told = Value::Null;
+    fn expect_reply(&self, replies: &str, kind: &str) -> Value {
+        let mut expect_reply = Value::Null;
         until(kind, WAIT_TIMEOUT, || {
             let Some((properties, body)) = self.wire.take(replies) else {
                 return false;
             };
-            told = serde_json::from_slice(&body).unwrap();
+            expect_reply = serde_json::from_slice(&body).unwrap();
             properties.kind().as_ref().unwrap().as_str() == kind
         });
-        told
+        expect_reply
     }
 }
 
@@ -110,12 +110,12 @@ fn a_producer_hears_its_verdict_although_the_gateway_that_took_the_order_is_gone
     let producer = Producer::new(&fixture);
     let replies = producer.queue();
     producer.submit("one", &replies);
-    producer.told(&replies, ACCEPTED);
+    producer.expect_reply(&replies, ACCEPTED);
     let _second = fixture.gateway("g2");
     // The killed gateway still counts as alive for a while, including when the verdict arrives.
     first.kill();
     let _host = fixture.judgehost("j1");
-    assert_eq!(producer.told(&replies, JUDGED)["verdict"], "AC");
+    assert_eq!(producer.expect_reply(&replies, JUDGED)["verdict"], "AC");
     producer.wire.delete_queue(&replies);
 }
 
@@ -128,11 +128,11 @@ fn a_producer_hears_its_verdict_although_its_job_was_lost() {
     let producer = Producer::new(&fixture);
     let replies = producer.queue();
     producer.submit("lost", &replies);
-    producer.told(&replies, ACCEPTED);
+    producer.expect_reply(&replies, ACCEPTED);
     let queue = fixture.topology.job_queue("container", "normal");
     assert!(producer.wire.take(&queue).is_some(), "its job waits");
     let _host = fixture.judgehost("j1");
-    assert_eq!(producer.told(&replies, JUDGED)["verdict"], "AC");
+    assert_eq!(producer.expect_reply(&replies, JUDGED)["verdict"], "AC");
     assert!(gateway.metric("gavel_jobs_resent_total") >= 1.0);
     producer.wire.delete_queue(&replies);
 }
@@ -144,15 +144,15 @@ fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
     let producer = Producer::new(&fixture);
     let (before, now) = (producer.queue(), producer.queue());
     producer.submit("same", &before);
-    producer.told(&before, ACCEPTED);
+    producer.expect_reply(&before, ACCEPTED);
     producer.wire.delete_queue(&before);
     producer.submit("same", &now);
-    assert_eq!(producer.told(&now, ACCEPTED)["repeated"], true);
+    assert_eq!(producer.expect_reply(&now, ACCEPTED)["repeated"], true);
     let _host = fixture.judgehost("j1");
-    assert_eq!(producer.told(&now, JUDGED)["verdict"], "AC");
+    assert_eq!(producer.expect_reply(&now, JUDGED)["verdict"], "AC");
     // A repeated request gets the reply again.
     producer.submit("same", &now);
-    assert_eq!(producer.told(&now, JUDGED)["verdict"], "AC");
+    assert_eq!(producer.expect_reply(&now, JUDGED)["verdict"], "AC");
     producer.wire.delete_queue(&now);
 }
 
@@ -165,7 +165,7 @@ fn orders_are_listed_as_they_came_and_not_by_their_ids() {
     let mut ids: Vec<Value> = (0..12)
         .map(|number| {
             producer.submit(&number.to_string(), &replies);
-            producer.told(&replies, ACCEPTED)["id"].clone()
+            producer.expect_reply(&replies, ACCEPTED)["id"].clone()
         })
         .collect();
     let (mut listed, mut before) = (Vec::new(), String::new());

@@ -66,8 +66,9 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
     let fixture = Fixture::new();
     // The broker retries a dead letter after three minutes, unless this is set before the queue is
     // created.
-    let told = "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 3000).";
-    fixture.broker.ctl(1, &["eval", told]);
+    let setting =
+        "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 3000).";
+    fixture.broker.ctl(1, &["eval", setting]);
     let mut gateway = fixture.gateway("g1");
     let lost = fixture.submit(&Program::right("nobody can judge this"));
     gateway.kill();

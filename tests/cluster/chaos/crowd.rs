@@ -158,9 +158,9 @@ impl Client {
                     text,
                     ..
                 }) => {
-                    let told: serde_json::Value = serde_json::from_str(&text).unwrap();
+                    let received: serde_json::Value = serde_json::from_str(&text).unwrap();
                     return Some(Acknowledged {
-                        id: told["id"].as_str().unwrap().to_owned(),
+                        id: received["id"].as_str().unwrap().to_owned(),
                         verdict: program.verdict,
                         refused,
                     });

@@ -83,12 +83,12 @@ fn keys_and_sessions_hold_at_every_gateway() {
 fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
-    let said = json!({"role": "gateway", "name": "elder", "version": "0"}).to_string();
+    let message = json!({"role": "gateway", "name": "elder", "version": "0"}).to_string();
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
     let exchange = fixture.topology.live_exchange();
     fixture
         .wire()
-        .publish(&exchange, "host.gateway.elder", kind, said.as_bytes());
+        .publish(&exchange, "host.gateway.elder", kind, message.as_bytes());
     until("it is heard", WAIT_TIMEOUT, || {
         system(&gateway).to_string().contains("elder")
     });
@@ -96,9 +96,9 @@ fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
 }
 
 pub(super) fn waits_for_the_upgrade_of(gateway: &Member, name: &str) {
-    let said = String::from_utf8(try_admin(&gateway.start.data, "init").stderr).unwrap();
+    let message = String::from_utf8(try_admin(&gateway.start.data, "init").stderr).unwrap();
     assert!(
-        said.contains(&format!("gateway {name} ")) && said.contains("(upgrade_unfinished)"),
-        "{said}"
+        message.contains(&format!("gateway {name} ")) && message.contains("(upgrade_unfinished)"),
+        "{message}"
     );
 }

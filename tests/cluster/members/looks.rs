@@ -24,8 +24,9 @@ fn says(gateway: &Member, role: &str, name: &str) -> Option<Value> {
 
 /// Returns the number of running judgements that a judgehost reports.
 pub(super) fn running(gateway: &Member, host: &str) -> usize {
-    let said = says(gateway, "judgehost", host);
-    said.and_then(|said| Some(said["running"].as_array()?.len()))
+    let message = says(gateway, "judgehost", host);
+    message
+        .and_then(|message| Some(message["running"].as_array()?.len()))
         .unwrap_or(0)
 }
 

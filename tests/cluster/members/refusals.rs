@@ -82,7 +82,7 @@ fn whole(mut body: Value) -> Value {
 }
 
 /// Returns the error code and message that a producer receives.
-fn told(wire: &AmqpClient, fixture: &Fixture, body: &Value) -> (String, String) {
+fn refusal_of(wire: &AmqpClient, fixture: &Fixture, body: &Value) -> (String, String) {
     let reply = wait_for_reply(wire, &order(wire, fixture, body), "rejected");
     let text = |field: &str| reply["error"][field].as_str().unwrap().to_owned();
     (text("code"), text("detail"))
@@ -191,16 +191,16 @@ fn every_way_in_refuses_with_one_code_and_one_sentence() {
         let response = post(server.url(), "/api/v1/submissions", &body, &[]).json();
         assert_eq!(response["code"], code, "{shown}: {response}");
         let sentence = response["message"].as_str().unwrap().to_owned();
-        for said in judge(&fixture, &body)
+        for message in judge(&fixture, &body)
             .into_iter()
             .chain(verify(&fixture, &body))
         {
             let line = format!("{sentence} ({code})");
-            assert!(said.contains(&line), "{line:?} is not in {said}");
+            assert!(message.contains(&line), "{line:?} is not in {message}");
             by_commands += 1;
         }
         assert_eq!(
-            told(&wire, &fixture, &body),
+            refusal_of(&wire, &fixture, &body),
             (code.to_owned(), sentence),
             "{shown}"
         );

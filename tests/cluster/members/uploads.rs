@@ -175,14 +175,14 @@ fn a_submission_that_comes_before_its_package_is_told_to_come_again() {
     };
     let submit = || client::submit(gateway.url(), &program, None).unwrap();
     assert_eq!(submit().status, 422);
-    let said = json!({
+    let message = json!({
         "role": "gateway", "name": "slow", "version": "0", "url": slow_gateway("coming"), "inventory": "another",
     });
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
     let exchange = fixture.topology.live_exchange();
-    let said = said.to_string();
+    let message = message.to_string();
     let wire = fixture.wire();
-    wire.publish(&exchange, "host.gateway.slow", kind, said.as_bytes());
+    wire.publish(&exchange, "host.gateway.slow", kind, message.as_bytes());
     let mut reply = submit();
     until("the package is on its way", WAIT_TIMEOUT, || {
         reply = submit();

@@ -106,9 +106,9 @@ fn a_session_survives_a_restart_and_ends_with_signing_out_or_a_new_password() {
     assert_eq!(roles(), ["user", "user", "user", "public"]);
     all[0].send(url, "DELETE /api/v1/session", &Value::Null);
     assert_eq!(roles(), ["public", "user", "user", "public"]);
-    let anew = site.who("password a/ada");
+    let again = site.who("password a/ada");
     assert_eq!(roles(), ["public", "public", "unauthorized", "public"]);
-    assert_eq!(anew.role(url), "user");
+    assert_eq!(again.role(url), "user");
     feeds.into_iter().for_each(assert_disconnected);
 }
 
@@ -175,9 +175,9 @@ fn lists_become_accounts_whole_or_not_at_all() {
         "bad.csv",
         "name,password\nfine,\nfine,\nno name,\nweak,MARKED\n",
     );
-    let said = String::from_utf8(refused.stderr).unwrap();
-    assert_eq!(said.matches("\n  account ").count(), 3, "{said}");
-    assert!(!said.contains("MARKED"));
+    let message = String::from_utf8(refused.stderr).unwrap();
+    assert_eq!(message.matches("\n  account ").count(), 3, "{message}");
+    assert!(!message.contains("MARKED"));
     assert_eq!(site.admin("user list").as_array().unwrap().len(), 1);
 
     let sheet =

@@ -133,7 +133,7 @@ fn who_waits_is_told_its_position() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut said = BufReader::new(watching.stderr.take().unwrap())
+    let mut message = BufReader::new(watching.stderr.take().unwrap())
         .lines()
         .map(Result::unwrap);
     let cancel = |id| {
@@ -143,9 +143,9 @@ fn who_waits_is_told_its_position() {
             &Value::Null,
         )
     };
-    assert!(said.any(|line| line == "queued at position 5"));
+    assert!(message.any(|line| line == "queued at position 5"));
     cancel(&ids[0]);
-    assert!(said.any(|line| line == "queued at position 4"));
+    assert!(message.any(|line| line == "queued at position 4"));
     assert_eq!(cancel(&ids[2]).json().get("queue"), None);
     watching.wait().unwrap();
 }

@@ -14,7 +14,7 @@ fn what_could_mean_something_else_is_refused() {
     let site = Site::open(&[]).closed();
     site.admin("user add a/zed");
     site.admin("user add b/zed");
-    for (line, said) in [
+    for (line, message) in [
         ("admin user remove zed", "a/zed or b/zed"),
         ("admin key add --tenant b --user a/zed", "another tenant"),
         (
@@ -22,16 +22,16 @@ fn what_could_mean_something_else_is_refused() {
             "admin init",
         ),
     ] {
-        assert!(refusal(&site, line).contains(said), "{line}");
+        assert!(refusal(&site, line).contains(message), "{line}");
     }
-    for (list, said) in [
+    for (list, message) in [
         ("name,team\nq1,\"t1\nq2,t2\n", "quote"),
         ("name,team,Team\nq1,t1,t2\n", "twice"),
         ("username,name\nq1,Newts\n,Otters\n", "account 2"),
     ] {
         site.file("list.csv", list);
         assert!(
-            refusal(&site, "admin user import list.csv").contains(said),
+            refusal(&site, "admin user import list.csv").contains(message),
             "{list}"
         );
     }

@@ -17,11 +17,11 @@ fn the_network_is_served_after_the_first_account_by_tls_that_is_renewed() {
         .current_dir(dir)
         .output()
         .unwrap();
-    let said = String::from_utf8(refused.stderr).unwrap();
-    assert_eq!(refused.status.code(), Some(2), "{said}");
+    let message = String::from_utf8(refused.stderr).unwrap();
+    assert_eq!(refused.status.code(), Some(2), "{message}");
     assert!(
-        said.contains(&format!("gavel admin init --data {}", data.display())),
-        "{said}"
+        message.contains(&format!("gavel admin init --data {}", data.display())),
+        "{message}"
     );
 
     admin(&data, "init");
@@ -69,8 +69,8 @@ fn the_network_is_served_after_the_first_account_by_tls_that_is_renewed() {
         (0o600, "GAVEL_KEY_FILE", "token", "WA: "),
     ] {
         std::fs::set_permissions(dir.join("token"), PermissionsExt::from_mode(mode)).unwrap();
-        let said = submit("old.pem", variable, value);
-        assert!(said.contains(expected), "{said}");
+        let message = submit("old.pem", variable, value);
+        assert!(message.contains(expected), "{message}");
     }
     let is_shown = |name| submit(name, "GAVEL_KEY", &token).contains("WA: ");
     put("new.pem", "certificate");

@@ -180,18 +180,24 @@ fn outputs_of_samples_and_webhooks_show_what_their_audience_may_see() {
     let team = site.who("user add a/team --team otters");
     for (at, contest, shown) in [(0, "open", json!("1 2\n")), (1, "private", Value::Null)] {
         let id = team.submit(site.url(), &json!({"contest": contest, "team": "otters", "source": "cat >&2; echo 3", "webhook": {"url": own.url()}}));
-        let [told, to_staff] =
+        let [received, to_staff] =
             [&own, &staff].map(|it| it.heard(OK, at + 1).remove(at).body["data"].take());
         assert_eq!(
-            told,
+            received,
             team.get(site.url(), &format!("submissions/{id}")).json()
         );
         assert_eq!(
-            (&told["runs"][0]["stderr"], &to_staff["runs"][0]["stdout"]),
+            (
+                &received["runs"][0]["stderr"],
+                &to_staff["runs"][0]["stdout"]
+            ),
             (&shown, &json!("3\n"))
         );
         assert_eq!(
-            (&told["runs"][1]["verdict"], told["runs"][1].get("stderr")),
+            (
+                &received["runs"][1]["verdict"],
+                received["runs"][1].get("stderr")
+            ),
             (&json!("WA"), None)
         );
     }

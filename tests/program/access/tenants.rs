@@ -22,7 +22,7 @@ fn listed(site: &Site, who: &Caller, query: &str) -> Vec<String> {
 }
 
 /// Returns everything that a caller can read about a submission and a contest.
-fn told(site: &Site, who: &Caller, submission: &str, contest: &str) -> Vec<Value> {
+fn feed_messages(site: &Site, who: &Caller, submission: &str, contest: &str) -> Vec<Value> {
     let (url, who) = (site.url(), who.with("x-request-id", "same"));
     let paths = [
         format!("submissions/{submission}"),
@@ -32,8 +32,8 @@ fn told(site: &Site, who: &Caller, submission: &str, contest: &str) -> Vec<Value
         format!("contests/{contest}/scoreboard"),
         format!("contests/{contest}/scoreboard?view=jury"),
     ];
-    let mut told = paths.map(|path| who.get(url, &path).json()).to_vec();
-    told.push(
+    let mut feed_messages = paths.map(|path| who.get(url, &path).json()).to_vec();
+    feed_messages.push(
         who.send(
             url,
             &format!("POST /api/v1/submissions/{submission}/cancel"),
@@ -41,15 +41,15 @@ fn told(site: &Site, who: &Caller, submission: &str, contest: &str) -> Vec<Value
         )
         .json(),
     );
-    told.push(
+    feed_messages.push(
         who.offer(url, &json!({"contest": contest, "team": "otters"}))
             .json(),
     );
     let mut feed = who.feed(url).unwrap();
     feed.follow_submission(submission, 0);
     feed.follow_contest(contest, 0);
-    told.extend([(); 2].map(|()| feed.next().unwrap()["payload"].take()));
-    told
+    feed_messages.extend([(); 2].map(|()| feed.next().unwrap()["payload"].take()));
+    feed_messages
 }
 
 #[test]
@@ -68,8 +68,8 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
 
     let namesake = site.who("user add b/ada --team otters --judge-of private");
     for who in [&b, &namesake, &Caller::default()] {
-        let nothing = told(&site, who, &uuid::Uuid::now_v7().to_string(), "nowhere");
-        assert_eq!(told(&site, who, &hidden, "private"), nothing);
+        let nothing = feed_messages(&site, who, &uuid::Uuid::now_v7().to_string(), "nowhere");
+        assert_eq!(feed_messages(&site, who, &hidden, "private"), nothing);
         assert!(!who.get(url, "contests").text.contains("private"));
         assert!(!who.get(url, "problems").text.contains("\"exam\""));
     }

@@ -117,8 +117,11 @@ fn base64_is_rubys_and_callbacks_are_put() {
         Vec::from_iter(read.as_object().unwrap().keys().cloned()).join(" "),
         "compile_output memory message status stderr stdout time token"
     );
-    let told = receiver.heard(OK, 1).remove(0);
-    assert_eq!((&*told.line, told.body), ("PUT /hook HTTP/1.1", read));
+    let received = receiver.heard(OK, 1).remove(0);
+    assert_eq!(
+        (&*received.line, received.body),
+        ("PUT /hook HTTP/1.1", read)
+    );
     has(
         &waited(
             &open,

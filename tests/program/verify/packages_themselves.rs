@@ -21,9 +21,13 @@ fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
     shop.write("input_validators/bounds.py", bounds);
     shop.write("input_validators/broken.c", "int main(");
     shop.write("input_validators/format.ctd", "INT(1, 9) NEWLINE\n");
-    let (code, lines, said) = shop.verify(&["sum"]);
+    let (code, lines, message) = shop.verify(&["sum"]);
     let summary = lines.last().unwrap();
-    assert_eq!((code, &summary["ok"]), (Some(1), &json!(false)), "{said}");
+    assert_eq!(
+        (code, &summary["ok"]),
+        (Some(1), &json!(false)),
+        "{message}"
+    );
     let reason = "exited with code 1 instead of 42: negative";
     assert_eq!(
         summary["margins"][0]["invalidInputs"],
@@ -38,8 +42,8 @@ fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
     ] {
         assert!(printed.contains(part), "no {part:?} in {printed}");
     }
-    let (code, _, said) = shop.verify(&["sum", "--skip-input-validators"]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, _, message) = shop.verify(&["sum", "--skip-input-validators"]);
+    assert_eq!(code, Some(0), "{message}");
 }
 
 #[test]
@@ -51,7 +55,7 @@ fn unknown_keys_and_promises_about_nothing_are_reported() {
     let promises =
         "Accepted/sum.py: {permitted: [AC]}\naccepted/*: {secret/big: {permitted: [AC]}}\n";
     shop.write("submissions/submissions.yaml", promises);
-    let (_, lines, said) = shop.verify(&["sum"]);
+    let (_, lines, message) = shop.verify(&["sum"]);
     let warnings = lines.last().unwrap()["margins"][0]["warnings"].to_string();
     for part in [
         "limits.timelimit",
@@ -60,6 +64,9 @@ fn unknown_keys_and_promises_about_nothing_are_reported() {
         "Accepted/sum.py",
         "secret/big",
     ] {
-        assert!(warnings.contains(part), "no {part:?} in {warnings} {said}");
+        assert!(
+            warnings.contains(part),
+            "no {part:?} in {warnings} {message}"
+        );
     }
 }

@@ -40,7 +40,7 @@ const LEGACY: &str =
 const NEW: &str = "problem_format_version: 2025-09\nname: Talk\nuuid: 1\ntype: interactive\nlimits:\n  time_limit: 1\n  \
     validation_time: 1\n  memory: 64\n";
 
-fn said(report: &VerdictReport) -> String {
+fn describe(report: &VerdictReport) -> String {
     let run = report.runs.first();
     let run = run.map(|run| (run.message.clone(), run.judge_message.clone(), run.evidence));
     format!("{:?} {:?} {run:?}", report.message, report.staff_message)
@@ -79,7 +79,7 @@ async fn check(cases: &[Case]) {
     let world = World::real(&packages);
     for (id, _, _, submission, verdict) in cases {
         let report = judge(&world, id, submission, Transcripts::Off).await;
-        assert_eq!(report.verdict, *verdict, "{id}: {}", said(&report));
+        assert_eq!(report.verdict, *verdict, "{id}: {}", describe(&report));
     }
 }
 

@@ -102,10 +102,13 @@ fn went_wrong(evidence: &Evidence) -> Option<String> {
 }
 
 fn stderr(outcome: &Outcome) -> String {
-    let said = String::from_utf8_lossy(&outcome.stderr);
-    let said = said.trim();
-    match said.is_empty() {
+    let message = String::from_utf8_lossy(&outcome.stderr);
+    let message = message.trim();
+    match message.is_empty() {
         true => String::new(),
-        false => format!(": {}", &said[..said.floor_char_boundary(STDERR_BYTES)]),
+        false => format!(
+            ": {}",
+            &message[..message.floor_char_boundary(STDERR_BYTES)]
+        ),
     }
 }

@@ -38,7 +38,7 @@ impl SlotRuns<'_> {
                             let reason = self.blamed(testcase, &what);
                             (Decision::JudgeError(reason), Scores::default())
                         });
-                let (verdict, message, fault) = said(decision, &feedback);
+                let (verdict, message, fault) = describe(decision, &feedback);
                 (verdict, message, feedback, scores, fault)
             }
         };
@@ -146,14 +146,14 @@ pub(in crate::judge) fn never_executed(why: &str) -> (Evidence, RunVerdict) {
 
 /// The verdict, a sentence for the contestant, and the reason for staff when the validator is at
 /// fault.
-fn said(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option<String>) {
+fn describe(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option<String>) {
     let (verdict, sentence, fault) = match decision {
         Decision::Accept => (Verdict::Ac, "accepted", None),
         Decision::Reject => (Verdict::Wa, "the output is wrong", None),
         Decision::JudgeError(reason) => (Verdict::Je, "the judges' program failed", Some(reason)),
     };
     let mut message = match &feedback.team_message {
-        Some(said) => format!("{sentence}: {said}"),
+        Some(describe) => format!("{sentence}: {describe}"),
         None => sentence.to_owned(),
     };
     if let (Verdict::Wa, Some(character)) = (verdict, feedback.invisible) {

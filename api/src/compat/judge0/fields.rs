@@ -145,7 +145,7 @@ impl<'a> Shown<'a> {
             "compile_output" => self.text(
                 ran.compile()
                     .map(results::compiler)
-                    .map(|(code, said)| code.map_or("Compilation time limit exceeded.", |_| said)),
+                    .map(|(code, text)| code.map_or("Compilation time limit exceeded.", |_| text)),
             )?,
             "message" => self.text(message(ran, run))?,
             "source_code" => self.text(snippet.files.first().map(|it| &it.content))?,

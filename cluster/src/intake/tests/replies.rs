@@ -113,18 +113,18 @@ fn replies_are_what_the_schemas_say() {
         assert!(codes.contains(&case["code"]), "{case}");
     }
 
-    let told = judged(&to, &report());
+    let reply = judged(&to, &report());
     conforms(
-        &told.body,
+        &reply.body,
         &schema(include_str!(
             "../../../../deploy/schemas/submission.judged.v1.json"
         )),
     );
     assert_eq!(
-        told.message_id.as_deref(),
+        reply.message_id.as_deref(),
         Some("00000000-0000-0000-0000-000000000009.2")
     );
-    let words = told.body.to_string();
+    let words = reply.body.to_string();
     assert!(
         !words.contains("expected 42") && !words.contains("disk is full"),
         "{words}"

@@ -45,9 +45,9 @@ fn a_call_of_celery_is_an_order() {
         let mut incoming = call(&body);
         change(&mut incoming);
         let problem = read(&incoming, &bounds()).unwrap_err();
-        let told = address(&incoming, &bounds()).unwrap();
+        let target = address(&incoming, &bounds()).unwrap();
         assert_eq!(
-            (told.form, told.correlation_id.is_some()),
+            (target.form, target.correlation_id.is_some()),
             (ReplyForm::Celery, true)
         );
         (problem.code, problem.pointer)
@@ -209,13 +209,13 @@ fn celery_hears_of_ends_in_its_own_form() {
     let request = good(&call(&json!([[], hello(), {}])));
     let to = request.reply.clone().unwrap();
     assert_eq!(accepted(&to, &request, 7, false), None);
-    let told = judged(&to, &report()).body;
+    let target = judged(&to, &report()).body;
     assert_eq!(
-        (&told["status"], &told["result"]["verdict"]),
+        (&target["status"], &target["result"]["verdict"]),
         (&json!("SUCCESS"), &json!("WA"))
     );
-    assert_eq!(told["task_id"], json!(request.message_id));
-    let told = rejected(&to, None, &Problem::new(Code::UnknownProblem, "none")).body;
-    assert_eq!(told["status"], "FAILURE");
-    assert_eq!(told["result"]["exc_message"][0], "unknown_problem: none");
+    assert_eq!(target["task_id"], json!(request.message_id));
+    let target = rejected(&to, None, &Problem::new(Code::UnknownProblem, "none")).body;
+    assert_eq!(target["status"], "FAILURE");
+    assert_eq!(target["result"]["exc_message"][0], "unknown_problem: none");
 }

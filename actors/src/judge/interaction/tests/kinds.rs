@@ -4,7 +4,7 @@
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict::{Ac, Wa};
 
-use super::{LEGACY, judge, package, program, said};
+use super::{LEGACY, describe, judge, package, program};
 use crate::judge::Transcripts;
 use crate::scheduler::CancelSubmission;
 use crate::testing::World;
@@ -41,11 +41,11 @@ async fn transcripts_say_who_said_what_in_which_run() {
         (report.verdict, transcript(&report)),
         (Ac, None),
         "{}",
-        said(&report)
+        describe(&report)
     );
     let wrong = r#"char s[8]; puts("3"); scanf("%7s", s); printf("9"); fflush(stdout); usleep(100000); puts(""); scanf("%7s", s); return 0;"#;
     let report = judge(&world, "guess", wrong, Transcripts::Rejected).await;
-    assert_eq!(report.verdict, Wa, "{}", said(&report));
+    assert_eq!(report.verdict, Wa, "{}", describe(&report));
     assert_eq!(
         report.runs[0].judge_message.as_deref(),
         Some("too many guesses")
@@ -64,7 +64,7 @@ async fn transcripts_say_who_said_what_in_which_run() {
 async fn a_transcript_of_the_judged_run_can_be_ordered() {
     let world = World::real(&[package("guess", LEGACY, GUESSING)]);
     let report = judge(&world, "guess", GUESSER, Transcripts::Always).await;
-    assert_eq!(report.verdict, Ac, "{}", said(&report));
+    assert_eq!(report.verdict, Ac, "{}", describe(&report));
     let text = transcript(&report).unwrap();
     assert!(text.starts_with("# of the judged run\n"), "{text}");
     assert_eq!(
@@ -100,7 +100,7 @@ async fn a_time_limit_is_measured_in_dialogues() {
     ));
     let world = World::real(&[guess]);
     let report = judge(&world, "guess", GUESSER, Transcripts::Off).await;
-    assert_eq!(report.verdict, Ac, "{}", said(&report));
+    assert_eq!(report.verdict, Ac, "{}", describe(&report));
     assert!(report.time_limit >= std::time::Duration::from_secs(1));
 }
 
@@ -121,7 +121,7 @@ async fn scores_come_from_the_validator() {
         (report.verdict, report.score),
         (Ac, Some(17.0)),
         "{}",
-        said(&report)
+        describe(&report)
     );
 }
 
@@ -142,7 +142,7 @@ async fn each_pass_is_a_dialogue() {
     let world = World::real(&[package("relay", PASSES, RELAY)]);
     let adds = r#"scanf("%d", &x); printf("%d\n", x + 1); return 0;"#;
     let report = judge(&world, "relay", adds, Transcripts::Always).await;
-    assert_eq!(report.verdict, Ac, "{}", said(&report));
+    assert_eq!(report.verdict, Ac, "{}", describe(&report));
     let text = transcript(&report).unwrap();
     let lines: Vec<&str> = text.lines().skip(2).collect();
     let heard: Vec<&str> = lines
@@ -170,7 +170,7 @@ async fn each_pass_is_a_dialogue() {
     );
     let stops = r#"scanf("%d", &x); printf("%d\n", x == 9 ? 0 : x + 1); return 0;"#;
     let report = judge(&world, "relay", stops, Transcripts::Rejected).await;
-    assert_eq!(report.verdict, Wa, "{}", said(&report));
+    assert_eq!(report.verdict, Wa, "{}", describe(&report));
     // The recorded run starts at the first pass, unaffected by the files that the validator left in
     // the judged run.
     assert!(transcript(&report).unwrap().contains("--- pass 3"));
@@ -210,11 +210,11 @@ async fn a_testlib_interactor_talks_and_a_checker_judges_what_it_wrote() {
     // The submission keeps running for longer than would be allowed after a rejection.
     let adds = r#"scanf("%d", &x); printf("%d\n", x + 1); usleep(400000); puts("bye"); return 0;"#;
     let report = judge(&world, "testlib", adds, Transcripts::Off).await;
-    assert_eq!(report.verdict, Ac, "{}", said(&report));
+    assert_eq!(report.verdict, Ac, "{}", describe(&report));
     let takes = r#"scanf("%d", &x); printf("%d\n", x - 1); return 0;"#;
     let report = judge(&world, "testlib", takes, Transcripts::Off).await;
-    assert_eq!(report.verdict, Wa, "{}", said(&report));
+    assert_eq!(report.verdict, Wa, "{}", describe(&report));
     assert_eq!(report.runs[0].judge_message.as_deref(), Some("4 is not 6"));
     let report = judge(&world, "testlib", "return 0;", Transcripts::Off).await;
-    assert_eq!(report.verdict, Wa, "{}", said(&report));
+    assert_eq!(report.verdict, Wa, "{}", describe(&report));
 }
