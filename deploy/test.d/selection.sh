@@ -34,8 +34,10 @@ require_selection() {
   local tests name
   tests=$(list_tests) || return
   require_matches ${leave_out:-} "${LONG[@]}" <<<"$tests" || return
-  for name in "$@"; do sed -n "/^${name#--test=} /p" <<<"$tests"; done |
-    require_matches ${only:-} || return
+  for name in "$@"; do
+    # The list does not say which binaries are libraries.
+    if [ "$name" = --lib ]; then echo "$tests"; else sed -n "/^${name#--test=} /p" <<<"$tests"; fi
+  done | require_matches ${only:-} || return
   [ -z "${chosen_of:-}" ] ||
     tr '|' '\n' <<<"${chosen_of#* }" | sed "s/^/${chosen_of%% *} /" | require_tests "$tests"
 }
