@@ -130,13 +130,13 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
         .context("failed to drop the privileges that the sandbox backends do not need")?;
     logging::init(&config.log)?;
-    if cfg!(unoptimised) {
-        tracing::info!("this is an unoptimised build: use `cargo build --release` in production");
-    }
     // No thread may start before the privileges are dropped.
     #[cfg(feature = "jemalloc")]
     crate::process::allocator::return_memory_at_rest();
     let addresses = Addresses::bind(&config, role)?;
+    if cfg!(unoptimised) {
+        tracing::info!("this is an unoptimised build: use `cargo build --release` in production");
+    }
     actix::System::new().block_on(serve(config, role, addresses))
 }
 

@@ -298,7 +298,7 @@ fn docker_refuses_an_image_that_its_daemon_does_not_have() {
         "{message}"
     );
     assert!(
-        message.contains("is not there; make it with `deploy/images/build`"),
+        message.contains("is not there; build it with `deploy/images/build`"),
         "{message}"
     );
 }
@@ -323,9 +323,9 @@ fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
         "pools.container.runtime (FILE:6): unknown runtime \"kata\"",
         "pools.container.memory_budget (FILE:7): 4000GiB is more than",
         "pools.container.min (FILE:8): 9 is more than max_concurrent, 8",
-        "variable GAVEL_POOLS_CONTAINER_IMAGE): the docker wall needs an image",
+        "with GAVEL_POOLS_CONTAINER_IMAGE): the docker backend needs an image",
         "pools.microvm.kernel (FILE:12): there is no file /nonexistent/vmlinuz",
-        "variable GAVEL_POOLS_MICROVM_ROOT): the microvm wall needs it",
+        "with GAVEL_POOLS_MICROVM_ROOT): the microvm backend needs it",
         "pool.slots (FILE:14): is called pools.container.max_concurrent now",
         "(environment variable GAVEL_POOLS_TRUSTED_CPU_BUDGET): 9999 is more than the",
     ] {

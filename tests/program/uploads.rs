@@ -274,7 +274,7 @@ fn a_package_that_can_never_be_judged_is_refused() {
                 ("output_validators/v.cpp", checker),
             ],
             "package_rule",
-            "talks",
+            "needs an interactor",
         ),
         (&[right], "", ""),
     ];

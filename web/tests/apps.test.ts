@@ -44,7 +44,7 @@ test("the bar shows what a generator reports, and the countdown ends the app", a
   await server.start();
   await page.goto(`${server.url}/apps`);
   await named(page, "App description").pressSequentially("a\n");
-  for (const step of ["73 % Thinking", /00:00:0\d left/, "Its time is up"])
+  for (const step of ["73 % Thinking", /00:00:0\d left/, "Its time limit expired"])
     await expect(page.getByRole("article")).toContainText(step);
 });
 

@@ -180,6 +180,7 @@ fn what_was_stored_before_belongs_to_no_tenant_until_one_adopts_it() {
 
     site.server.kill();
     std::fs::remove_dir_all(site.server.data().join("store")).unwrap();
+    site.admin("recover");
     site.server.start_again();
     assert_eq!(
         named.role(site.url()),

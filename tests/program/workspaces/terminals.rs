@@ -142,7 +142,7 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
             true
         );
     }
-    ends(&id, "failed: the server failed");
+    ends(&id, "failed: internal error");
     for (body, expected) in [
         (json!({"ttl": 1}), "expired"),
         (json!({"profile": "idle"}), "idle"),
