@@ -263,7 +263,7 @@ pub(super) async fn enqueue_job(shared: &Shared, judgement: JudgementId, queue: 
         return false;
     };
     let queue = queue.name(&shared.topology);
-    tracing::warn!(%judgement, queue, "a job was lost; requeueing it");
+    tracing::warn!(%judgement, queue, "a job was lost; requeuing it");
     metrics::counter!("gavel_jobs_resent_total").increment(1);
     let package = (shared.route)(&submission).package;
     let (mut envelope, _) = Envelope::pack(submission);

@@ -43,7 +43,7 @@ pub enum Grant {
     Public,
     Key(Hash),
     Token(Box<Bearer>),
-    /// The key of an account's record, and its [`Account::stamp`].
+    /// The key of an account's record, and its `Account::stamp`.
     Password(String, String),
     /// The key of a session's record, and the hash of its secret.
     Session(String, Hash),
