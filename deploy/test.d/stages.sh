@@ -46,8 +46,9 @@ tests_tidy() {
   timing_tests | require_tests "$tests"
 }
 
-# Name fragments of the tests inside crates that run programs in real sandboxes.
+# Name fragments of the tests inside crates that need root. Most run programs in real sandboxes.
 SANDBOXED="judge::real_ judge::interaction::tests:: a_health_check_is_answered"
+SANDBOXED+=" instances_begin_while_others_end what_a_thread_with_precedence_starts"
 
 # These need neither root nor a language.
 tests_unit() {

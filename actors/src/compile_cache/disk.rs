@@ -343,7 +343,13 @@ mod tests {
     fn a_damaged_entry_is_removed_whether_it_is_open_or_not() {
         let dir = tempfile::tempdir().unwrap();
         let cache = DiskCache::open(dir.path(), 1 << 20).unwrap();
-        let damage = || fs::write(cache.entry_dir(&key("a")).join("0"), b"evil").unwrap();
+        let damage = || {
+            let path = cache.entry_dir(&key("a")).join("0");
+            // The file is read-only, which only root can ignore.
+            let writable = std::os::unix::fs::PermissionsExt::from_mode(0o600);
+            fs::set_permissions(&path, writable).unwrap();
+            fs::write(path, b"evil").unwrap();
+        };
         insert(&cache, "a", b"good");
         damage();
         assert!(cache.get(&key("a")).is_none());
