@@ -159,10 +159,10 @@ fn retry_after_accuracy(answers: &[FloodResponse]) -> (f64, f64) {
     for (at, response) in answers.iter().rev() {
         match (response, next) {
             (Ok(_), _) => next = Some(*at),
-            (Err(message), Some(next)) => {
+            (Err(predicted), Some(next)) => {
                 let real = (next - *at).as_secs_f64();
                 refused += 1.0;
-                right += f64::from((message - real).abs() <= (real / 5.0).max(1.0));
+                right += f64::from((predicted - real).abs() <= (real / 5.0).max(1.0));
             }
             (Err(_), None) => {}
         }

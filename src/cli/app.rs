@@ -46,7 +46,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         body["prompt"] = json!(args.wish);
     }
     let mut view: WorkspaceView = api.ask("POST", ALL, Some(&body), &[])?.read()?;
-    let (own, mut message) = (format!("{ALL}/{}", view.id), String::new());
+    let (own, mut last_line) = (format!("{ALL}/{}", view.id), String::new());
     if !view.app {
         api.ask("DELETE", &own, None, &[])?;
         anyhow::bail!("the profile {} has no port", args.profile);
@@ -58,8 +58,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
             state(&view),
             view.logs.last().map_or("", String::as_str)
         );
-        if std::mem::replace(&mut message, line) != message {
-            anstream::eprintln!("{}", message.trim_end());
+        if std::mem::replace(&mut last_line, line) != last_line {
+            anstream::eprintln!("{}", last_line.trim_end());
         }
         std::thread::sleep(Duration::from_millis(100));
         view = api.ask("GET", &own, None, &[])?.read()?;

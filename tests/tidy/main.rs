@@ -37,13 +37,13 @@ fn no_line(rule: &str, breaks: impl Fn(&Source, &str) -> bool) {
 fn files_have_at_most_500_lines() {
     let mut breaches = Vec::new();
     for source in sources().iter().filter(|source| source.is_ours()) {
-        let count = source.lines().filter(|(_, line)| !is_comment(line)).count();
+        let count = source.lines().count();
         if count > 500 {
             breaches.push(format!("{}: {count} lines", source.path));
         }
     }
     report(
-        "a file does one thing: at most 500 lines with its tests, not counting comments",
+        "a file does one thing: at most 500 lines with its tests",
         &breaches,
     );
 }

@@ -164,13 +164,13 @@ impl SlotRuns<'_> {
                 None => validators.left_for_checker().await?,
             };
             output = Some(left.clone());
-            let (checked, message) = validators.check(*index, turn, left).await?;
+            let (checked, reported) = validators.check(*index, turn, left).await?;
             *decision = checked;
-            if message.points.is_some() && !has_checker_points {
+            if reported.points.is_some() && !has_checker_points {
                 // A checker's points replace the interactor's.
                 (feedback.points, has_checker_points) = (None, true);
             }
-            feedback.merge(message);
+            feedback.merge(reported);
         }
         Ok(())
     }

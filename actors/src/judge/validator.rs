@@ -104,7 +104,7 @@ impl<'a> Validators<'a> {
         let mut decisions = Vec::new();
         let mut feedback = Feedback::default();
         for index in self.asked(turn.testcase) {
-            let (decision, text) = if self.convention(index).is_checker() {
+            let (decision, reported) = if self.convention(index).is_checker() {
                 let output = Content::File(Arc::clone(&output));
                 self.check(index, turn, output).await?
             } else {
@@ -115,7 +115,7 @@ impl<'a> Validators<'a> {
             };
             let done = decision != Decision::Accept;
             decisions.push(decision);
-            feedback.merge(text);
+            feedback.merge(reported);
             if done {
                 break;
             }

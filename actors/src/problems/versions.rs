@@ -169,14 +169,14 @@ impl Versions {
         for (problem, hash) in self.on_disk()? {
             let dir = self.dir(&problem, hash);
             match read::<Description>(&dir.join(DESCRIPTION)) {
-                Ok(message) => found.push(Version {
+                Ok(stored) => found.push(Version {
                     problem,
                     hash,
-                    uploaded_at: message.uploaded_at,
-                    name: message.name,
-                    format: message.format,
-                    testcases: message.testcases,
-                    number: message.number,
+                    uploaded_at: stored.uploaded_at,
+                    name: stored.name,
+                    format: stored.format,
+                    testcases: stored.testcases,
+                    number: stored.number,
                 }),
                 Err(error) => {
                     tracing::error!(dir = %dir.display(), %error, "a version of a problem cannot be read");

@@ -125,9 +125,9 @@ mod tests {
         let env = ["HOME=/tmp".to_owned()];
         let line = command(catalogue.get("c").unwrap(), &env, &args);
         let script = format!("box='/a box' work=/tmp/w\n{line}");
-        let message = Command::new("sh").args(["-euc", &script]).output().unwrap();
+        let output = Command::new("sh").args(["-euc", &script]).output().unwrap();
         assert_eq!(
-            String::from_utf8_lossy(&message.stdout),
+            String::from_utf8_lossy(&output.stdout),
             "/tmp/w|-I/a box|it's $x|/a box:/tmp/w/out||"
         );
     }

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hole_in_a_stream_made_anew_is_no_gap() {
+    fn a_hole_in_a_recreated_stream_is_no_gap() {
         assert_eq!(confirm_gap(Some(&at(5)), Some(8820)), Finding::Gap);
         assert_eq!(confirm_gap(Some(&at(5)), Some(0)), Finding::Regressed);
         assert_eq!(confirm_gap(Some(&at(5)), None), Finding::Regressed);

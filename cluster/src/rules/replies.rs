@@ -251,8 +251,8 @@ mod tests {
         let [_, mut two] = both();
         two.wants(first(1).submission, address("new", "g2"));
         two.wants(first(1).submission, address("new", "g2"));
-        let delivered = two.judged(first(1), Some(address("a", "g1")), 0);
-        assert_eq!(delivered, ["new"]);
+        let addresses = two.judged(first(1), Some(address("a", "g1")), 0);
+        assert_eq!(addresses, ["new"]);
         let [_, mut two] = both();
         two.wants(first(1).submission, address("new", "g2"));
         two.delivered(first(1).submission, &"new");

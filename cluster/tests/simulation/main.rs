@@ -19,6 +19,7 @@ mod model;
 mod mutation;
 mod passing;
 mod publishing;
+mod queues;
 mod random;
 mod records;
 mod replica;

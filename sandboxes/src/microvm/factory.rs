@@ -181,7 +181,7 @@ impl Factory {
     ) -> Result<Asleep, BackendError> {
         let memory = Memory::Saved {
             memory: &template.memory,
-            devices: handshake(&template.devices)
+            devices: through_pipe(&template.devices)
                 .map_err(step("open a virtual machine snapshot"))?,
         };
         let Started {
@@ -240,7 +240,7 @@ impl Factory {
 
 /// Streams a file through a pipe, because QEMU 11 and later cannot restore a snapshot from a
 /// regular file.
-fn handshake(file: &File) -> std::io::Result<File> {
+fn through_pipe(file: &File) -> std::io::Result<File> {
     let mut file = File::open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
     let (reader, mut writer) = std::io::pipe()?;
     // The copy also stops if QEMU exits before reading everything.

@@ -94,7 +94,7 @@ ls .. | wc -l; ls"#,
 }
 
 #[test]
-fn a_changed_definition_has_everything_made_anew() {
+fn a_changed_definition_is_prepared_again() {
     let home = tempfile::tempdir().unwrap();
     let directory = home.path().join("prepared");
     let prepared = Prepared::new(&directory).unwrap();
@@ -103,8 +103,11 @@ fn a_changed_definition_has_everything_made_anew() {
         let first = toolchain_from(backend, DEFINITION).await;
         prepared.make(&first, backend, *SLOT).await.unwrap();
         let before = names(&directory);
-        let second =
-            toolchain_from(backend, &DEFINITION.replace("from the definition", "anew")).await;
+        let second = toolchain_from(
+            backend,
+            &DEFINITION.replace("from the definition", "changed"),
+        )
+        .await;
         assert!(prepared.lacks(&second));
         prepared.make(&second, backend, *SLOT).await.unwrap();
         let after = names(&directory);
@@ -112,7 +115,7 @@ fn a_changed_definition_has_everything_made_anew() {
         assert_ne!(before, after);
         let program = second.single_source("cat \"$1\"");
         let output = printed(backend, &prepared.equip(&second), &program).await;
-        assert_eq!(output, "anew");
+        assert_eq!(output, "changed");
     });
 }
 

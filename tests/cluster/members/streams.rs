@@ -169,7 +169,7 @@ fn agree(gateways: &[&Member], taken: &[Acknowledged]) -> BTreeMap<String, Value
 }
 
 #[test]
-fn row_21_a_stream_made_anew_gets_everything_back() {
+fn row_21_a_recreated_stream_gets_everything_back() {
     let _row = row(
         21,
         "the stream is deleted under the gateways, and while they are down: repaired, nothing changes",

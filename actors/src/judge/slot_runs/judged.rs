@@ -153,7 +153,7 @@ fn describe(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option
         Decision::JudgeError(reason) => (Verdict::Je, "the judges' program failed", Some(reason)),
     };
     let mut message = match &feedback.team_message {
-        Some(describe) => format!("{sentence}: {describe}"),
+        Some(detail) => format!("{sentence}: {detail}"),
         None => sentence.to_owned(),
     };
     if let (Verdict::Wa, Some(character)) = (verdict, feedback.invisible) {

@@ -1,0 +1,71 @@
+//! Tests of pool settings.
+
+use super::*;
+
+fn chain(fallback: &[&str]) -> Result<Vec<(&'static str, &'static str)>, String> {
+    let pools = Pools {
+        fallback: fallback.iter().map(|text| (*text).to_owned()).collect(),
+        ..Pools::default()
+    };
+    let steps = pools.chain()?;
+    Ok(steps
+        .iter()
+        .map(|step| (step.from.name(), step.to.name()))
+        .collect())
+}
+
+#[test]
+fn chains_are_read_and_errors_in_them_named() {
+    assert_eq!(chain(&[]), Ok(vec![]));
+    assert_eq!(
+        chain(&["trusted -> microvm->container", "microvm -> container"]),
+        Ok(vec![("trusted", "microvm"), ("microvm", "container")])
+    );
+    for (fallback, expected) in [
+        (&["microvm"][..], "not of the form"),
+        (&["microvm -> vm"], "unknown pool \"vm\""),
+        (
+            &["microvm -> container", "microvm -> trusted"],
+            "one of them",
+        ),
+        (&["microvm -> microvm"], "cycle: microvm -> microvm"),
+        (
+            &["container -> microvm", "microvm -> container"],
+            "cycle: container",
+        ),
+    ] {
+        let found = chain(fallback).unwrap_err();
+        assert!(found.contains(expected), "{found}");
+    }
+}
+
+#[test]
+fn a_backend_chosen_by_hand_serves_everything() {
+    for backend in [
+        BackendKind::Native,
+        BackendKind::Microvm,
+        BackendKind::Trusted,
+    ] {
+        let mut pools = Pools::default();
+        pools.only(backend);
+        let on: Vec<_> = pools.on().map(|(_, pool)| pool.wall).collect();
+        assert_eq!(on, [backend]);
+        assert_eq!(pools.chain().unwrap().len(), 2);
+        assert_eq!(pools.compiler(), Ok(None));
+    }
+}
+
+#[test]
+fn demands_are_read() {
+    let of = |texts: &[&str]| {
+        let cpu_demand = texts.iter().map(|text| (*text).to_owned()).collect();
+        let pools = Pools {
+            cpu_demand,
+            ..Pools::default()
+        };
+        pools.demands()
+    };
+    let demands = of(&["java=1.5", "go = 2"]).unwrap();
+    assert_eq!((demands["java"], demands["go"]), (1_500, 2_000));
+    assert_eq!(of(&["java"]), None);
+}
