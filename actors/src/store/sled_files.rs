@@ -8,5 +8,7 @@ mod pages;
 mod tree;
 
 pub(super) use log::{Log, SEGMENT_BYTES, snapshot_position};
+#[cfg(test)]
+pub(super) use pages::page_changes;
 pub(super) use pages::{Pages, first_bad_blob};
 pub(super) use tree::Tree;

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 
 use super::fixture::{Random, copy};
 use crate::store::checkpoint::Checkpoint;
 use crate::store::database::Database;
 use crate::store::offline::OfflineDatabase;
-use crate::store::sled_files::Log;
+use crate::store::sled_files::{Log, Pages, Tree, page_changes};
 use crate::store::tables::{Table, Writes};
 
 type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -64,6 +65,30 @@ fn the_reader_agrees_with_sled_after_splits_merges_blobs_and_reused_segments() {
         assert_readable(&path, &expected, &format!("round {round}"));
     }
     assert!(has_blob && has_reused_segment);
+}
+
+/// A split takes the id of a page that a merge has freed. If the log ends in the middle of the split,
+/// the new page must not pass for the child that its parent once had.
+#[test]
+fn a_log_that_ends_inside_a_split_or_merge_lacks_no_page() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("store");
+    // Each opening makes the ids of freed pages available again.
+    for (numbers, keeps) in [(0..100_u32, true), (20..70, false), (100..150, true)] {
+        let database = Database::open(&path, 1 << 20).unwrap();
+        let row = |n: u32| (Table::Notes.key(&n.to_be_bytes()), keeps.then(|| vec![1]));
+        let mut writes: Writes = numbers.map(row).collect();
+        database.write(&mut writes).unwrap();
+        database.publish(writes).unwrap();
+        database.settle().unwrap();
+    }
+    let log = Arc::new(Log::open(&path).unwrap());
+    let ends = page_changes(&log);
+    assert!(ends.len() > 40, "{}", ends.len());
+    for end in ends {
+        let tree = Tree::new(Pages::read(&log, end, |_, _| {}).unwrap()).unwrap();
+        assert_eq!(tree.broken_links, 0, "the log ends at {end}");
+    }
 }
 
 /// The power fails while sled takes over commits. Any of its new blocks may be on disk, and the

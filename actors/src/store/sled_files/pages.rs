@@ -147,6 +147,17 @@ impl Pages {
     }
 }
 
+/// The log positions of all messages that replace or free a page.
+#[cfg(test)]
+pub(in crate::store) fn page_changes(log: &Log) -> Vec<u64> {
+    let of_segment = |(&number, &segment): (&u64, &Segment)| {
+        let messages = log.contents(number, segment).unwrap().messages.into_iter();
+        let changes = messages.filter(|it| matches!(it.kind, Kind::Node { .. } | Kind::Free));
+        changes.map(move |it| number * SEGMENT_BYTES + it.start as u64)
+    };
+    log.segments.iter().flat_map(of_segment).collect()
+}
+
 /// Follows the blobs that a segment names, and returns the offset of the first message whose blob
 /// fails its checksum. `missing` holds the pages whose blob does not exist and that no later node
 /// has replaced.

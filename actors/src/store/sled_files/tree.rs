@@ -17,12 +17,14 @@ struct Node {
     next: u64,
     /// Whether it is being merged into the page to its left.
     is_merging: bool,
+    /// The page below it that is being merged, or 0.
+    merging_child: u64,
     /// Its lowest key.
     low: Vec<u8>,
     /// The lowest key of the page to its right. Empty for the last page.
     high: Vec<u8>,
-    /// The pages below it. Empty for a leaf.
-    children: Vec<u64>,
+    /// The pages below it, each with its lowest key. Empty for a leaf.
+    children: Vec<(Vec<u8>, u64)>,
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
 }
 
@@ -137,8 +139,12 @@ fn leaves_by_low_key(pages: &Pages) -> io::Result<BTreeMap<Vec<u8>, Vec<Leaf>>> 
             is_linked: false,
         });
     }
-    for leaf in leaves.values_mut().flatten() {
-        leaf.is_linked = linked.contains(&leaf.id) && !merging.contains(&leaf.id);
+    // Page ids are reused, so an index entry refers to a leaf only if the key matches too.
+    for (low, with_this_key) in &mut leaves {
+        for leaf in with_this_key {
+            leaf.is_linked =
+                linked.contains(&(low.clone(), leaf.id)) && !merging.contains(&leaf.id);
+        }
     }
     Ok(leaves)
 }
@@ -157,10 +163,11 @@ fn read_node(pages: &Pages, page: &Page) -> io::Result<Option<Node>> {
 /// Returns the node and the prefix that is left out of all its keys.
 fn parse_node(mut rest: &[u8]) -> Option<(Node, Vec<u8>)> {
     let rest = &mut rest;
-    let (next, _merging_child) = (varint(rest)?, varint(rest)?);
+    let (next, merging_child) = (varint(rest)?, varint(rest)?);
     let (is_merging, prefix_length) = (*rest.split_off_first()?, *rest.split_off_first()?);
     let mut node = Node {
         next,
+        merging_child,
         is_merging: is_merging != 0,
         low: bytes(rest)?.to_vec(),
         high: bytes(rest)?.to_vec(),
@@ -172,11 +179,11 @@ fn parse_node(mut rest: &[u8]) -> Option<(Node, Vec<u8>)> {
         .map(|_| bytes(rest))
         .collect::<Option<_>>()?;
     for key in keys {
+        let key = [&prefix, key].concat();
         if is_leaf {
-            node.rows
-                .insert([&prefix, key].concat(), bytes(rest)?.to_vec());
+            node.rows.insert(key, bytes(rest)?.to_vec());
         } else {
-            node.children.push(varint(rest)?);
+            node.children.push((key, varint(rest)?));
         }
     }
     Some((node, prefix))
@@ -185,6 +192,8 @@ fn parse_node(mut rest: &[u8]) -> Option<(Node, Vec<u8>)> {
 fn apply_link(node: &mut Node, prefix: &[u8], mut rest: &[u8]) -> Option<()> {
     const SET: u8 = 0;
     const REMOVE: u8 = 1;
+    const BEGIN_CHILD_MERGE: u8 = 2;
+    const END_CHILD_MERGE: u8 = 3;
     const BEGIN_MERGE: u8 = 4;
     let rest = &mut rest;
     match *rest.split_off_first()? {
@@ -193,6 +202,11 @@ fn apply_link(node: &mut Node, prefix: &[u8], mut rest: &[u8]) -> Option<()> {
             node.rows.insert(key, bytes(rest)?.to_vec());
         }
         REMOVE => drop(node.rows.remove(&[prefix, bytes(rest)?].concat())),
+        BEGIN_CHILD_MERGE => node.merging_child = varint(rest)?,
+        END_CHILD_MERGE => {
+            let merged = std::mem::take(&mut node.merging_child);
+            node.children.retain(|(_, child)| *child != merged);
+        }
         BEGIN_MERGE => node.is_merging = true,
         _ => {}
     }
