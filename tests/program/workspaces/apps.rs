@@ -27,7 +27,6 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     until("languages are tested", || {
         !get(base, "/api/v1/languages").text.contains("testing")
     });
-    let before = held(pid);
     let id = make(base, &json!({"prompt": "a <b>bakery</b>, open on Sundays"}));
     let first = when(base, &id, "ready");
     let status = get(base, &format!("/api/status/{id}")).json();
@@ -44,7 +43,8 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     let page = visit(&first, "GET /", &[], &Value::Null).text;
     assert!(page.contains("A &lt;b&gt;bakery"), "{page}");
 
-    let again = make(base, &json!({"prompt": first["title"], "ttl": 4}));
+    let first_title = first["title"].clone();
+    let again = make(base, &json!({"prompt": first_title, "ttl": 4}));
     let second = when(base, &again, "ready");
     assert_eq!(
         json!([
@@ -79,6 +79,13 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     // The app's files and sockets existed only in the memory of these cgroups and the namespaces of
     // these processes.
     assert_eq!((yard.processes(), groups(pid)), (vec![], String::new()));
+    // The sandbox pools open their sockets some time after the start, so the count is taken now.
+    let before = held(pid);
+    for _ in 0..3 {
+        let id = make(base, &json!({"prompt": first_title}));
+        visit(&when(base, &id, "ready"), "GET /", &[], &Value::Null);
+        delete(base, &format!("{ALL}/{id}"));
+    }
     until("the server holds nothing of them", || held(pid) <= before);
     assert_eq!(
         shell(
