@@ -2,15 +2,14 @@
 # Submits a Python program for the problem hello and prints the verdict. Needs Debian's amqp-tools
 # and jq.
 #
-# The reply queue must be named gavel.reply.USER.*, or gavel.reply.anonymous.* without user_id.
-# Otherwise no reply is sent. These tools cannot set a message ID or user and do not support
-# publisher confirms. The request is therefore a CloudEvent, which has its own ID, for the tenant
-# `anonymous`. The reply `submission.accepted.v1` confirms it. If that reply does not arrive,
-# publish the same event again: duplicates are harmless.
+# These tools cannot set a message ID or user and do not support publisher confirms. The request is
+# therefore a CloudEvent, which has its own ID, for the tenant `anonymous`. The reply
+# `submission.accepted.v1` confirms it. If that reply does not arrive, publish the same event again:
+# duplicates are harmless. The reply queue is named by a UUID, which every producer may declare.
 set -euo pipefail
 url=${AMQP_URL:-amqp://guest:guest@localhost:5672/%2f}
 id=$(cat /proc/sys/kernel/random/uuid)
-replies=gavel.reply.anonymous.$id
+replies=$(cat /proc/sys/kernel/random/uuid)
 
 amqp-declare-queue --url "$url" -q "$replies" -d >/dev/null
 trap 'amqp-delete-queue --url "$url" -q "$replies" >/dev/null' EXIT

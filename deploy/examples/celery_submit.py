@@ -12,6 +12,7 @@ with open(sys.argv[1]) as program:
 
 result = app.send_task(
     "gavel.submit", kwargs=order, exchange=os.environ.get("GAVEL_INTAKE", "gavel.v1.intake"), routing_key="submit.celery",
+    declare=[],  # otherwise Celery declares its default exchange and queue, which producers may not do
     mandatory=True, user_id=unquote(urlsplit(url).username or "guest"))
 try:
     judged = result.get(timeout=60)

@@ -141,17 +141,21 @@ tests_whole-program() {
   leave_out="::microvm_ ::docker_" run_tests "${targets[@]}"
 }
 
-# Tests deploy/rabbitmq and the broker's configuration files.
+# Tests deploy/rabbitmq, the broker's configuration files, the AMQP contract and the example
+# producers.
 check_broker() {
   deploy/rabbitmq.d/check without_streams definitions
   ! is_full || deploy/rabbitmq.d/check one_node
+  deploy/contract
+  build_gavel
+  as_root env PATH="$PATH" deploy/examples/check "${CARGO_TARGET_DIR:-target}/debug/gavel"
 }
 
 # The cluster crate and a few rows of the failure matrix, on a private broker. The stage `chaos`
 # covers killed members, lost replicas and broker restarts. --full adds the rows that need neither
 # three nodes, a simulated power cut nor minutes. --failures runs all rows and nothing else.
 ROWS=(row_02 row_14 row_24 the_doctor although_its_job_was_lost
-  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: replies:: runs:: workspaces:: row_30_records_survive
+  what_is_uploaded what_one_judgehost_cannot access:: admission:: secrets:: refusals:: cancelling:: feeds:: replies:: runs:: workspaces:: row_30_records_survive
   backups::)
 start_broker() {
   local name=test-cluster broker

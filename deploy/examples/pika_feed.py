@@ -1,0 +1,29 @@
+"""Prints a line for each verdict in the tenant's feed, which `gavel admin feed add` creates.
+
+    pika_feed.py [COUNT]        exits after COUNT verdicts; the default is to keep reading
+"""
+import json, os, sys
+import pika
+
+url = pika.URLParameters(os.environ.get("AMQP_URL", "amqp://guest:guest@localhost:5672/%2f"))
+count = int(sys.argv[1]) if sys.argv[1:] else None
+seen = set()  # In production, use a unique column in your database.
+
+connection = pika.BlockingConnection(url)
+channel = connection.channel()
+channel.basic_qos(prefetch_count=100)
+# The gateway declares the queue. Producers may only read it.
+for method, properties, body in channel.consume(f"gavel.v1.feed.{url.credentials.username}"):
+    if properties.message_id not in seen:  # a verdict can arrive twice
+        result = json.loads(body)
+        if properties.type == "submission.judged.v1":
+            print("submission", result["id"], result["user"], result["problem"], result["verdict"], flush=True)
+        elif properties.type == "run.finished.v1":
+            print("run", result["id"], result["user"], result["outcome"], flush=True)
+        seen.add(properties.message_id)
+    channel.basic_ack(method.delivery_tag)  # only after you have stored the verdict
+    if len(seen) == count:
+        break
+else:
+    sys.exit("the feed was removed")
+connection.close()  # sends the last acknowledgement
