@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use crate::event_log::LogError;
+use crate::event_log::{EventLog, LogError};
 use crate::store::{Store, StoreError};
 
 /// The maximum number of attempts to write a value. A retry means that another writer changed the
@@ -119,6 +119,12 @@ impl Records {
     /// As [`Records::set`].
     pub async fn delete(&self, kind: &str, key: &str) -> Result<(), RecordError> {
         self.write(kind, key, String::new()).await
+    }
+
+    /// The sequence number of the newest event in the store, for records that refer to the log.
+    #[must_use]
+    pub fn last_seq(&self) -> u64 {
+        self.store.log().last_seq()
     }
 
     /// As [`Store::watch_records`].

@@ -9,8 +9,8 @@ use utoipa::OpenApi;
 
 use super::{health, metrics};
 use crate::v1::{
-    admin, batches, contests, create, jobs, languages, problems, runs, signing_in, statements,
-    submissions, system, uploads, verification, webhooks, workspaces,
+    admin, batches, contests, create, feeds, jobs, languages, problems, runs, signing_in,
+    statements, submissions, system, uploads, verification, webhooks, workspaces,
 };
 
 /// The document.
@@ -80,6 +80,9 @@ use crate::v1::{
         admin::list_keys,
         admin::add_key,
         admin::revoke_key,
+        feeds::list,
+        feeds::add,
+        feeds::remove,
         health::healthz,
         health::readyz,
         metrics::metrics,

@@ -7,8 +7,8 @@ use actix_web::{FromRequest, Handler, Responder, Route, web};
 use super::error::{ApiError, Code};
 use super::{health, metrics, openapi};
 use crate::v1::{
-    admin, batches, contests, create, jobs, languages, problems, runs, signing_in, statements,
-    submissions, system, uploads, verification, webhooks, workspaces,
+    admin, batches, contests, create, feeds, jobs, languages, problems, runs, signing_in,
+    statements, submissions, system, uploads, verification, webhooks, workspaces,
 };
 use crate::ws::{asyncapi, websocket};
 
@@ -104,6 +104,9 @@ fn of_access(all: &mut Routes) {
     all.add("PATCH /api/v1/admin/tenants/{name}", admin::set_tenant);
     all.add("DELETE /api/v1/admin/tenants/{name}", admin::remove_tenant);
     all.add("POST /api/v1/admin/tenants/{name}/adopt", admin::adopt);
+    all.add("GET /api/v1/admin/feeds", feeds::list);
+    all.add("POST /api/v1/admin/feeds", feeds::add);
+    all.add("DELETE /api/v1/admin/feeds/{brokerUser}", feeds::remove);
     all.add("GET /api/v1/admin/users", admin::list_users);
     all.add("POST /api/v1/admin/users", admin::add_user);
     all.add("PATCH /api/v1/admin/users/{tenant}/{name}", admin::set_user);

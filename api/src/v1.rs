@@ -4,6 +4,7 @@ pub(crate) mod admin;
 pub(crate) mod batches;
 pub(crate) mod contests;
 pub(crate) mod create;
+pub(crate) mod feeds;
 pub(crate) mod intake;
 pub(crate) mod jobs;
 pub(crate) mod languages;

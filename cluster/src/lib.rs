@@ -7,10 +7,12 @@
 #![forbid(unsafe_code)]
 
 pub mod broker;
+pub mod cursor;
 pub mod gateway;
 pub mod intake;
 pub mod judgehost;
 pub mod messages;
+pub mod outbound;
 pub mod publisher;
 pub mod rules;
 pub mod stream_log;

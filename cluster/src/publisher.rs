@@ -13,7 +13,6 @@
 //! - **Invariant:** no call waits longer than its timeout, and no attempt longer than [`CONFIRM`].
 //!   During a resource alarm the broker silently stops reading.
 
-mod background;
 mod link;
 mod transient;
 
@@ -27,7 +26,6 @@ use tokio::time::Instant;
 
 use crate::broker::Broker;
 use crate::topology::Topology;
-use background::BackgroundSender;
 use link::{Link, Outcome};
 
 /// Maximum messages in flight, and so the number of channels. With more, the broker confirms
@@ -85,7 +83,6 @@ struct Shared {
     link: watch::Receiver<Option<Arc<Link>>>,
     slots: Semaphore,
     transient: mpsc::Sender<Message>,
-    background: BackgroundSender,
 }
 
 impl Publisher {
@@ -98,10 +95,9 @@ impl Publisher {
         tokio::spawn(transient::send_all(waiting, link.clone()));
         let shared = Shared {
             runtime: Handle::current(),
-            link: link.clone(),
+            link,
             slots: Semaphore::new(IN_FLIGHT),
             transient,
-            background: BackgroundSender::start(link),
         };
         Self {
             shared: Arc::new(shared),
@@ -172,21 +168,10 @@ impl Publisher {
         }
     }
 
-    /// Sends a message, such as a reply, in the background, and retries for a minute until the
-    /// broker confirms it. It may be delivered twice. Returns `false` and sends nothing if too much
-    /// is already pending.
-    pub fn notify(&self, message: Message) -> bool {
-        self.shared.background.notify(message)
-    }
-
-    /// Waits until no message from [`Publisher::notify`] is pending.
-    pub async fn flushed(&self) {
-        self.shared.background.flushed().await;
-    }
-
-    /// Returns whether no message from [`Publisher::notify`] is pending.
-    pub(crate) fn is_flushed(&self) -> bool {
-        self.shared.background.is_flushed()
+    /// Opens a channel for declaring or deleting a queue. Returns `None` without a connection.
+    pub(crate) async fn channel(&self) -> Option<lapin::Channel> {
+        let link = self.link(Instant::now() + CONFIRM).await?;
+        link.plain_channel().await.ok()
     }
 
     /// Acquires a permit for one more message in flight.

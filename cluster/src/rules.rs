@@ -15,7 +15,6 @@ pub mod passing;
 pub mod presence;
 pub mod repair;
 pub mod replica;
-pub mod replies;
 pub mod sweeper;
 
 /// Milliseconds of a monotonic clock, injected by the caller.

@@ -75,10 +75,6 @@ pub struct Destination {
 /// Finds the destination of a submission.
 pub type Route = Arc<dyn Fn(&Submission) -> Destination + Send + Sync>;
 
-/// Called for each message once it is on disk, with the time of writing and whether it changed the
-/// store.
-pub type Hook = Arc<dyn Fn(&StreamMessage, judging::ids::Timestamp, bool) + Send + Sync>;
-
 /// The dependencies of a [`StreamLog`].
 pub struct LogParts {
     /// The broker.
@@ -95,8 +91,6 @@ pub struct LogParts {
     pub route: Route,
     /// The name of this gateway.
     pub name: String,
-    /// Called for each message once it is on disk.
-    pub hook: Hook,
 }
 
 /// The state shared by the log's tasks.
@@ -114,8 +108,6 @@ pub(crate) struct Shared {
     pub(crate) route: Route,
     /// The name of this gateway.
     pub(crate) name: String,
-    /// Called for each message once it is on disk.
-    pub(crate) hook: Hook,
     /// Notes of submissions that are about to be published.
     notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, Note>>,
     /// The monotonic time, in milliseconds, at which the replica was last at the end of the stream.
@@ -131,7 +123,7 @@ pub(crate) struct Shared {
     missed: AtomicBool,
 }
 
-/// Metadata that is sent with a submission but not stored with it.
+/// Metadata that is sent with a submission but is not part of it.
 #[derive(Clone, Debug, Default)]
 pub struct Note {
     /// Where to send a reply with the verdict.
@@ -164,7 +156,6 @@ impl StreamLog {
                 clock: parts.clock,
                 route: parts.route,
                 name: parts.name,
-                hook: parts.hook,
                 echoes: Echoes::default(),
                 doubts: Doubts::default(),
                 turns: Turns::default(),

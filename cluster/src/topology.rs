@@ -19,7 +19,7 @@ mod job_queue;
 
 pub(crate) use arguments::INTAKE_LIMIT;
 pub use checking::BrokerInfo;
-pub(crate) use declaring::{depth, is_refused};
+pub(crate) use declaring::{declare_queue, depth, is_refused};
 pub(crate) use job_queue::JobQueue;
 
 use lapin::{Channel, Connection};
@@ -134,6 +134,11 @@ impl Topology {
     /// The queue of producers' messages that can never become a submission.
     pub fn invalid(&self) -> String {
         self.named("invalid")
+    }
+
+    /// The queue of the verdict feed that a broker user reads. It is declared with the feed.
+    pub fn feed(&self, broker_user: &str) -> String {
+        self.named(&format!("feed.{broker_user}"))
     }
 
     /// The queue whose single active consumer is the leader.

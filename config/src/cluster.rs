@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::check::Found;
 use super::model::one_or_many;
-use super::units::{Size, parse_address};
+use super::units::{Size, Span, parse_address};
 
 /// RabbitMQ settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -33,6 +33,8 @@ pub struct Amqp {
     /// Additional reply queues that a RabbitMQ user may specify, by name prefix: `USER=PREFIX`.
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) producer_replies: Vec<String>,
+    /// How long a reply is retried while its queue is absent or full.
+    pub reply_retry: Span,
 }
 
 impl Default for Amqp {
@@ -45,6 +47,7 @@ impl Default for Amqp {
             trusted_producers: Vec::new(),
             producer_priorities: Vec::new(),
             producer_replies: Vec::new(),
+            reply_retry: Span::secs(3600),
         }
     }
 }
@@ -154,6 +157,11 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
         amqp.reply_queues().is_some(),
         "amqp.producer_replies",
         "expected USER=PREFIX, with a queue name prefix that does not overlap amqp.prefix",
+    );
+    found.must(
+        amqp.reply_retry.0 <= Span::secs(7 * 24 * 3600).0,
+        "amqp.reply_retry",
+        "must be at most 7 days",
     );
     found.must(
         cluster.name.bytes().all(sound) && cluster.name.len() <= 128,

@@ -7,7 +7,7 @@ mod body;
 
 use std::collections::HashSet;
 
-pub use self::body::{Body, Fields, Names, SnippetBody};
+pub use self::body::{Body, Fields, Names, SnippetBody, prefers_strict, unknown_field_warnings};
 use crate::answers::is_packed;
 use crate::bytes::from_base64;
 use crate::contests;

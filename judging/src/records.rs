@@ -34,9 +34,11 @@ pub const SESSION: &str = "session";
 /// A tenant's webhook. The key is `TENANT/ID`. The record with the empty key says since when any
 /// webhook has been in use.
 pub const WEBHOOK: &str = "webhook";
-/// The progress of webhook delivery, and dead letters. These records change often and trigger no
-/// notifications.
+/// The progress of webhooks, replies and feeds, and dead letters. These records change often and
+/// trigger no notifications.
 pub const DELIVERY: &str = "delivery";
+/// A tenant's verdict feed. The key is the name of the broker user that reads it.
+pub const FEED: &str = "feed";
 /// Marks a run as no longer visible. The key is its id.
 pub const WITHDRAWN: &str = "withdrawn";
 
@@ -46,7 +48,7 @@ pub const WORKSPACE: &str = "workspace";
 /// The kinds that this version interprets. Records of other kinds are preserved.
 pub const KINDS: &[&str] = &[
     PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION, WEBHOOK, DELIVERY,
-    WITHDRAWN, WORKSPACE,
+    WITHDRAWN, WORKSPACE, FEED,
 ];
 
 /// One write of a record.

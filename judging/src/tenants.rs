@@ -22,6 +22,13 @@ impl TenantId {
     pub fn name(&self) -> Option<&str> {
         self.0.strip_suffix('/')
     }
+
+    /// Returns the name of the tenant that is notified of a submission with this id. That is the
+    /// operator if the submission has no tenant.
+    #[must_use]
+    pub fn owner(&self) -> &str {
+        self.name().unwrap_or(OPERATOR)
+    }
 }
 
 impl Submission {

@@ -7,6 +7,7 @@
 pub mod accounts;
 pub mod admin_requests;
 mod authentication;
+pub mod feeds;
 pub mod keys;
 mod logins;
 mod revoking;
@@ -24,6 +25,7 @@ use std::time::Duration;
 
 use actors::admission::{AddressLimiter, LimitStatus};
 use actors::records::Records;
+use cluster::topology::Topology;
 use judging::ids::Timestamp;
 use judging::records::SITE;
 use parking_lot::RwLock;
@@ -83,6 +85,9 @@ pub struct Access {
     issuers: Issuers,
     session_lifetime: Duration,
     quotas: bool,
+    /// The names of the queues of feeds.
+    topology: Topology,
+    has_broker: bool,
 }
 
 impl Access {
@@ -108,6 +113,8 @@ impl Access {
             issuers,
             session_lifetime: config.access.session_lifetime.0,
             quotas: config.http.quotas,
+            topology: Topology::new(config.amqp.prefix.clone()),
+            has_broker: config.amqp.is_on(),
         })
     }
 

@@ -61,6 +61,16 @@ impl Service {
             .await
     }
 
+    /// Accepts a run whose id may already have been submitted, here or at another gateway.
+    pub async fn run_by_id(
+        &self,
+        caller: &Caller,
+        draft: SnippetDraft,
+    ) -> Result<Receipt, Refusal> {
+        let run = Box::new(self.submission_of_run(caller, draft)?);
+        self.take_by_id(caller, run, |_| Ok(())).await
+    }
+
     /// Accepts a run for a client that cannot retry. If it is refused as an interactive run, it is
     /// queued normally. Admission is retried until `deadline`.
     pub async fn run_with_retries(

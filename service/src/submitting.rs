@@ -51,6 +51,18 @@ impl Service {
     pub async fn submit_by_id(&self, caller: &Caller, draft: Draft) -> Result<Receipt, Refusal> {
         let package = self.package(caller, &draft.body.problem);
         let submission = self.submission(caller, draft, package.as_deref())?;
+        let may_be_new = |it: &Submission| self.may_be_new(caller, it, package.as_deref());
+        self.take_by_id(caller, submission, may_be_new).await
+    }
+
+    /// Passes a submission to admission, unless its id is known. `may_be_new` has the checks that
+    /// do not apply to a repeated request.
+    pub(super) async fn take_by_id(
+        &self,
+        caller: &Caller,
+        submission: Box<Submission>,
+        may_be_new: impl FnOnce(&Submission) -> Result<(), Refusal>,
+    ) -> Result<Receipt, Refusal> {
         let own = Envelope::pack((*submission).clone()).0;
         if let Some(receipt) = self.under_the_id_of(&own)? {
             return Ok(Receipt {
@@ -58,7 +70,7 @@ impl Service {
                 ..receipt
             });
         }
-        self.may_be_new(caller, &submission, package.as_deref())?;
+        may_be_new(&submission)?;
         let receipt = self.take(caller, submission).await?;
         // Another gateway may just have accepted a copy, or different content with this id.
         Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))

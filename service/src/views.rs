@@ -4,6 +4,7 @@
 pub mod feed;
 mod fields;
 pub mod lists;
+pub mod messages;
 pub mod shapes;
 pub mod snippets;
 pub mod standings;

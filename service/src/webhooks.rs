@@ -12,9 +12,10 @@ mod sending;
 
 use std::sync::OnceLock;
 
-use judging::ids::{TenantId, Timestamp};
+use cluster::cursor::MARGIN;
+use judging::drafts::{self, Fields};
+use judging::ids::Timestamp;
 use judging::records::WEBHOOK;
-use judging::tenants::OPERATOR;
 use judging::webhooks::{Form, Stage, Webhook};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -32,8 +33,6 @@ use gavel_config::runs;
 
 /// The maximum number of webhooks per tenant. Every event is sent to each of them.
 const MOST: usize = 16;
-/// The number of events by which the logs of two gateways may differ.
-const MARGIN: u64 = 10_000;
 
 /// The settings and clients for sending webhooks.
 pub struct Webhooks {
@@ -78,6 +77,16 @@ pub struct WebhookRequest {
     pub is_callback: bool,
 }
 
+impl WebhookRequest {
+    /// Reads the field `webhook` of a submission or run.
+    pub fn read(fields: &mut Fields) -> Result<Option<Box<Self>>, drafts::Refusal> {
+        fields.value(
+            &["webhook"],
+            "an object with url, and optionally events (accepted, finished), fields and secret",
+        )
+    }
+}
+
 /// A tenant's webhook.
 #[derive(Serialize, ToSchema)]
 pub struct WebhookView {
@@ -117,18 +126,13 @@ impl TenantWebhook {
     }
 }
 
-/// Returns the tenant's name. Submissions without a tenant belong to the operator.
-fn owner(tenant: &TenantId) -> &str {
-    tenant.name().unwrap_or(OPERATOR)
-}
-
 /// Returns the caller's tenant if the caller may manage its webhooks with `scope`.
 fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
     if caller.rights.role < Role::Service {
         return Err(caller.may_not("manage webhooks"));
     }
     caller.needs(Scope::Read).and(caller.needs(scope))?;
-    Ok(owner(&caller.tenant))
+    Ok(caller.tenant.owner())
 }
 
 impl Service {
@@ -195,6 +199,11 @@ impl Service {
             .guard
             .check(url)
             .map_err(Refusal::invalid)
+    }
+
+    /// Checks that a request's webhook can be used.
+    pub fn check_webhook(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
+        self.validate_webhook(caller, asked.clone()).map(drop)
     }
 
     pub(super) fn webhook_of_request(

@@ -20,6 +20,7 @@ use self::desk::{AdminClient, ServerOptions};
 use gavel_service::access::Secret;
 use gavel_service::access::accounts::{NewRights, NewUser};
 use gavel_service::access::admin_requests::AdminRequest;
+use gavel_service::access::feeds::NewFeed;
 use gavel_service::access::keys::NewKey;
 use gavel_service::access::tenants::TenantView;
 
@@ -48,6 +49,8 @@ enum Command {
     User(At<User>),
     /// Manages API keys
     Key(At<Key>),
+    /// Manages verdict feeds: RabbitMQ queues that get every verdict of a tenant
+    Feed(At<Feed>),
     /// Sets a new password and ends the account's sessions
     Password {
         /// NAME or TENANT/NAME
@@ -161,6 +164,20 @@ enum Key {
     Revoke { id: String },
 }
 
+#[derive(clap::Subcommand)]
+enum Feed {
+    /// Lists feeds
+    List,
+    /// Creates a feed and prints the name of its queue
+    #[command(alias = "create")]
+    Add(NewFeed),
+    /// Removes a feed, and deletes its queue with the verdicts in it
+    Remove {
+        /// The RabbitMQ user that reads the feed
+        broker_user: String,
+    },
+}
+
 /// Runs the admin subcommand.
 ///
 /// # Errors
@@ -191,6 +208,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         ),
         Command::Tenant(at) => (at.place, at.command.request()),
         Command::Key(at) => (at.place, at.command.request()?),
+        Command::Feed(at) => (at.place, at.command.request()),
         Command::User(at) => return at.command.run(&at.place),
     };
     give(&place, request)
@@ -210,6 +228,16 @@ impl Tenant {
             Self::Set(new) => AdminRequest::SetTenant(new),
             Self::Remove { name } => AdminRequest::RemoveTenant(name),
             Self::Adopt { name } => AdminRequest::Adopt(name),
+        }
+    }
+}
+
+impl Feed {
+    fn request(self) -> AdminRequest {
+        match self {
+            Self::List => AdminRequest::Feeds,
+            Self::Add(new) => AdminRequest::AddFeed(new),
+            Self::Remove { broker_user } => AdminRequest::RemoveFeed(broker_user),
         }
     }
 }

@@ -24,7 +24,7 @@ fn set(key: &str, value: &str, revision: u64) -> RecordSet {
 }
 
 #[tokio::test]
-async fn records_and_cursors_survive_a_restart_and_take_no_number() {
+async fn records_survive_a_restart_and_take_no_number() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let records = Records::new(&store, store.clone());
@@ -35,13 +35,11 @@ async fn records_and_cursors_survive_a_restart_and_take_no_number() {
     records.delete("future", "b").await.unwrap();
     let refused = records.set("future", "d", &long.repeat(2)).await;
     assert!(matches!(refused, Err(RecordError::TooLarge)));
-    store.move_cursor("replies", 7).await.unwrap();
     store.close();
 
     let store = open(dir.path());
     let all = Records::new(&store, store.clone()).all::<String>("future", "");
     assert_eq!(all.unwrap(), [("a".into(), "1".into()), ("c".into(), long)]);
-    assert_eq!(store.cursor("replies").unwrap(), Some(7));
     assert_eq!(store.log().last_seq(), 0);
 }
 

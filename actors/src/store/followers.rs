@@ -5,15 +5,12 @@ use judging::ids::SubmissionId;
 
 use super::reads::read;
 use super::records::AppliedRecord;
-use super::requests::Replication;
 use super::tables::Table;
 use super::{Store, StoreError, keys};
-use crate::event_log::LogError;
 
 impl Store {
-    /// Returns the last sequence number that a follower has processed, or `None` for a new
-    /// follower. Snapshots include cursors, so a follower that runs on every gateway should include
-    /// the gateway's name in its own.
+    /// Returns the last sequence number that a follower of an older version has processed. This
+    /// version keeps cursors in records, where every gateway finds them.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -25,16 +22,7 @@ impl Store {
         Ok(row?.map(|row| row.seq))
     }
 
-    /// Records that a follower has processed all events up to `seq`.
-    ///
-    /// # Errors
-    /// [`LogError`] if the write fails. The follower then repeats some work after a restart.
-    pub async fn move_cursor(&self, follower: &str, seq: u64) -> Result<(), LogError> {
-        let moved = Replication::Cursor(follower.to_owned(), seq);
-        self.replication(moved, 0, |_| {}).await.map(drop)
-    }
-
-    /// The [note](super::Aside::Note) that came with a submission's verdict.
+    /// The [note](super::Aside::Note) that came with a submission.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.

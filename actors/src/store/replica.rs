@@ -18,7 +18,6 @@ use super::deferred::has_turn;
 use super::fold::Batch;
 use super::reads::read;
 use super::recent::weight;
-use super::records::AppliedRecord;
 use super::requests::Request;
 use super::requests::{Aside, Folded, Position, Replicated, Replication};
 use super::tables::Table;
@@ -79,11 +78,6 @@ pub(super) fn replicate(
                 understood(batch, position)?;
             }
         }
-        Replication::Cursor(follower, seq) => batch.put(
-            Table::Cursors,
-            follower.into_bytes(),
-            &AppliedRecord { seq },
-        )?,
     }
     Ok(Vec::new())
 }
@@ -126,7 +120,9 @@ fn fold(
                 Some(Aside::Record(set)) => applied = record_sets::fold(batch, set)?,
                 Some(Aside::Note(id, note)) if applied => {
                     let key = Table::Notes.key(&keys::submission(id));
-                    batch.writes.insert(key, Some(note));
+                    if !batch.has(Table::Notes, &keys::submission(id))? {
+                        batch.writes.insert(key, Some(note));
+                    }
                 }
                 Some(Aside::Note(..)) | None => {}
             }

@@ -96,8 +96,8 @@ pub struct Replicated {
 pub enum Aside {
     /// A write of a record.
     Record(RecordSet),
-    /// Opaque data for followers of the log. If the entry's verdict is applied, it is kept as long
-    /// as the submission.
+    /// Opaque data for followers of the log. If the entry is applied, the submission's first note
+    /// is kept as long as the submission.
     Note(SubmissionId, Vec<u8>),
 }
 
@@ -123,8 +123,6 @@ pub(super) enum Replication {
     Records(Vec<RecordSet>),
     /// All previously skipped entries up to the position have been applied.
     Understood,
-    /// A follower has processed all events up to this sequence number.
-    Cursor(String, u64),
 }
 
 impl Replication {
@@ -132,7 +130,7 @@ impl Replication {
         match self {
             Self::Fold(entries) => entries.len(),
             Self::Records(sets) => sets.len(),
-            Self::Forget | Self::Repaired | Self::Understood | Self::Cursor(..) => 1,
+            Self::Forget | Self::Repaired | Self::Understood => 1,
         }
     }
 }

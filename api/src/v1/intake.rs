@@ -64,18 +64,11 @@ pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
     let mut fields = Fields::of(json, Names::AsGiven)?;
     Ok((
         Draft {
-            webhook: webhook(&mut fields)?,
+            webhook: WebhookRequest::read(&mut fields)?,
             ..Draft::new(fields.body()?)
         },
         fields.unread(),
     ))
-}
-
-pub(crate) fn webhook(fields: &mut Fields) -> Result<Option<Box<WebhookRequest>>, ApiError> {
-    Ok(fields.value(
-        &["webhook"],
-        "an object with url, and optionally events (accepted, finished), fields and secret",
-    )?)
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
 use super::create::{OFFSET, authenticate_and_read, idempotency_key};
-use super::intake::{self, FileBody};
+use super::intake::FileBody;
 use super::submissions::ReadQuery;
 use super::unknown_fields;
 use crate::error::{ApiError, Code, ErrorBody};
@@ -152,7 +152,7 @@ pub(crate) fn draft(
     let draft = SnippetDraft::new(fields.snippet(service.ceilings())?);
     Ok((
         SnippetDraft {
-            webhook: intake::webhook(&mut fields)?,
+            webhook: WebhookRequest::read(&mut fields)?,
             ..draft
         },
         fields.unread(),

@@ -75,7 +75,6 @@ async fn fold(fixture: &Fixture, round: usize, events: usize) -> anyhow::Result<
             package: None,
         }),
         name: "bench".to_owned(),
-        hook: Arc::new(|_, _, _| {}),
     });
     let begun = Instant::now();
     let reading = tokio::spawn(stream_log::run(log.clone(), None));

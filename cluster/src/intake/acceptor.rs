@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use judging::judgements::VerdictReport;
+use judging::ids::TenantId;
 
-use super::{Problem, SubmissionRequest};
+use super::{Outcome, Problem, SubmissionRequest};
 
 /// A request was accepted and is durable.
 #[derive(Clone, Debug)]
@@ -14,8 +14,12 @@ pub struct Accepted {
     pub seq: u64,
     /// Whether the message is a duplicate of one that was accepted earlier.
     pub repeated: bool,
+    /// The tenant that the producer belongs to.
+    pub tenant: TenantId,
+    /// The warnings of the request, and those that accepting it added.
+    pub warnings: Vec<String>,
     /// The verdict, if a repeated request already has one. It is sent to the producer immediately.
-    pub verdict: Option<VerdictReport>,
+    pub verdict: Option<Outcome>,
 }
 
 /// A request was not accepted.

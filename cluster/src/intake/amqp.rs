@@ -1,14 +1,12 @@
 //! Converts between lapin's message types and the intake's.
 
 use judging::ids::Timestamp;
-use judging::judgements::VerdictReport;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 
 use super::opened::TRACEPARENT;
-use super::{HeaderValue, Incoming, Reply, judged};
-use crate::messages::ReplyTo;
+use super::{HeaderValue, Incoming, Reply};
 use crate::messages::{text as text_of, with_header};
 use crate::publisher::Message;
 
@@ -81,13 +79,6 @@ fn header(value: &AMQPValue) -> HeaderValue {
         AMQPValue::Boolean(flag) => HeaderValue::Boolean(*flag),
         _ => HeaderValue::Other,
     }
-}
-
-/// Builds the verdict reply for the producer, for
-/// [`Publisher::transient`](crate::publisher::Publisher::transient).
-#[must_use]
-pub fn verdict_reply(to: &ReplyTo, report: &VerdictReport) -> Message {
-    message(judged(to, report))
 }
 
 /// Converts a reply into a message to its queue.

@@ -10,12 +10,16 @@ use base64::engine::general_purpose::STANDARD;
 use judging::times::parse_time;
 use serde_json::Value;
 
-use super::opened::{CREATE, Opened, check_media_type, json, object, of_properties, shortened};
+use super::opened::{
+    CREATE, CREATE_RUN, Opened, check_media_type, json, object, of_properties, shortened,
+};
 use super::{Code, HeaderValue, Incoming, Problem};
 use crate::messages::ReplyForm;
 
-/// The name of the only supported task.
-const TASK: &str = "gavel.submit";
+/// The task that creates a submission.
+const SUBMIT: &str = "gavel.submit";
+/// The task that creates a run.
+const RUN: &str = "gavel.run";
 
 /// Whether the message is a Celery task.
 pub(super) fn is_call(incoming: &Incoming) -> bool {
@@ -24,11 +28,14 @@ pub(super) fn is_call(incoming: &Incoming) -> bool {
 
 /// Extracts the keyword arguments of a task.
 pub(super) fn open(incoming: &Incoming) -> Result<Opened, Problem> {
-    let task = incoming.text("task").unwrap_or_default();
-    if task != TASK {
-        let sentence = format!("unknown task {:?}: use {TASK}", shortened(task));
-        return Err(Problem::new(Code::UnknownType, sentence));
-    }
+    let kind = match incoming.text("task").unwrap_or_default() {
+        SUBMIT => CREATE,
+        RUN => CREATE_RUN,
+        task => {
+            let sentence = format!("unknown task {:?}: use {SUBMIT} or {RUN}", shortened(task));
+            return Err(Problem::new(Code::UnknownType, sentence));
+        }
+    };
     check_media_type(incoming, "application/json")?;
     if let Some(compression) = incoming.text("compression") {
         let sentence = format!("compression {:?} is not supported", shortened(compression));
@@ -41,12 +48,13 @@ pub(super) fn open(incoming: &Incoming) -> Result<Opened, Problem> {
     let kwargs = named_arguments(json(&bytes(incoming)?)?)?;
     let id = task_id(incoming);
     Ok(Opened {
-        kind: Some(CREATE.to_owned()),
+        kind: Some(kind.to_owned()),
         message_id: id.clone(),
         correlation_id: id,
         body: object(kwargs, "/1")?,
         root: "/1",
         form: ReplyForm::Celery,
+        expects_one_reply: true,
         silent: incoming.headers.get("ignore_result") == Some(&HeaderValue::Boolean(true)),
         // kombu sets the priority to 0 when the sender specifies none.
         priority: incoming.priority.filter(|priority| *priority > 0),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use judging::ids::{TenantId, Timestamp};
+use judging::snippets::MaxLimits;
 use judging::submissions::Priority;
 
 /// The value of a header. Types that the intake does not use become [`HeaderValue::Other`].
@@ -94,6 +95,8 @@ pub struct IntakeBounds {
     pub source_bytes: usize,
     /// The maximum number of files.
     pub files: usize,
+    /// The maximum limits of a run.
+    pub run_limits: MaxLimits,
     /// How long a deferred request is held before it is requeued. Must be less than the broker's
     /// consumer timeout (30 minutes), which closes the whole channel.
     pub hold: Duration,
@@ -112,6 +115,10 @@ impl Default for IntakeBounds {
             body_bytes: 256 * 1024,
             source_bytes: 128 * 1024,
             files: 64,
+            run_limits: MaxLimits {
+                time: Duration::from_secs(60),
+                memory_bytes: 2 << 30,
+            },
             hold: Duration::from_secs(20 * 60),
             anonymous: Some(TenantId("anonymous".to_owned())),
             usual: Producer::default(),

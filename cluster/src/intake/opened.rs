@@ -7,8 +7,10 @@ use serde_json::{Map, Value};
 use super::{Code, Incoming, Problem};
 use crate::messages::ReplyForm;
 
-/// The only supported message type.
+/// The message type of a submission, which is the default.
 pub(super) const CREATE: &str = "submission.create.v1";
+/// The message type of a run.
+pub(super) const CREATE_RUN: &str = "run.create.v1";
 
 /// The fields of a request, with metadata from the envelope and the AMQP properties.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -26,6 +28,8 @@ pub(super) struct Opened {
     pub(super) form: ReplyForm,
     /// Whether the producer asked for no reply.
     pub(super) silent: bool,
+    /// Whether the producer's client library takes the first reply for the result.
+    pub(super) expects_one_reply: bool,
     pub(super) priority: Option<u8>,
     /// A suggested tenant. It applies only if the producer may impersonate others.
     pub(super) tenant_hint: Option<String>,

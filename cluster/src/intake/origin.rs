@@ -94,13 +94,16 @@ pub(super) fn reply_to(
             .clone()
             .or_else(|| opened.message_id.clone()),
         form: opened.form,
+        warnings: Vec::new(),
     }))
 }
 
 fn may_reply_to(queue: &str, producer: &str, rules: &Producer) -> bool {
-    // Unguessable names: direct reply-to, broker-named queues and the queues of Celery clients.
+    let is_random = |digits: &str| digits.len() == 32 && Uuid::try_parse(digits).is_ok();
+    // Unguessable names: direct reply-to, and the queues that the broker, aio-pika and Celery name.
     queue.starts_with("amq.rabbitmq.reply-to.")
         || queue.starts_with("amq.gen-")
+        || queue.strip_prefix("amq_").is_some_and(is_random)
         || (queue.len() == 36 && Uuid::try_parse(queue).is_ok())
         || queue.starts_with(&format!("gavel.reply.{producer}."))
         || rules

@@ -1,16 +1,17 @@
-//! Replies to producers: accepted, rejected and judged. Delivery is best effort. The authoritative
-//! state is in the stream and at `GET /api/v1/submissions/{id}`.
+//! The messages for producers and feeds: accepted, rejected, judged and finished.
 //!
 //! Invariant: no reply contains staff-only data.
 
 use std::time::Duration;
 
-use judging::ids::SubmissionId;
+use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
+use judging::submissions::Submission;
 use judging::times::format_time;
 use serde_json::{Map, Value, json};
 
-use super::{Problem, SubmissionRequest};
+use super::acceptor::Accepted;
+use super::{Problem, SubmissionRequest, Work};
 use crate::messages::{ReplyForm, ReplyTo};
 
 /// The reply type for an accepted request, which is guaranteed to be judged.
@@ -19,6 +20,10 @@ pub(super) const ACCEPTED: &str = "submission.accepted.v1";
 pub(super) const REJECTED: &str = "submission.rejected.v1";
 /// The reply type for a verdict.
 pub(super) const JUDGED: &str = "submission.judged.v1";
+/// The reply type for an accepted run.
+const RUN_ACCEPTED: &str = "run.accepted.v1";
+/// The reply type for the result of a run.
+const RUN_FINISHED: &str = "run.finished.v1";
 
 /// A reply to be published.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,30 +40,98 @@ pub struct Reply {
     pub body: Value,
 }
 
-/// Builds the reply to an accepted request with the log sequence number `seq`. Returns `None` for
-/// Celery clients, which receive only final results.
+/// The result of a submission or a run, as replies and feeds report it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Outcome {
+    kind: &'static str,
+    judgement: JudgementId,
+    body: Value,
+}
+
+impl Outcome {
+    /// Describes a verdict, which may be `JE`.
+    #[must_use]
+    pub fn of_submission(submission: &Submission, report: &VerdictReport) -> Self {
+        let mut body = verdict(report);
+        body["problem"] = json!(submission.problem);
+        body["language"] = json!(submission.language);
+        body["contest"] = json!(submission.contest);
+        body["team"] = json!(submission.team);
+        body["receivedAt"] = json!(format_time(submission.received_at));
+        drop_nulls(&mut body, &["contest", "team"]);
+        Self::new(JUDGED, submission, report.judgement, body)
+    }
+
+    /// Describes the result of a run. `view` is the JSON object that the HTTP API returns for it.
+    #[must_use]
+    pub fn of_run(run: &Submission, judgement: JudgementId, view: Map<String, Value>) -> Self {
+        Self::new(RUN_FINISHED, run, judgement, view.into())
+    }
+
+    fn new(kind: &'static str, of: &Submission, judgement: JudgementId, mut body: Value) -> Self {
+        body["user"] = json!(of.user);
+        if let Some(tenant) = of.tenant.name() {
+            body["tenant"] = json!(tenant);
+        }
+        Self {
+            kind,
+            judgement,
+            body,
+        }
+    }
+
+    /// Builds the final reply to a producer.
+    #[must_use]
+    pub fn reply(mut self, to: &ReplyTo) -> Reply {
+        add_warnings(&mut self.body, &to.warnings);
+        let body = match to.form {
+            ReplyForm::Gavel => self.body,
+            ReplyForm::Celery => celery(to, "SUCCESS", self.body),
+        };
+        reply(to, self.kind, Some(self.judgement.to_string()), body)
+    }
+
+    /// Builds the message for the queue of a feed.
+    pub(crate) fn feed_entry(self, queue: &str) -> Reply {
+        Reply {
+            queue: queue.to_owned(),
+            kind: self.kind,
+            correlation_id: None,
+            message_id: Some(self.judgement.to_string()),
+            body: self.body,
+        }
+    }
+}
+
+/// Builds the reply to an accepted request. Returns `None` if the producer wants only the final
+/// reply.
 #[must_use]
-pub fn accepted(
-    to: &ReplyTo,
-    request: &SubmissionRequest,
-    seq: u64,
-    repeated: bool,
-) -> Option<Reply> {
-    if to.form == ReplyForm::Celery {
+pub fn accepted(to: &ReplyTo, request: &SubmissionRequest, accepted: &Accepted) -> Option<Reply> {
+    if request.final_reply_only {
         return None;
     }
-    let body = json!({
+    let mut body = json!({
         "id": request.id,
         "messageId": request.message_id,
         "status": "queued",
-        "problem": request.problem,
-        "language": request.language,
-        "tenant": request.tenant,
+        "tenant": accepted.tenant.name().unwrap_or(accepted.tenant.as_str()),
         "priority": request.priority.name(),
-        "seq": seq,
-        "repeated": repeated,
+        "seq": accepted.seq,
+        "repeated": accepted.repeated,
     });
-    Some(reply(to, ACCEPTED, Some(request.id.to_string()), body))
+    add_warnings(&mut body, &accepted.warnings);
+    let kind = match &request.work {
+        Work::Submission(submission) => {
+            body["problem"] = json!(submission.problem);
+            body["language"] = json!(submission.language);
+            ACCEPTED
+        }
+        Work::Run(run) => {
+            body["language"] = json!(run.language);
+            RUN_ACCEPTED
+        }
+    };
+    Some(reply(to, kind, Some(request.id.to_string()), body))
 }
 
 /// Builds the reply to a rejected message.
@@ -83,15 +156,10 @@ pub fn rejected(to: &ReplyTo, message_id: Option<&str>, problem: &Problem) -> Re
     reply(to, REJECTED, message_id.map(ToOwned::to_owned), body)
 }
 
-/// Builds the reply with a verdict, which may be `JE`.
-#[must_use]
-pub fn judged(to: &ReplyTo, report: &VerdictReport) -> Reply {
-    let summary = verdict(report);
-    let body = match to.form {
-        ReplyForm::Gavel => summary,
-        ReplyForm::Celery => celery(to, "SUCCESS", summary),
-    };
-    reply(to, JUDGED, Some(report.judgement.to_string()), body)
+fn add_warnings(body: &mut Value, warnings: &[String]) {
+    if !warnings.is_empty() {
+        body["warnings"] = json!(warnings);
+    }
 }
 
 fn reply(to: &ReplyTo, kind: &'static str, message_id: Option<String>, body: Value) -> Reply {

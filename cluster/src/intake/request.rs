@@ -1,14 +1,17 @@
 //! Parses a message into a request: sender, source, expiry and reply queue. The acceptor checks
 //! later whether the problem and the language exist.
 
-use judging::drafts::{Bounds, Fields, Names, Source};
-use judging::ids::{ContestId, ProblemId, SubmissionId, TeamId, TenantId, Timestamp, UserId};
+use judging::drafts::{
+    Body, Bounds, Fields, Names, Refusal, SnippetBody, prefers_strict, unknown_field_warnings,
+};
+use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{NAME_RULE, Priority, is_name};
+use serde_json::Value;
 use uuid::Uuid;
 
-use super::opened::{CREATE, Opened, check_media_type, json, object, of_properties, shortened};
+use super::opened::{Opened, check_media_type, json, object, of_properties};
 use super::origin::{is_traceparent, producer, reply_to, tenant};
-use super::{Code, Incoming, IntakeBounds, Problem, celery, cloud_events};
+use super::{Code, Incoming, IntakeBounds, Problem, celery, cloud_events, nestjs, properties};
 use crate::messages::{ReplyForm, ReplyTo};
 
 /// The UUID namespace for ids derived from producer and message id. It must never change, because a
@@ -18,8 +21,41 @@ const IDS: Uuid = Uuid::from_u128(0x6c1f_3b0e_52a7_4d58_9a3c_e07b_1d94_f826);
 
 /// The UUID version of derived ids.
 const DERIVED: usize = 5;
-/// A send time more than a day old is considered wrong and is ignored.
-const LONGEST_WAIT_MS: i64 = 24 * 3600 * 1000;
+
+/// What a message asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Work {
+    /// Judging against a problem, which may not exist.
+    Submission(Body),
+    /// A run on the request's own input.
+    Run(Box<SnippetBody>),
+}
+
+impl Work {
+    fn read(fields: &mut Fields, is_run: bool, bounds: &IntakeBounds) -> Result<Self, Refusal> {
+        if is_run {
+            return Ok(Self::Run(Box::new(fields.snippet(bounds.run_limits)?)));
+        }
+        let body = fields.body()?;
+        body.source.check(Bounds {
+            source_bytes: bounds.source_bytes,
+            files: bounds.files,
+        })?;
+        Ok(Self::Submission(body))
+    }
+
+    fn is_in_contest(&self) -> bool {
+        matches!(self, Self::Submission(Body { entry: Some(_), .. }))
+    }
+
+    /// The priority that the body asks for.
+    fn priority(&self) -> Option<Priority> {
+        match self {
+            Self::Submission(body) => body.priority,
+            Self::Run(body) => body.priority,
+        }
+    }
+}
 
 /// A valid message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,16 +66,14 @@ pub struct SubmissionRequest {
     pub tenant: TenantId,
     /// The submitting user within the tenant.
     pub user: UserId,
-    /// The problem, which may not exist.
-    pub problem: ProblemId,
-    /// The id or alias of a language, which may not exist. Optional for submit-answer problems.
-    pub language: Option<String>,
-    /// Main file or main class.
-    pub entry_point: Option<String>,
-    /// The source to judge.
-    pub source: Source,
-    /// The contest and the team.
-    pub entry: Option<(ContestId, TeamId)>,
+    /// The submission or the run.
+    pub work: Work,
+    /// The field `webhook`, which the acceptor validates.
+    pub webhook: Option<Value>,
+    /// What was ignored or may be unintended.
+    pub warnings: Vec<String>,
+    /// Whether a field that cannot be obeyed is an error instead of a warning.
+    pub is_strict: bool,
     /// The priority, capped at the producer's maximum.
     pub priority: Priority,
     /// The time of this delivery. A redelivered message has a later one.
@@ -53,6 +87,8 @@ pub struct SubmissionRequest {
     pub message_id: String,
     /// The reply address.
     pub reply: Option<ReplyTo>,
+    /// Whether the reply that confirms the acceptance is left out.
+    pub final_reply_only: bool,
     /// The W3C trace context, if it was valid.
     pub traceparent: Option<String>,
     /// The location of these fields in the message, as a JSON pointer.
@@ -71,18 +107,17 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     }
     let producer = producer(incoming, bounds)?;
     let opened = open(incoming)?;
-    check_kind(opened.kind.as_deref())?;
+    let is_run = properties::is_run(opened.kind.as_deref())?;
     if incoming.delivery_mode != Some(2) {
         let sentence =
             "delivery_mode must be 2 (persistent), so that the message survives a broker restart";
         return Err(Problem::new(Code::NotPersistent, sentence));
     }
-    let message_id = message_id(opened.message_id.as_deref())?;
+    let message_id = properties::message_id(opened.message_id.as_deref())?;
     let tenant = tenant(incoming, &opened, &producer, bounds)?;
     let reply = reply_to(incoming, &opened, bounds)?;
-    let expires_at = expires_at(incoming, &opened)?;
-    let asked = from_number(opened.priority)?;
-    let sent_at = opened.sent_at;
+    let final_reply_only = properties::wants_final_reply_only(incoming, &opened)?;
+    let expires_at = properties::expires_at(incoming, &opened)?;
     let at = opened.root;
     let placed = |refusal| Problem::of(refusal, at);
     let mut fields = Fields::of(opened.body.into(), Names::Bounded).map_err(placed)?;
@@ -91,39 +126,47 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
         None => derived_id(&producer, opened.source.as_deref(), &message_id),
     };
     let user = user(fields.text("user").map_err(placed)?, &tenant, at)?;
-    let body = fields.body().map_err(placed)?;
-    let most = Bounds {
-        source_bytes: bounds.source_bytes,
-        files: bounds.files,
-    };
-    body.source.check(most).map_err(placed)?;
-    let received_at = match body.entry {
-        Some(_) => submitted_at(incoming, sent_at),
-        None => incoming.arrived_at,
-    };
-    let usual = Priority::usual(body.entry.is_some());
-    let priority = body.priority.or(asked).unwrap_or(usual);
+    let work = Work::read(&mut fields, is_run, bounds).map_err(placed)?;
+    let webhook = fields.value(&["webhook"], "an object").map_err(placed)?;
+    let mut warnings = unknown_field_warnings(&fields.unread());
+    let is_strict = prefers_strict(
+        ["prefer", "Prefer"]
+            .iter()
+            .filter_map(|it| incoming.text(it)),
+    );
+    if is_strict && !warnings.is_empty() {
+        return Err(Problem::new(Code::InvalidRequest, warnings.join("; ")));
+    }
+    let (priority, warning) = properties::priority(opened.priority, work.is_in_contest())?;
+    warnings.extend(
+        warning
+            .filter(|_| work.priority().is_none())
+            .map(Into::into),
+    );
+    let priority = work.priority().unwrap_or(priority);
+    let sent_at = opened.sent_at.filter(|_| work.is_in_contest());
     Ok(SubmissionRequest {
         id,
         user,
-        problem: body.problem,
-        language: body.language,
-        entry_point: body.entry_point,
-        source: body.source,
-        entry: body.entry,
+        work,
+        webhook,
+        warnings,
+        is_strict,
         priority: priority.min(bounds.producer(&producer).highest),
         arrived_at: incoming.arrived_at,
-        received_at,
+        received_at: properties::submitted_at(incoming, sent_at),
         expires_at,
         message_id,
         reply,
+        final_reply_only,
         traceparent: opened.traceparent.filter(|text| is_traceparent(text)),
         at,
         tenant,
     })
 }
 
-/// Removes the envelope. A request arrives as plain JSON, a Celery task or a CloudEvent.
+/// Removes the envelope. A request arrives as plain JSON, a Celery task, a CloudEvent or a NestJS
+/// message.
 ///
 /// # Errors
 /// An unsupported content type or encoding, invalid JSON, or a malformed envelope.
@@ -135,21 +178,23 @@ fn open(incoming: &Incoming) -> Result<Opened, Problem> {
     } else if cloud_events::is_binary(incoming) {
         cloud_events::open_binary(incoming)
     } else {
-        check_media_type(incoming, "application/json")?;
-        Ok(Opened {
-            body: object(json(&incoming.body)?, "")?,
-            ..of_properties(incoming)
-        })
+        open_json(incoming)
     }
 }
 
-/// Returns the send time if it is plausible. Time spent in the queue must not count against a
-/// contestant.
-fn submitted_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
-    let arrived = incoming.arrived_at;
-    let is_sound =
-        |at: &Timestamp| (0..LONGEST_WAIT_MS).contains(&(arrived.0.saturating_sub(at.0)));
-    sent_at.filter(is_sound).unwrap_or(arrived)
+fn open_json(incoming: &Incoming) -> Result<Opened, Problem> {
+    let media_type = check_media_type(incoming, "application/json");
+    // NestJS sets no content type.
+    if incoming.content_type.is_some() {
+        media_type.clone()?;
+    }
+    match json(&incoming.body).and_then(|body| object(body, "")) {
+        Ok(body) if nestjs::is_message(&body) => nestjs::open(incoming, body),
+        body => Ok(Opened {
+            body: media_type.and(body)?,
+            ..of_properties(incoming)
+        }),
+    }
 }
 
 /// Returns the reply address of a message that [`read`] rejected.
@@ -173,29 +218,6 @@ fn outside(incoming: &Incoming) -> Opened {
         opened.correlation_id = celery::task_id(incoming);
     }
     opened
-}
-
-fn check_kind(kind: Option<&str>) -> Result<(), Problem> {
-    match kind {
-        None | Some(CREATE) => Ok(()),
-        Some(kind) => {
-            let sentence = format!("type is {:?}, not {CREATE}", shortened(kind));
-            Err(Problem::new(Code::UnknownType, sentence))
-        }
-    }
-}
-
-fn message_id(id: Option<&str>) -> Result<String, Problem> {
-    let sound = |id: &&str| {
-        (1..=64).contains(&id.len())
-            && id
-                .bytes()
-                .all(|byte| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte))
-    };
-    id.filter(sound).map(ToOwned::to_owned).ok_or_else(|| {
-        let sentence = "message_id must be 1 to 64 letters, digits, '.', '_', ':' or '-'; reuse it when retrying";
-        Problem::new(Code::InvalidMessageId, sentence)
-    })
 }
 
 /// Derives a deterministic id from producer and message id. CloudEvents ids are unique only within
@@ -227,37 +249,4 @@ fn named_id(text: &str, at: &str) -> Result<SubmissionId, Problem> {
         Ok(id) if !id.is_nil() && id.get_version_num() != DERIVED => Ok(SubmissionId(id)),
         _ => Err(Problem::new(Code::InvalidId, RULE).at(format!("{at}/id"))),
     }
-}
-
-/// 7 to 9 is high, 4 to 6 normal, 0 to 3 low.
-fn from_number(priority: Option<u8>) -> Result<Option<Priority>, Problem> {
-    match priority {
-        None => Ok(None),
-        Some(0..=3) => Ok(Some(Priority::Low)),
-        Some(4..=6) => Ok(Some(Priority::Normal)),
-        Some(7..=9) => Ok(Some(Priority::High)),
-        Some(other) => {
-            let sentence = format!("priority is {other}, not 0 to 9");
-            Err(Problem::new(Code::InvalidProperty, sentence))
-        }
-    }
-}
-
-/// `expiration` counts from the send time if there is one, but at the latest from the arrival,
-/// because the producer's clock may be ahead.
-fn expires_at(incoming: &Incoming, opened: &Opened) -> Result<Option<Timestamp>, Problem> {
-    let Some(text) = incoming.expiration.as_deref() else {
-        return Ok(opened.expires_at);
-    };
-    let ms: u32 = text.parse().map_err(|_| {
-        let sentence = format!(
-            "expiration is {:?}, not whole milliseconds",
-            shortened(text)
-        );
-        Problem::new(Code::InvalidProperty, sentence)
-    })?;
-    let arrived_at = incoming.arrived_at;
-    let since = opened.sent_at.unwrap_or(arrived_at).min(arrived_at);
-    let at = Timestamp(since.0.saturating_add(i64::from(ms)));
-    Ok(Some(opened.expires_at.map_or(at, |other| at.min(other))))
 }

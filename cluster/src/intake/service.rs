@@ -8,28 +8,24 @@
 //!   `WAITING` bounds. No message is held longer than [`IntakeBounds::hold`].
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use actors::clock::wall_now;
 use futures_util::StreamExt;
-use lapin::message::Delivery;
-use lapin::options::{
-    BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicQosOptions, BasicRejectOptions,
-};
+use lapin::options::{BasicCancelOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection, Consumer};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::acceptor::{Accepted, Acceptor, Refused};
-use super::waiting::{Waiting, Weight};
-use super::{Code, Incoming, IntakeBounds, Problem, SubmissionRequest, amqp, parking, read, reply};
+use super::IntakeBounds;
+use super::acceptor::Acceptor;
+use super::settling::Shared;
+use super::waiting::Waiting;
 use crate::broker::{Broker, Purpose};
-use crate::messages::{ReplyTo, number};
-use crate::publisher::Publisher;
-use crate::topology::{INTAKE_LIMIT, Topology};
+use crate::outbound::Sender;
+use crate::topology::Topology;
 
 /// The prefetch count: enough for several concurrent publishes, but low enough to leave messages
 /// for other gateways.
@@ -39,13 +35,8 @@ const PREFETCH: u16 = 16;
 const WAITING: (usize, usize) = (1000, 64 << 20);
 /// How long messages in progress may take to finish at shutdown.
 const DRAIN: Duration = Duration::from_secs(5);
-/// The timeout of one attempt to park a message.
-const PARKING: Duration = Duration::from_secs(10);
 /// The interval between checks whether the acceptor is open.
 const OPEN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The minimum and maximum delay before a deferred request is retried.
-const RETRY_DELAY_BOUNDS: (Duration, Duration) =
-    (Duration::from_millis(50), Duration::from_secs(30));
 /// After a lost connection, messages are consumed one at a time, up to this count and duration. A
 /// message that lapin cannot decode closes the connection, which would also use up the delivery
 /// limit of the messages prefetched with it.
@@ -55,16 +46,6 @@ const CAREFUL: (u32, Duration) = (2 * PREFETCH as u32, Duration::from_secs(10));
 #[derive(Clone)]
 pub struct Intake {
     shared: Arc<Shared>,
-}
-
-struct Shared {
-    /// The total size of the held messages.
-    bytes: Arc<AtomicUsize>,
-    topology: Topology,
-    publisher: Publisher,
-    acceptor: Arc<dyn Acceptor>,
-    bounds: IntakeBounds,
-    gateway: String,
 }
 
 /// The reason why a consumer stopped.
@@ -118,7 +99,7 @@ impl Intake {
     /// Creates a consumer. `gateway` is the name recorded in parked messages.
     pub fn new(
         topology: Topology,
-        publisher: Publisher,
+        sender: Sender,
         acceptor: Arc<dyn Acceptor>,
         bounds: IntakeBounds,
         gateway: impl Into<String>,
@@ -128,7 +109,7 @@ impl Intake {
             shared: Arc::new(Shared {
                 bytes: Arc::default(),
                 topology,
-                publisher,
+                sender,
                 acceptor,
                 bounds,
                 gateway,
@@ -297,185 +278,6 @@ impl Intake {
             if careful && settled >= CAREFUL.0 {
                 return Ended::Careful;
             }
-        }
-    }
-}
-
-impl Shared {
-    /// Processes one delivery and acknowledges or requeues it.
-    async fn settle(self: Arc<Self>, mut delivery: Delivery, waiting: Arc<Waiting>) {
-        let incoming = amqp::incoming(&mut delivery, wall_now());
-        let bytes = incoming.body.len() + amqp::header_bytes(&delivery.properties);
-        let _weight = Weight::of(bytes, &self.bytes);
-        let mut until = Instant::now() + self.bounds.hold;
-        let returned = number(&delivery.properties, "x-delivery-count").unwrap_or(0);
-        let settled = match read(&incoming, &self.bounds) {
-            Ok(request) => match self.offer(&request, until, &waiting).await {
-                // After another requeue the broker would dead-letter it without notifying the
-                // producer.
-                Settled::Requeue if returned >= INTAKE_LIMIT => {
-                    until += self.bounds.hold / 4;
-                    let problem = Problem::new(
-                        Code::Overloaded,
-                        "the queue is full; send the message again later",
-                    );
-                    Settled::Refuse(Refusal::of(request, problem))
-                }
-                settled => settled,
-            },
-            Err(problem) => Settled::Refuse(Refusal {
-                problem,
-                to: super::address(&incoming, &self.bounds),
-                message_id: incoming.message_id.clone(),
-            }),
-        };
-        let settled = match settled {
-            Settled::Refuse(refusal) => self.set_aside(&delivery, &incoming, refusal, until).await,
-            settled => settled,
-        };
-        let (outcome, answered) = match settled {
-            Settled::Done(outcome) => (outcome, delivery.ack(BasicAckOptions::default()).await),
-            Settled::Refuse(..) | Settled::Requeue => {
-                // Since RabbitMQ 4.3, a reject counts towards the delivery limit and a nack does
-                // not.
-                let options = BasicRejectOptions { requeue: true };
-                ("given_back", delivery.reject(options).await)
-            }
-        };
-        // On failure the connection is gone, and the broker redelivers the message.
-        if matches!(answered, Ok(true)) {
-            metrics::counter!("gavel_intake_messages_total", "outcome" => outcome).increment(1);
-        }
-    }
-
-    /// Retries a request until it is accepted, permanently rejected or held too long.
-    async fn offer(
-        &self,
-        request: &SubmissionRequest,
-        until: Instant,
-        waiting: &Arc<Waiting>,
-    ) -> Settled {
-        let mut waits = None;
-        loop {
-            let is_late = request.expires_at.is_some_and(|at| at <= wall_now());
-            if is_late && !self.acceptor.knows(request) {
-                let problem =
-                    Problem::new(Code::Expired, "the message expired before it was accepted");
-                return Settled::Refuse(Refusal::of(request.clone(), problem));
-            }
-            match self.acceptor.accept(request.clone()).await {
-                Ok(accepted) => {
-                    self.notify(request, &accepted);
-                    let repeated = accepted.repeated;
-                    return Settled::Done(if repeated { "repeated" } else { "accepted" });
-                }
-                Err(Refused::Never(problem)) => {
-                    return Settled::Refuse(Refusal::of(request.clone(), problem));
-                }
-                Err(Refused::Later { retry_after }) => {
-                    let again = Instant::now()
-                        + retry_after.clamp(RETRY_DELAY_BOUNDS.0, RETRY_DELAY_BOUNDS.1);
-                    if again >= until {
-                        return Settled::Requeue;
-                    }
-                    waits.get_or_insert_with(|| waiting.begin());
-                    tokio::time::sleep_until(again).await;
-                }
-            }
-        }
-    }
-
-    fn notify(&self, request: &SubmissionRequest, accepted: &Accepted) {
-        let Some(to) = &request.reply else { return };
-        let taken = reply::accepted(to, request, accepted.seq, accepted.repeated);
-        let of_trace = |message| amqp::traced(message, request.traceparent.as_deref());
-        let taken = taken.map(amqp::message).map(of_trace);
-        let Some(report) = &accepted.verdict else {
-            // Best effort suffices here, because the verdict reply implies acceptance.
-            return taken
-                .into_iter()
-                .for_each(|one| self.publisher.transient(one));
-        };
-        let verdict = of_trace(amqp::verdict_reply(to, report));
-        for message in taken.into_iter().chain([verdict]) {
-            self.publisher.notify(message);
-        }
-    }
-
-    /// Parks a copy of a rejected message and notifies its producer.
-    async fn set_aside(
-        &self,
-        delivery: &Delivery,
-        incoming: &Incoming,
-        refusal: Refusal,
-        until: Instant,
-    ) -> Settled {
-        let code = refusal.problem.code;
-        let copy = parking::copy(
-            &self.topology,
-            &self.gateway,
-            &delivery.properties,
-            incoming,
-            &refusal.problem,
-            &self.bounds,
-        );
-        while let Err(error) = self.publisher.publish(copy.clone(), PARKING).await {
-            tracing::warn!(%error, code, "failed to park a rejected message; retrying");
-            let again = Instant::now() + RETRY_DELAY_BOUNDS.1.min(PARKING);
-            if again >= until {
-                // The message is not at fault, and another gateway may be able to park it.
-                return Settled::Requeue;
-            }
-            tokio::time::sleep_until(again).await;
-        }
-        let can_reply = refusal.to.is_some();
-        metrics::counter!("gavel_intake_rejected_total", "code" => code, "told" => can_reply.to_string())
-            .increment(1);
-        if let Some(to) = &refusal.to {
-            tracing::info!(
-                code,
-                user = incoming.user_id,
-                message_id = incoming.message_id,
-                "rejected and parked a message"
-            );
-            let reply = reply::rejected(to, refusal.message_id.as_deref(), &refusal.problem);
-            self.publisher.notify(amqp::message(reply));
-        } else {
-            tracing::warn!(
-                code,
-                user = incoming.user_id,
-                message_id = incoming.message_id,
-                "rejected and parked a message (gavel admin invalid list); its producer cannot be notified: {}",
-                refusal.problem.detail
-            );
-        }
-        Settled::Done("rejected")
-    }
-}
-
-/// The outcome for a message.
-enum Settled {
-    /// Acknowledge it.
-    Done(&'static str),
-    /// Park it, then acknowledge it.
-    Refuse(Refusal),
-    /// Requeue it.
-    Requeue,
-}
-
-/// The reason for a rejection, and the reply address.
-struct Refusal {
-    problem: Problem,
-    to: Option<ReplyTo>,
-    message_id: Option<String>,
-}
-
-impl Refusal {
-    fn of(request: SubmissionRequest, problem: Problem) -> Self {
-        Self {
-            problem,
-            to: request.reply,
-            message_id: Some(request.message_id),
         }
     }
 }

@@ -1,8 +1,10 @@
 //! Checks the intake against the published schemas and examples.
 
+mod fields;
 mod replies;
 mod wrappings;
 
+use judging::drafts::Body;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::submissions::Priority;
 use serde_json::{Value, json};
@@ -60,6 +62,13 @@ fn good(incoming: &Incoming) -> SubmissionRequest {
     read(incoming, &bounds()).unwrap_or_else(|problem| panic!("{incoming:?}: {problem:?}"))
 }
 
+fn submission(request: SubmissionRequest) -> Body {
+    match request.work {
+        Work::Submission(body) => body,
+        Work::Run(run) => panic!("{run:?}"),
+    }
+}
+
 fn check(change: impl FnOnce(&mut Incoming), expected: &str) {
     let incoming = with(change);
     let code = read(&incoming, &bounds()).err().map(|problem| problem.code);
@@ -72,7 +81,7 @@ fn every_example_of_the_schema_is_read() {
     let examples = schema["examples"].as_array().unwrap();
     assert!(examples.len() >= 3);
     for example in examples {
-        let request = good(&message(example));
+        let request = submission(good(&message(example)));
         assert_eq!(request.problem.as_str(), example["problem"]);
         assert_eq!(request.language.as_deref(), example["language"].as_str());
         assert_eq!(request.entry.is_some(), example["contest"].is_string());
@@ -102,7 +111,7 @@ fn a_lone_source_gets_its_name_later() {
     assert_eq!(request.user.as_str(), "school");
     assert_eq!(request.priority, Priority::Normal);
     assert_eq!(request.received_at, NOW);
-    let files = request.source.into_files("main.cpp");
+    let files = submission(request).source.into_files("main.cpp");
     assert_eq!(files[0].name, "main.cpp");
 }
 
@@ -316,7 +325,7 @@ fn names_of_answers_are_understood_and_empty_ones_are_none() {
     body["contestId"] = json!("a");
     body["team_id"] = json!("b");
     body["entryPoint"] = json!("");
-    let request = good(&message(&body));
+    let request = submission(good(&message(&body)));
     assert_eq!(request.entry, Some(("a".into(), "b".into())));
     assert_eq!(request.entry_point, None);
 }
@@ -385,7 +394,7 @@ proptest::proptest! {
         let fields: Value = names.into_iter().zip(leaves).map(|(name, leaf)| (name, json!(leaf))).collect();
         let body = if wrapped { json!({"problem": "p", "language": "c", "files": [fields]}) } else { fields };
         if let Ok(request) = read(&message(&body), &bounds()) {
-            let files = request.source.into_files("");
+            let files = submission(request).source.into_files("");
             let bytes: usize = files.iter().map(|file| file.content.len()).sum();
             proptest::prop_assert!(bytes <= body.to_string().len());
         }

@@ -51,6 +51,9 @@ pub struct ReplyTo {
     pub correlation_id: Option<String>,
     /// The format of the replies.
     pub form: ReplyForm,
+    /// The warnings about the request, which the final reply repeats.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// A submission as it is sent in messages.

@@ -124,7 +124,7 @@ impl Link {
     }
 
     /// Returns a confirm channel for exclusive use.
-    pub(super) async fn lend(&self) -> Result<Channel, lapin::Error> {
+    async fn lend(&self) -> Result<Channel, lapin::Error> {
         let idle = self.idle.lock().pop();
         if let Some(channel) = idle.filter(|channel| channel.status().connected()) {
             return Ok(channel);

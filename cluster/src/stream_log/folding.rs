@@ -70,11 +70,8 @@ impl Shared {
             if let Some(StreamMessage::Released(submissions)) = message {
                 self.turns.released(submissions);
             }
-            if let Some(message) = message {
-                if folded.applied {
-                    self.turns.folded(message, &self.route);
-                }
-                (self.hook)(message, received.written_at(self), folded.applied);
+            if let Some(message) = message.as_ref().filter(|_| folded.applied) {
+                self.turns.folded(message, &self.route);
             }
         }
         metrics::counter!("gavel_stream_messages_total").increment(group.len() as u64);

@@ -13,9 +13,8 @@ use super::reader::Received;
 use super::{Shared, repair};
 use crate::messages::{Envelope, StreamMessage};
 
-/// AMQP names have at most 255 bytes, so no gateway writes a longer note. A judgehost could,
-/// however.
-const MAX_NOTE_BYTES: usize = 4096;
+/// Names and warnings are bounded, so no gateway writes a longer note. A judgehost could, however.
+const MAX_NOTE_BYTES: usize = 16 << 10;
 
 /// The effect of a message on this replica, which depends on earlier messages as well as its
 /// content. It is determined once before the group is folded, and kept in case the store fails and
@@ -203,28 +202,10 @@ impl Shared {
             at: received.written_at(self),
             events,
             deferral,
-            aside: received
-                .message
-                .as_ref()
-                .and_then(|message| self.aside(message)),
+            aside: received.message.as_ref().and_then(aside),
             restored: meaning.restored,
             decides: meaning.decides,
         })
-    }
-
-    /// Returns the additional data to store: a record, or the address to which this gateway must
-    /// send a verdict.
-    fn aside(&self, message: &StreamMessage) -> Option<Aside> {
-        match message {
-            StreamMessage::Record(set) => Some(Aside::Record(set.clone())),
-            StreamMessage::Judged(judged)
-                if judged.of.reply.is_some() && judged.of.via == self.name =>
-            {
-                let note = judged.of.job_note().bytes();
-                (note.len() <= MAX_NOTE_BYTES).then(|| Aside::Note(judged.of.id(), note))
-            }
-            _ => None,
-        }
     }
 
     /// Converts an envelope into an event. Returns `None` if one of its files is missing.
@@ -244,4 +225,18 @@ impl Shared {
             Err(Some(error)) => Err(Detached::Store(in_full(&error))),
         }
     }
+}
+
+/// Returns the additional data to store: a record, or the address to which a verdict must be sent.
+/// The address in a verdict counts only if the submission's own message was not stored with one.
+fn aside(message: &StreamMessage) -> Option<Aside> {
+    let envelope = match message {
+        StreamMessage::Record(set) => return Some(Aside::Record(set.clone())),
+        StreamMessage::Accepted(envelope) => envelope,
+        StreamMessage::Judged(judged) => &judged.of,
+        _ => return None,
+    };
+    let note = envelope.reply.as_ref().map(|_| envelope.job_note().bytes());
+    let note = note.filter(|note| note.len() <= MAX_NOTE_BYTES)?;
+    Some(Aside::Note(envelope.id(), note))
 }

@@ -21,7 +21,7 @@ use judging::records::RecordSet;
 use super::Shared;
 use super::detached::Detached;
 use super::shown::{EventKey, SeenEvents};
-use crate::messages::{Envelope, Judged, StreamMessage};
+use crate::messages::{Envelope, JobNote, Judged, StreamMessage};
 use crate::publisher::Message;
 
 /// Events read from the store per batch.
@@ -159,6 +159,11 @@ impl Repair {
         let (large, message) = match event {
             Event::SubmissionAccepted(submission) => {
                 let (mut envelope, large) = Envelope::pack(submission.as_ref().clone());
+                let note = shared.store.note(submission.id);
+                let note = note.map_err(|error| Detached::Store(error.to_string()))?;
+                if let Some(note) = note.and_then(|note| JobNote::read(&note)) {
+                    (envelope.reply, envelope.traceparent) = (note.reply, note.traceparent);
+                }
                 shared.turns.remember(&mut envelope);
                 envelope.restored = true;
                 (large, StreamMessage::Accepted(Box::new(envelope)))

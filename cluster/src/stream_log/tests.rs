@@ -55,7 +55,6 @@ fn log(dir: &std::path::Path) -> StreamLog {
             package: None,
         }),
         name: "g1".to_owned(),
-        hook: Arc::new(|_, _, _| {}),
     })
 }
 

@@ -165,6 +165,15 @@ impl Topology {
         queues
     }
 
+    /// Returns the queue of a verdict feed. When it is full it refuses messages and drops none.
+    pub(crate) fn feed_queue(&self, broker_user: &str, max_messages: u32) -> Queue {
+        let arguments = Arguments::quorum(WITHOUT_LIMIT)
+            .number("x-max-length", max_messages.into())
+            .number("x-max-length-bytes", 256 << 20)
+            .text("x-overflow", "reject-publish");
+        Queue::new(self.feed(broker_user), arguments, Vec::new())
+    }
+
     fn bindings_of_the_stream(&self) -> Vec<Binding> {
         let exact = KINDS.iter().flat_map(|pool| {
             PRIORITIES

@@ -8,12 +8,16 @@ use std::time::Duration;
 use cluster::broker::{Broker, BrokerConfig};
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
 use cluster::intake::service::Intake;
-use cluster::intake::{IntakeBounds, SubmissionRequest};
+use cluster::intake::{IntakeBounds, Outcome, SubmissionRequest, Work, amqp};
+use cluster::messages::ReplyTo;
+use cluster::outbound::Sender;
 use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
 use futures_util::future::BoxFuture;
+use judging::drafts::Body;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
+use judging::submissions::{Extras, Priority, Submission};
 use judging::verdicts::Verdict;
 use lapin::message::BasicGetMessage;
 use lapin::options::{BasicAckOptions, BasicGetOptions, QueueDeclareOptions, QueueDeleteOptions};
@@ -139,7 +143,7 @@ impl Bench {
         };
         let intake = Intake::new(
             topology.clone(),
-            publisher.clone(),
+            Sender::new(publisher.clone(), TEST_TIMEOUT),
             Arc::new(fake),
             bounds,
             "gateway-1",
@@ -284,6 +288,8 @@ pub(crate) fn taken() -> Accepted {
     Accepted {
         seq: 1,
         repeated: false,
+        tenant: "school".into(),
+        warnings: Vec::new(),
         verdict: None,
     }
 }
@@ -292,7 +298,39 @@ pub(crate) fn hello() -> Value {
     json!({"problem": "hello", "language": "python3", "source": "print(f'Hello, {input()}!')"})
 }
 
-pub(crate) fn verdict(submission: SubmissionId) -> VerdictReport {
+/// Returns the body of a request that must be a submission.
+pub(crate) fn submission(request: &SubmissionRequest) -> Body {
+    match &request.work {
+        Work::Submission(body) => body.clone(),
+        Work::Run(run) => panic!("{run:?}"),
+    }
+}
+
+/// Builds the reply that tells a producer that its submission is correct.
+pub(crate) fn verdict_reply(to: &ReplyTo, id: SubmissionId) -> Message {
+    amqp::message(verdict(id).reply(to))
+}
+
+pub(crate) fn verdict(id: SubmissionId) -> Outcome {
+    let submission = Submission {
+        id,
+        problem: "hello".into(),
+        language: "python3".into(),
+        entry_point: None,
+        files: Vec::new(),
+        tenant: "school".into(),
+        user: "ada".into(),
+        contest: None,
+        team: None,
+        priority: Priority::Normal,
+        received_at: Timestamp(0),
+        idempotency_key: None,
+        extras: Extras::default(),
+    };
+    Outcome::of_submission(&submission, &report(id))
+}
+
+fn report(submission: SubmissionId) -> VerdictReport {
     VerdictReport {
         judgement: JudgementId {
             submission,

@@ -57,9 +57,8 @@ async fn run(command: &str, exchange: &str) -> Output {
 async fn each_example_gets_its_verdict() {
     let script = Script::of(|request, _| {
         Ok(Accepted {
-            seq: 1,
-            repeated: false,
             verdict: Some(verdict(request.id)),
+            ..bench::taken()
         })
     });
     let bench = Bench::new(script).await;
@@ -86,7 +85,7 @@ async fn each_example_gets_its_verdict() {
             (tenant, Priority::Normal),
             "{command}"
         );
-        let files = request.source.into_files("main.py");
+        let files = bench::submission(&request).source.into_files("main.py");
         assert_eq!((files.len(), &files[0].content), (1, &source), "{command}");
     }
     bench.end(0, 0).await;

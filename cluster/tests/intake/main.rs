@@ -12,9 +12,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bench::{Bench, Script, hello, taken, verdict};
+use bench::{Bench, Script, hello, submission, taken, verdict, verdict_reply};
 use cluster::intake::acceptor::{Accepted, Refused};
-use cluster::intake::{Code, HeaderValue, IntakeBounds, Problem, verdict_reply};
+use cluster::intake::{Code, HeaderValue, IntakeBounds, Problem};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use serde_json::{Value, json};
@@ -38,7 +38,7 @@ async fn an_order_is_taken_answered_and_gone() {
     let to = requests[0].reply.clone().unwrap();
     bench
         .publisher
-        .transient(verdict_reply(&to, &verdict(requests[0].id)));
+        .transient(verdict_reply(&to, requests[0].id));
     let (kind, reply, _) = bench.reply().await;
     assert_eq!(
         (kind.as_str(), &reply["verdict"]),
@@ -51,9 +51,9 @@ async fn an_order_is_taken_answered_and_gone() {
 async fn a_message_sent_again_is_answered_with_the_verdict() {
     let script = Script::of(|request, before| {
         Ok(Accepted {
-            seq: 1,
             repeated: before > 0,
             verdict: (before > 0).then(|| verdict(request.id)),
+            ..taken()
         })
     });
     let bench = Bench::new(script).await;
@@ -123,7 +123,7 @@ async fn headers_of_a_bad_message_carry_no_copy_elsewhere() {
 #[tokio::test]
 async fn what_names_nothing_is_refused_by_whoever_takes_it() {
     let script = Script::of(|request, _| {
-        let sentence = format!("there is no problem {}", request.problem);
+        let sentence = format!("there is no problem {}", submission(request).problem);
         Err(Refused::Never(
             Problem::new(Code::UnknownProblem, sentence).at("/problem"),
         ))
@@ -278,7 +278,7 @@ async fn a_call_of_celery_is_answered_in_its_form() {
     let to = bench.requests()[0].reply.clone().unwrap();
     bench
         .publisher
-        .transient(verdict_reply(&to, &verdict(bench.requests()[0].id)));
+        .transient(verdict_reply(&to, bench.requests()[0].id));
     assert_eq!(bench.reply().await.1["result"]["verdict"], "AC");
     bench.end(0, 0).await;
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use cluster::broker::{Broker, BrokerConfig};
-use cluster::intake::verdict_reply;
 use cluster::messages::{ReplyForm, ReplyTo};
+use cluster::outbound::Sender;
 use cluster::publisher::Publisher;
 use futures_util::StreamExt;
 use judging::ids::SubmissionId;
@@ -14,7 +14,7 @@ use lapin::{BasicProperties, Connection, ConnectionProperties};
 use metrics_exporter_prometheus::PrometheusBuilder;
 use uuid::Uuid;
 
-use super::bench::{self, Bench, Script, verdict};
+use super::bench::{self, Bench, Script, verdict_reply};
 use super::proxy::Proxy;
 
 fn to(queue: &str, correlation_id: &str) -> ReplyTo {
@@ -22,6 +22,7 @@ fn to(queue: &str, correlation_id: &str) -> ReplyTo {
         queue: queue.to_owned(),
         correlation_id: Some(correlation_id.to_owned()),
         form: ReplyForm::Gavel,
+        warnings: Vec::new(),
     }
 }
 
@@ -35,17 +36,15 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
     let proxy = Proxy::new(&bench::url(), b"", b"").await;
     let config = BrokerConfig::new(std::slice::from_ref(&proxy.url), "gavel-test-told").unwrap();
     let publisher = Publisher::start(&Broker::new(config), &bench.topology);
-    let notify = |n: u128| {
-        let to = to(&bench.replies, &n.to_string());
-        assert!(publisher.notify(verdict_reply(&to, &verdict(id(n)))));
-    };
+    let sender = Sender::new(publisher, Duration::from_secs(60));
+    let notify = |n: u128| sender.send(verdict_reply(&to(&bench.replies, &n.to_string()), id(n)));
     // Send replies before the first connection and around a connection loss.
-    notify(0);
+    notify(0).await;
     bench.reply().await;
     proxy.cut();
     let mut waiting: Vec<String> = (1..40).map(|n: u128| n.to_string()).collect();
     for n in 1..40 {
-        notify(n);
+        notify(n).await;
         if n == 20 {
             proxy.cut();
         }
@@ -55,9 +54,6 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
         let id_text = properties.correlation_id().clone().unwrap().to_string();
         waiting.retain(|one| *one != id_text);
     }
-    tokio::time::timeout(Duration::from_secs(20), publisher.flushed())
-        .await
-        .expect("nothing is on its way any more");
     bench.end(0, 0).await;
 }
 
@@ -94,16 +90,13 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
     let (_, _, asked) = bench.reply().await;
     let address = asked.reply_to().clone().unwrap().to_string();
     assert!(address.starts_with("amq.rabbitmq.reply-to."), "{address}");
+    let sender = Sender::new(bench.publisher.clone(), Duration::from_secs(60));
     for (n, queue) in [(1, "gavel.reply.nobody"), (2, &address)] {
-        let message = verdict_reply(&to(queue, "17"), &verdict(id(n)));
-        assert!(bench.publisher.notify(message));
+        sender.send(verdict_reply(&to(queue, "17"), id(n))).await;
     }
     let id_text = replies.next().await.unwrap().unwrap();
     let correlation_id = id_text.properties.correlation_id().clone().unwrap();
     assert_eq!(correlation_id.as_str(), "17");
-    tokio::time::timeout(Duration::from_secs(5), bench.publisher.flushed())
-        .await
-        .expect("it is done with both");
     let more = tokio::time::timeout(Duration::from_millis(1500), replies.next()).await;
     assert!(more.is_err(), "it came twice");
     bench.end(0, 0).await;

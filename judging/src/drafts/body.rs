@@ -15,6 +15,24 @@ use crate::submissions::Priority;
 /// How many unknown fields are named, and with how many characters each.
 const MOST_UNREAD: (usize, usize) = (16, 80);
 
+/// Returns the warnings about unknown fields, which are given as JSON pointers. Their number and
+/// length are limited.
+#[must_use]
+pub fn unknown_field_warnings(unknown: &[String]) -> Vec<String> {
+    let (fields, characters) = MOST_UNREAD;
+    let warn = |field: &String| format!("the field {field:.characters$} is unknown or duplicated");
+    unknown.iter().take(fields).map(warn).collect()
+}
+
+/// Whether the value of a `Prefer` header asks for an error instead of warnings (RFC 7240, 4.4).
+pub fn prefers_strict<'a>(lines: impl Iterator<Item = &'a str>) -> bool {
+    let mut all = lines
+        .flat_map(|line| line.split(','))
+        .filter_map(|one| one.split(';').next()?.split_once('='));
+    let handling = all.find(|(name, _)| name.trim().eq_ignore_ascii_case("handling"));
+    handling.is_some_and(|(_, value)| value.trim().trim_matches('"') == "strict")
+}
+
 /// The parsed body of a submission. Whether the problem, language, contest and team exist is
 /// checked later.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,19 +3,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::admission::RefusalKind;
+use actors::admission::{Receipt, RefusalKind};
 use actors::clock::wall_now;
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
-use cluster::intake::answering::VerdictSender;
-use cluster::intake::{Code, Problem, SubmissionRequest};
-
+use cluster::intake::{Code, Problem, SubmissionRequest, Work};
+use cluster::messages::ReplyTo;
+use cluster::outbound::{Address, Outbound};
 use cluster::stream_log::{Note, StreamLog};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use judging::drafts::{self, Body};
+use judging::drafts::{self, Body, Fields, Names, SnippetBody};
 use judging::ids::{SubmissionId, Timestamp};
+use serde_json::{Value, json};
 
-use gavel_service::{Draft, Refusal, Service};
+use gavel_service::webhooks::WebhookRequest;
+use gavel_service::{Caller, Draft, Refusal, Service, SnippetDraft};
 
 /// The retry delay for a rejected request if the refusal specifies none.
 const DEFAULT_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -28,13 +30,17 @@ const UNKNOWN_PROBLEM_GRACE: Duration = Duration::from_secs(2);
 pub(super) struct Orders {
     pub(super) service: Arc<Service>,
     pub(super) log: StreamLog,
-    pub(super) answering: VerdictSender,
+    pub(super) outbound: Outbound,
 }
 
 impl Acceptor for Orders {
     fn accept(&self, order: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>> {
         let own = self.clone();
-        async move { own.take(order).await }.boxed()
+        let (arrived_at, at) = (order.arrived_at, order.at);
+        let taken = async move { own.take(order).await };
+        taken
+            .map(move |taken| taken.map_err(|refusal| refused(refusal, arrived_at, at)))
+            .boxed()
     }
 
     fn is_open(&self) -> bool {
@@ -57,32 +63,90 @@ impl Drop for Noted<'_> {
 }
 
 impl Orders {
-    async fn take(&self, order: SubmissionRequest) -> Result<Accepted, Refused> {
-        let (id, reply) = (order.id, order.reply.clone());
-        let (arrived_at, at) = (order.arrived_at, order.at);
+    async fn take(&self, mut order: SubmissionRequest) -> Result<Accepted, Refusal> {
+        // Producers are services, so they are limited by their queue and by load shedding.
+        let access = self.service.access();
+        let caller = access.producer(&order.tenant, order.user.clone()).await?;
+        let mut warnings = std::mem::take(&mut order.warnings);
+        let webhook = match self.webhook(&caller, order.webhook.take()) {
+            // Released versions ignored this field, so it does not make a message invalid.
+            Err(Refusal::Never(refusal)) if !order.is_strict => {
+                let reason = refusal.sentence;
+                warnings.push(format!("the field /webhook is ignored: {reason:.200}"));
+                None
+            }
+            webhook => webhook?,
+        };
+        let (id, traceparent) = (order.id, order.traceparent.clone());
+        let reply = order.reply.take().map(|to| ReplyTo {
+            warnings: warnings.clone(),
+            ..to
+        });
         let note = Note {
             reply: reply.clone(),
-            traceparent: order.traceparent.clone(),
+            traceparent: traceparent.clone(),
             expires_at: order.expires_at,
         };
         self.log.note(id, note);
         let _noted = Noted(&self.log, id);
-        // Producers are services, so they are limited by their queue and by load shedding.
-        let caller = self
-            .service
-            .access()
-            .producer(&order.tenant, order.user.clone())
-            .await;
-        let caller = caller.map_err(|refusal| refused(refusal, arrived_at, at))?;
-        let receipt = self.service.submit_by_id(&caller, draft(order)).await;
-        let receipt = receipt.map_err(|refusal| refused(refusal, arrived_at, at))?;
+        let receipt = self.submit(&caller, order, webhook).await?;
         // The producer may have restarted and now be waiting on a different reply queue.
-        let again = reply.filter(|_| receipt.repeated);
+        let verdict = match reply.filter(|_| receipt.repeated) {
+            Some(to) => {
+                let address = Address { to, traceparent };
+                self.outbound.verdict_for(id, address).await?
+            }
+            None => None,
+        };
         Ok(Accepted {
             seq: receipt.seq,
             repeated: receipt.repeated,
-            verdict: again.and_then(|to| self.answering.wanted(id, to)),
+            tenant: caller.tenant,
+            warnings,
+            verdict,
         })
+    }
+
+    fn webhook(
+        &self,
+        caller: &Caller,
+        value: Option<Value>,
+    ) -> Result<Option<Box<WebhookRequest>>, Refusal> {
+        let mut fields = Fields::of(json!({"webhook": value}), Names::Bounded)?;
+        let webhook = WebhookRequest::read(&mut fields)?;
+        if let Some(webhook) = &webhook {
+            self.service.check_webhook(caller, webhook)?;
+        }
+        Ok(webhook)
+    }
+
+    /// Needs no idempotency key, because the id is the same for every copy of a message.
+    async fn submit(
+        &self,
+        caller: &Caller,
+        order: SubmissionRequest,
+        webhook: Option<Box<WebhookRequest>>,
+    ) -> Result<Receipt, Refusal> {
+        let (id, priority) = (order.id, Some(order.priority));
+        match order.work {
+            Work::Submission(body) => {
+                let draft = Draft {
+                    id,
+                    received_at: order.received_at,
+                    webhook,
+                    ..Draft::new(Body { priority, ..body })
+                };
+                self.service.submit_by_id(caller, draft).await
+            }
+            Work::Run(body) => {
+                let draft = SnippetDraft {
+                    id,
+                    webhook,
+                    ..SnippetDraft::new(SnippetBody { priority, ..*body })
+                };
+                self.service.run_by_id(caller, draft).await
+            }
+        }
     }
 }
 
@@ -104,24 +168,5 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
         refusal => Refused::Later {
             retry_after: refusal.retry_after().unwrap_or(DEFAULT_RETRY_DELAY),
         },
-    }
-}
-
-/// Converts a request into a draft.
-fn draft(order: SubmissionRequest) -> Draft {
-    Draft {
-        id: order.id,
-        body: Body {
-            problem: order.problem,
-            language: order.language,
-            source: order.source,
-            entry_point: order.entry_point,
-            entry: order.entry,
-            priority: Some(order.priority),
-        },
-        received_at: order.received_at,
-        // The id is already the same for every copy of the message.
-        idempotency_key: None,
-        webhook: None,
     }
 }

@@ -12,12 +12,13 @@ use actors::records::Records;
 use actors::store::Store;
 use cluster::broker::BrokerState;
 use cluster::gateway::{Housekeeping, Leading, Sharing};
-use cluster::intake::answering::{VerdictSender, VerdictSenderParts};
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
+use cluster::outbound::{Duty, Outbound, Sender};
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
 use cluster::transfer::Transfer;
 use judging::packages::MAX_SUBMISSION_BYTES;
+use judging::snippets::MaxLimits;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 
@@ -35,7 +36,7 @@ pub struct Gateway {
     pub log: StreamLog,
     pub(crate) leading: Leading,
     clock: Arc<dyn Clock>,
-    answering: VerdictSender,
+    store: Store,
     stop_intake: tokio::sync::watch::Sender<bool>,
     /// The URL at which packages are served to judgehosts.
     pub url: Arc<Mutex<Option<String>>>,
@@ -62,16 +63,6 @@ impl Gateway {
         routing: Routing,
     ) -> Self {
         let leading = Leading::default();
-        let answering = VerdictSender::new(VerdictSenderParts {
-            publisher: wire.publisher.clone(),
-            store: store.clone(),
-            members: Arc::clone(&wire.members),
-            leading: leading.clone(),
-            faults: wire.supervision.faults().clone(),
-            clock: Arc::clone(&clock),
-            name: wire.name.clone(),
-        });
-        let responder = answering.clone();
         let log = StreamLog::new(LogParts {
             broker: wire.broker.clone(),
             topology: wire.topology.clone(),
@@ -80,14 +71,13 @@ impl Gateway {
             clock: Arc::clone(&clock),
             route: route(problems, routing),
             name: wire.name.clone(),
-            hook: Arc::new(move |message, at, is_new| responder.heard(message, at, is_new)),
         });
         Self {
             wire,
             log,
             leading,
             clock,
-            answering,
+            store: store.clone(),
             stop_intake: tokio::sync::watch::Sender::new(false),
             url: Arc::default(),
         }
@@ -127,13 +117,35 @@ impl Gateway {
                 );
             }
         })?;
-        let answering = self.answering.clone();
-        wire.part("answering", move || {
-            let own = answering.clone();
-            async move { own.run().await }
-        })?;
+        let outbound = self.start_outbound(&parts)?;
         self.watch_broker(Arc::clone(&parts.gate))?;
-        self.start_intake(&parts)
+        self.start_intake(&parts, outbound)
+    }
+
+    /// Starts sending replies and filling feeds.
+    fn start_outbound(&self, parts: &GatewayParts<'_>) -> anyhow::Result<Outbound> {
+        let wire = &self.wire;
+        let duty = Duty::new(
+            self.log.clone(),
+            self.leading.clone(),
+            Arc::clone(&wire.members),
+        );
+        let outbound = Outbound {
+            sender: Sender::new(wire.publisher.clone(), parts.config.amqp.reply_retry.0),
+            topology: wire.topology.clone(),
+            store: self.store.clone(),
+            records: parts.records.clone(),
+            duty: Arc::new(duty),
+            describe: gavel_service::views::messages::outcome,
+            clock: Arc::clone(&self.clock),
+            name: wire.name.clone(),
+            is_replying: Arc::clone(&wire.is_replying),
+            faults: wire.supervision.faults().clone(),
+        };
+        let (replies, feeds) = (outbound.clone(), outbound.clone());
+        wire.part("answering", move || replies.clone().send_replies())?;
+        wire.part("feeds", move || feeds.clone().fill_feeds())?;
+        Ok(outbound)
     }
 
     /// Replicates uploaded packages between gateways.
@@ -196,18 +208,19 @@ impl Gateway {
         })
     }
 
-    fn start_intake(&self, parts: &GatewayParts<'_>) -> anyhow::Result<()> {
+    fn start_intake(&self, parts: &GatewayParts<'_>, outbound: Outbound) -> anyhow::Result<()> {
+        let sender = outbound.sender.clone();
         let orders = Orders {
             service: parts.service.clone(),
             log: self.log.clone(),
-            answering: self.answering.clone(),
+            outbound,
         };
         let wire = &self.wire;
         let intake = Intake::new(
             wire.topology.clone(),
-            wire.publisher.clone(),
+            sender,
             Arc::new(orders),
-            bounds(parts.config),
+            bounds(parts.config, parts.service.ceilings()),
             wire.name.clone(),
         );
         let (broker, stop) = (wire.broker.clone(), self.stop_intake.subscribe());
@@ -253,12 +266,13 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
     })
 }
 
-fn bounds(config: &Config) -> IntakeBounds {
+fn bounds(config: &Config, run_limits: MaxLimits) -> IntakeBounds {
     let most = usize::try_from(MAX_SUBMISSION_BYTES).unwrap_or(usize::MAX);
     let mut bounds = IntakeBounds {
         // The problem's own size limit is checked when the message is processed.
         source_bytes: config.http.max_source.bytes().max(most),
         files: config.http.max_files,
+        run_limits,
         ..IntakeBounds::default()
     };
     let producers = &mut bounds.producers;

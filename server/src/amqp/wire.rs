@@ -3,6 +3,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -22,8 +23,8 @@ use tokio::sync::Notify;
 
 use gavel_config::model::Config;
 
-/// How long shutdown waits for pending replies to be published.
-const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long shutdown waits for replies to be published and their cursor to be stored.
+const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long shutdown waits for the threads to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -37,6 +38,8 @@ pub struct ClusterLink {
     pub speak: Arc<Notify>,
     pub name: String,
     pub(crate) closing: Closing,
+    /// See [`cluster::outbound::Outbound::is_replying`].
+    pub(super) is_replying: Arc<AtomicBool>,
     /// The runtime for publishing and acknowledging, separate from judging and request handling.
     runtime: Mutex<Option<Runtime>>,
     threads: Mutex<Vec<JoinHandle<()>>>,
@@ -94,6 +97,7 @@ impl ClusterLink {
             speak: Arc::default(),
             name,
             closing: Closing::default(),
+            is_replying: Arc::default(),
             runtime: Mutex::new(Some(runtime)),
             threads: Mutex::default(),
             transfer: Mutex::default(),
@@ -172,19 +176,13 @@ impl ClusterLink {
 
     /// Stops all tasks and closes the connections. Blocks briefly.
     pub fn close(&self) {
+        wait_until(REPLY_FLUSH_TIMEOUT, || {
+            !self.is_replying.load(Ordering::Relaxed)
+        });
         self.closing.close();
-        let began = std::time::Instant::now();
         let threads = std::mem::take(&mut *self.threads.lock());
-        while began.elapsed() < STOP_TIMEOUT && !threads.iter().all(JoinHandle::is_finished) {
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        wait_until(STOP_TIMEOUT, || threads.iter().all(JoinHandle::is_finished));
         if let Some(runtime) = self.runtime.lock().take() {
-            // Publish pending replies before the process exits.
-            let flushed =
-                async { tokio::time::timeout(REPLY_FLUSH_TIMEOUT, self.publisher.flushed()).await };
-            if runtime.block_on(flushed).is_err() {
-                tracing::warn!("the broker did not confirm all replies in time");
-            }
             runtime.shutdown_background();
         }
     }
@@ -196,6 +194,13 @@ impl Drop for ClusterLink {
         if let Some(runtime) = self.runtime.lock().take() {
             runtime.shutdown_background();
         }
+    }
+}
+
+fn wait_until(timeout: Duration, holds: impl Fn() -> bool) {
+    let began = std::time::Instant::now();
+    while began.elapsed() < timeout && !holds() {
+        std::thread::sleep(Duration::from_millis(10));
     }
 }
 

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::accounts::{NewRights, NewUser};
+use super::feeds::NewFeed;
 use super::keys::NewKey;
 use super::tenants::TenantView;
 use super::{Access, Secret};
@@ -29,6 +30,9 @@ pub enum AdminRequest {
     Keys,
     AddKey(NewKey),
     RevokeKey(String),
+    Feeds,
+    AddFeed(NewFeed),
+    RemoveFeed(String),
 }
 
 impl Access {
@@ -54,6 +58,9 @@ impl Access {
             AdminRequest::Keys => json!(self.keys(by)?),
             AdminRequest::AddKey(new) => json!(self.add_key(by, new).await?),
             AdminRequest::RevokeKey(id) => json!(self.revoke_key(by, &id).await?),
+            AdminRequest::Feeds => json!(self.feeds(by)?),
+            AdminRequest::AddFeed(new) => json!(self.add_feed(by, new).await?),
+            AdminRequest::RemoveFeed(user) => json!(self.remove_feed(by, &user).await?),
         })
     }
 }

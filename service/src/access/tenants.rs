@@ -174,7 +174,7 @@ impl Access {
             .ok_or_else(|| Refusal::Conflict(sentence.to_owned()))
     }
 
-    fn producers_of(&self, name: &str) -> Result<Vec<String>, Refusal> {
+    pub(super) fn producers_of(&self, name: &str) -> Result<Vec<String>, Refusal> {
         let all = self.records.all::<String>(PRODUCER, "")?.into_iter();
         Ok(all
             .filter_map(|(user, of)| (of == name).then_some(user))
@@ -197,10 +197,13 @@ impl Access {
     }
 
     async fn name_producers(&self, new: TenantView) -> Result<TenantView, Refusal> {
-        for user in self.producers_of(&new.name)? {
-            if !new.broker_users.contains(&user) {
-                self.records.delete(PRODUCER, &user).await?;
-            }
+        let mut leaving = self.producers_of(&new.name)?;
+        leaving.retain(|user| !new.broker_users.contains(user));
+        for user in &leaving {
+            self.check_has_no_feed(user)?;
+        }
+        for user in &leaving {
+            self.records.delete(PRODUCER, user).await?;
         }
         for user in &new.broker_users {
             self.records.set(PRODUCER, user, &new.name).await?;

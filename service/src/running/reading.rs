@@ -43,7 +43,7 @@ impl RunState {
         self.report.as_ref()?.compile.as_ref()
     }
 
-    fn of(found: Stored, mut report: Option<VerdictReport>, audience: Audience) -> Self {
+    pub(crate) fn of(found: Stored, mut report: Option<VerdictReport>, audience: Audience) -> Self {
         if let Some(report) = report.as_mut().filter(|_| audience != Audience::Staff) {
             (report.staff_message, report.provenance) = (None, None);
             report.compile.iter_mut().for_each(|it| it.cached = false);

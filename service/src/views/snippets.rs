@@ -69,6 +69,32 @@ pub struct Outputs {
     output_expired: Option<bool>,
 }
 
+impl Outputs {
+    /// Shortens each output to at most `bytes` and marks it as truncated.
+    pub(super) fn truncate(&mut self, bytes: usize) {
+        let streams = [
+            (
+                &mut self.stdout,
+                &mut self.stdout_base64,
+                &mut self.stdout_truncated,
+            ),
+            (
+                &mut self.stderr,
+                &mut self.stderr_base64,
+                &mut self.stderr_truncated,
+            ),
+        ];
+        for (text, base64, is_truncated) in streams {
+            for (content, length) in [(text, bytes), (base64, bytes / 3 * 4)] {
+                if let Some(content) = content.as_mut().filter(|it| it.len() > length) {
+                    content.truncate(content.floor_char_boundary(length));
+                    *is_truncated = Some(true);
+                }
+            }
+        }
+    }
+}
+
 impl From<&RunReport> for Outputs {
     fn from(run: &RunReport) -> Self {
         let both = [STDOUT, STDERR].map(|name| run.output(name));

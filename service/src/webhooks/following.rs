@@ -1,80 +1,32 @@
-//! Follows the event log and starts webhook deliveries. In a cluster only the leader does this. The
-//! cursor is stored as a record, so the next leader resumes from it.
+//! Follows the event log and starts webhook deliveries. In a cluster only the leader does this.
 //!
-//! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter. It
-//! lists lagging receivers separately, so only they get many duplicates after a restart.
+//! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::{EventLog, follow};
+use actors::event_log::follow;
+use cluster::cursor::{Cursor, QUIET, receiver_name};
 use futures_util::StreamExt;
 use judging::events::{Event, Sequenced};
-use judging::ids::{ContentHash, SubmissionId};
+use judging::ids::SubmissionId;
 use judging::records::{DELIVERY, WEBHOOK};
 use judging::submissions::Submission;
 use judging::webhooks::Stage;
-use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 
 use super::delivering::{Delivery, Sender};
 use super::sending::Letter;
-use super::{MARGIN, owner};
 use crate::{Refusal, Service};
 
 /// The interval between writes of the cursor.
 const EVERY: Duration = Duration::from_secs(1);
-/// The number of events after which the cursor is written even without any delivery.
-const QUIET: u64 = 10_000;
-/// The maximum number of lagging receivers listed in the cursor.
-const NAMED: usize = 1000;
 /// The number of events read per batch. Each can be several megabytes.
 const PIECE: usize = 32;
 /// The maximum number of concurrent requests to one receiver.
 const MAX_CONCURRENT_REQUESTS: usize = 8;
-
-/// The log position up to which all events are delivered or dead letters.
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
-struct Cursor {
-    through: u64,
-    /// The positions of lagging receivers.
-    behind: BTreeMap<String, u64>,
-    /// The last event that the cursor's writer had read.
-    last: Option<(u64, SubmissionId)>,
-}
-
-impl Cursor {
-    fn of(&self, receiver: &str) -> u64 {
-        *self.behind.get(receiver).unwrap_or(&self.through)
-    }
-
-    /// Adapts the cursor to this gateway's log. After a stream repair, gateways may number events
-    /// differently. In that case the cursor is rewound far enough to lose nothing.
-    fn fit_to(self, log: &dyn EventLog) -> Result<Self, Refusal> {
-        let Some((seq, id)) = self.last else {
-            return Ok(self);
-        };
-        let is_other = log
-            .read(seq - 1, 1)?
-            .first()
-            .is_some_and(|it| it.seq == seq && it.event.submission() != id);
-        if !is_other && seq <= log.last_seq() {
-            return Ok(self);
-        }
-        Ok(Self {
-            through: self.least().min(log.last_seq()).saturating_sub(MARGIN),
-            ..Self::default()
-        })
-    }
-
-    fn least(&self) -> u64 {
-        self.behind
-            .values()
-            .fold(self.through, |least, it| least.min(*it))
-    }
-}
 
 /// A receiver with pending deliveries: a tenant's webhook, or a host named by per-request webhooks.
 struct Receiver {
@@ -119,10 +71,7 @@ impl Following {
         leads: impl Fn() -> bool,
     ) -> Result<(), Refusal> {
         let (records, log) = (&service.parts.records, &service.parts.log);
-        let resumed = records.get(DELIVERY, "")?.unwrap_or(Cursor {
-            through: since,
-            ..Cursor::default()
-        });
+        let resumed = records.get(DELIVERY, "")?.unwrap_or(Cursor::at(since));
         let resumed = resumed.fit_to(&**log)?;
         let mut this = Self {
             service: Arc::clone(service),
@@ -167,7 +116,7 @@ impl Following {
             _ => {}
         }
         self.read = one.seq;
-        self.resumed.last = Some((one.seq, one.event.submission()));
+        self.resumed.note_read(one);
         Ok(())
     }
 
@@ -177,7 +126,7 @@ impl Following {
         head: &Submission,
         event: Stage,
     ) -> Result<(), Refusal> {
-        let tenant = owner(&head.tenant);
+        let tenant = head.tenant.owner();
         let registered = self.service.registered(tenant)?;
         let registered = registered
             .iter()
@@ -188,10 +137,7 @@ impl Following {
             .chain(own)
         {
             let host = webhook.url.split('/').nth(2).unwrap_or_default();
-            let mut receiver =
-                ContentHash::of(format!("{tenant} {}", id.as_deref().unwrap_or(host)).as_bytes())
-                    .to_string();
-            receiver.truncate(24);
+            let receiver = receiver_name(&format!("{tenant} {}", id.as_deref().unwrap_or(host)));
             if webhook.events.contains(&event) && one.seq > self.resumed.of(&receiver) {
                 self.start_delivery(
                     tenant,
@@ -250,32 +196,9 @@ impl Following {
     }
 
     fn cursor(&self) -> Cursor {
-        let through = self.read.max(self.resumed.through);
-        // While the log is being replayed, lagging receivers keep their earlier positions.
-        let before = self
-            .resumed
-            .behind
-            .iter()
-            .map(|(name, seq)| (name.clone(), self.read.max(*seq)));
-        let now = self
-            .receivers
-            .iter()
-            .filter_map(|(name, it)| Some((name.clone(), it.unsettled.first()? - 1)));
-        let cursor = Cursor {
-            through,
-            last: self.resumed.last,
-            behind: before
-                .filter(|(_, seq)| *seq < through)
-                .chain(now)
-                .collect(),
-        };
-        if cursor.behind.len() > NAMED {
-            return Cursor {
-                through: cursor.least(),
-                behind: BTreeMap::new(),
-                ..cursor
-            };
-        }
-        cursor
+        let receivers = self.receivers.iter();
+        let unsettled =
+            receivers.filter_map(|(name, it)| Some((name.clone(), *it.unsettled.first()?)));
+        self.resumed.advanced(self.read, unsettled)
     }
 }

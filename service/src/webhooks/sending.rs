@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::DefaultConnector;
 
+use super::Webhooks;
 use super::guard::Guarded;
-use super::{Webhooks, owner};
 use crate::views::snippets::SnippetView;
 use crate::views::{Seen, times};
 use crate::{Refusal, Service};
@@ -59,7 +59,7 @@ impl Service {
         let mut found = found
             .filter(|_| !self.is_withdrawn(letter.submission))
             .ok_or(SendError::Gone)?;
-        let (tenant, sealer) = (owner(&found.submission.tenant), &self.parts.webhooks.sealer);
+        let (tenant, sealer) = (found.submission.tenant.owner(), &self.parts.webhooks.sealer);
         let webhook = match &letter.webhook {
             Some(id) => self
                 .registered(tenant)?

@@ -44,6 +44,11 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptio
             println!("{name} is removed")
         }
         AdminRequest::RevokeKey(id) => println!("{id} is revoked"),
+        AdminRequest::Feeds | AdminRequest::AddFeed(_) => table(
+            answer,
+            &["tenant", "brokerUser", "queue", "maxMessages", "state"],
+        ),
+        AdminRequest::RemoveFeed(user) => println!("the feed of {user} is removed"),
         AdminRequest::CheckUser(_) => {}
     }
 }
@@ -52,6 +57,7 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptio
 pub(super) fn text(value: &Value) -> String {
     match value {
         Value::Array(all) => Vec::from_iter(all.iter().map(text)).join(" "),
+        Value::Number(number) => number.to_string(),
         other => plain(other.as_str().unwrap_or_default()).to_string(),
     }
 }

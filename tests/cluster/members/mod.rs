@@ -7,6 +7,7 @@ mod cancelling;
 mod doctor;
 mod draining;
 mod fairness;
+mod feeds;
 mod gateways;
 mod judgehosts;
 mod leaders;

@@ -69,6 +69,9 @@ POST /api/v1/admin/tenants                           401  403  403  403  403  40
 PATCH /api/v1/admin/tenants/{name}                   401  403  403  403  403  403  403  403  200
 DELETE /api/v1/admin/tenants/{name}                  401  403  403  403  403  403  403  403  409
 POST /api/v1/admin/tenants/{name}/adopt              401  403  403  403  403  403  403  403  204
+GET /api/v1/admin/feeds                              401  403  403  403  403  200  200  403  200
+POST /api/v1/admin/feeds                             401  403  403  403  403  403  403  403  409
+DELETE /api/v1/admin/feeds/{brokerUser}              401  403  403  403  403  403  403  403  404
 GET /api/v1/admin/users                              401  403  403  403  403  200  200  403  200
 POST /api/v1/admin/users                             401  403  403  403  403  201  404  403  201
 PATCH /api/v1/admin/users/{tenant}/{name}            401  403  403  403  403  200  404  403  200
@@ -123,6 +126,7 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
         }
         [_, "tenants"] => (at(""), json!({"name": name})),
         [_, "tenants", ..] => (route.replace("{name}", "a"), json!({"brokerUsers": []})),
+        [_, "feeds", ..] => (route.replace("{brokerUser}", "a"), json!({"tenant": "a"})),
         [_, "users" | "keys"] => (at(""), json!({"name": name, "tenant": "a"})),
         [_, "users", ..] => {
             site.admin(&format!("user add a/{name}"));

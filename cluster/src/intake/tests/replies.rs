@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit};
-use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::{CompileReport, RunReport, VerdictReport};
+use judging::submissions::{Extras, Priority, Submission};
 use judging::verdicts::Verdict;
 use serde_json::Value;
 use uuid::Uuid;
@@ -56,6 +57,37 @@ pub(super) fn report() -> VerdictReport {
     }
 }
 
+/// The result of accepting a request for the tenant `acme`.
+pub(super) fn taken() -> acceptor::Accepted {
+    acceptor::Accepted {
+        seq: 7,
+        repeated: false,
+        tenant: TenantId::named("acme"),
+        warnings: vec!["a warning".to_owned()],
+        verdict: None,
+    }
+}
+
+/// The outcome of a contest submission.
+pub(super) fn outcome() -> Outcome {
+    let submission = Submission {
+        id: report().judgement.submission,
+        problem: "hello".into(),
+        language: "cpp".into(),
+        entry_point: None,
+        files: Vec::new(),
+        tenant: TenantId::named("acme"),
+        user: "ada".into(),
+        contest: Some("final".into()),
+        team: Some("otters".into()),
+        priority: Priority::High,
+        received_at: NOW,
+        idempotency_key: None,
+        extras: Extras::default(),
+    };
+    Outcome::of_submission(&submission, &report())
+}
+
 /// Asserts that a value has all required fields of a schema and no undeclared ones.
 fn conforms(value: &Value, schema: &Value) {
     let Some(fields) = value.as_object() else {
@@ -88,7 +120,8 @@ fn replies_are_what_the_schemas_say() {
         m.reply_to = Some("gavel.reply.school.a".to_owned())
     }));
     let to = request.reply.clone().unwrap();
-    let taken = accepted(&to, &request, 7, false).unwrap();
+    let taken = accepted(&to, &request, &taken()).unwrap();
+    assert_eq!(taken.body["tenant"], "acme");
     conforms(
         &taken.body,
         &schema(include_str!(
@@ -113,7 +146,9 @@ fn replies_are_what_the_schemas_say() {
         assert!(codes.contains(&case["code"]), "{case}");
     }
 
-    let reply = judged(&to, &report());
+    let reply = outcome().reply(&to);
+    let names = ["problem", "contest", "team", "user", "tenant"].map(|name| &reply.body[name]);
+    assert_eq!(names, ["hello", "final", "otters", "ada", "acme"]);
     conforms(
         &reply.body,
         &schema(include_str!(

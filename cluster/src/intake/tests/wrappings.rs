@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::super::*;
-use super::replies::report;
+use super::replies::{outcome, taken};
 use super::{bounds, good, hello, message, text};
 use crate::messages::ReplyForm;
 use judging::submissions::Priority;
@@ -208,8 +208,8 @@ fn a_cloud_event_may_lie_in_the_headers() {
 fn celery_hears_of_ends_in_its_own_form() {
     let request = good(&call(&json!([[], hello(), {}])));
     let to = request.reply.clone().unwrap();
-    assert_eq!(accepted(&to, &request, 7, false), None);
-    let target = judged(&to, &report()).body;
+    assert_eq!(accepted(&to, &request, &taken()), None);
+    let target = outcome().reply(&to).body;
     assert_eq!(
         (&target["status"], &target["result"]["verdict"]),
         (&json!("SUCCESS"), &json!("WA"))

@@ -11,7 +11,7 @@ use crate::snippets::{File, Input, Limits, MaxLimits, Snippet};
 use crate::submissions::Priority;
 
 /// The parsed body of a request to run a snippet.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SnippetBody {
     /// The id or alias of the language.
     pub language: String,

@@ -1,0 +1,132 @@
+//! The position of a task that follows the event log on the leader. It is stored as a record, so
+//! the next leader resumes from it.
+//!
+//! **Invariant**: a cursor never passes an event that is not settled. It lists lagging receivers
+//! separately, so only they get many duplicates after a restart.
+
+use std::collections::BTreeMap;
+
+use actors::event_log::{EventLog, LogError};
+use judging::events::Sequenced;
+use judging::ids::{ContentHash, SubmissionId};
+use serde::{Deserialize, Serialize};
+
+/// The number of events by which the logs of two gateways may differ.
+pub const MARGIN: u64 = 10_000;
+/// The number of events after which a cursor is written even if nothing was delivered.
+pub const QUIET: u64 = 10_000;
+/// The maximum number of lagging receivers that a cursor lists. It keeps the record small.
+const NAMED: usize = 1000;
+
+/// The log position up to which all events are settled.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cursor {
+    through: u64,
+    /// The positions of lagging receivers.
+    behind: BTreeMap<String, u64>,
+    /// The last event that the cursor's writer had read.
+    last: Option<(u64, SubmissionId)>,
+}
+
+/// Returns the short name under which a cursor lists a receiver.
+#[must_use]
+pub fn receiver_name(description: &str) -> String {
+    let mut name = ContentHash::of(description.as_bytes()).to_string();
+    name.truncate(24);
+    name
+}
+
+impl Cursor {
+    /// Creates a cursor that begins after the event `through`.
+    #[must_use]
+    pub fn at(through: u64) -> Self {
+        Self {
+            through,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the position of one receiver.
+    #[must_use]
+    pub fn of(&self, receiver: &str) -> u64 {
+        *self.behind.get(receiver).unwrap_or(&self.through)
+    }
+
+    /// Returns the position of the receiver that lags most.
+    #[must_use]
+    pub fn least(&self) -> u64 {
+        let behind = self.behind.values();
+        behind.fold(self.through, |least, it| least.min(*it))
+    }
+
+    /// Notes the event that was read last, by which [`Cursor::fit_to`] recognises the log.
+    pub fn note_read(&mut self, event: &Sequenced) {
+        self.last = Some((event.seq, event.event.submission()));
+    }
+
+    /// Adapts the cursor to this gateway's log. After a stream repair, gateways may number events
+    /// differently. In that case the cursor is rewound far enough to lose nothing.
+    ///
+    /// # Errors
+    /// Fails if the log cannot be read.
+    pub fn fit_to(self, log: &dyn EventLog) -> Result<Self, LogError> {
+        let Some((seq, id)) = self.last else {
+            return Ok(self);
+        };
+        let is_other = log
+            .read(seq - 1, 1)?
+            .first()
+            .is_some_and(|it| it.seq == seq && it.event.submission() != id);
+        if !is_other && seq <= log.last_seq() {
+            return Ok(self);
+        }
+        let reached = self.least().min(log.last_seq());
+        Ok(Self::at(reached.saturating_sub(MARGIN)))
+    }
+
+    /// Returns the cursor of a task that resumed from this one and has read up to `read`.
+    /// `unsettled` has the first unsettled event of each receiver that has one.
+    #[must_use]
+    pub fn advanced(&self, read: u64, unsettled: impl Iterator<Item = (String, u64)>) -> Self {
+        let through = read.max(self.through);
+        // While the log is being replayed, lagging receivers keep their earlier positions.
+        let before = self.behind.iter();
+        let before = before.map(|(name, seq)| (name.clone(), read.max(*seq)));
+        let cursor = Self {
+            through,
+            last: self.last,
+            behind: before
+                .filter(|(_, seq)| *seq < through)
+                .chain(unsettled.map(|(name, first)| (name, first - 1)))
+                .collect(),
+        };
+        if cursor.behind.len() > NAMED {
+            return Self {
+                through: cursor.least(),
+                behind: BTreeMap::new(),
+                ..cursor
+            };
+        }
+        cursor
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lagging_receiver_keeps_its_position_and_holds_back_no_other() {
+        let lagging = Cursor::at(0).advanced(50, [("a".to_owned(), 7)].into_iter());
+        assert_eq!((lagging.of("a"), lagging.of("b")), (6, 50));
+        let replaying = lagging.advanced(20, std::iter::empty());
+        assert_eq!((replaying.of("a"), replaying.of("b")), (20, 50));
+        assert_eq!(lagging.advanced(60, std::iter::empty()), Cursor::at(60));
+    }
+
+    #[test]
+    fn too_many_lagging_receivers_share_the_lowest_position() {
+        let lagging = (0..=NAMED as u64).map(|n| (n.to_string(), n + 5));
+        assert_eq!(Cursor::at(0).advanced(9000, lagging), Cursor::at(4));
+    }
+}

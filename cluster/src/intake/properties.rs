@@ -1,0 +1,110 @@
+//! Validates the properties and headers of a producer's message.
+
+use judging::ids::Timestamp;
+use judging::submissions::Priority;
+
+use super::opened::{CREATE, CREATE_RUN, Opened, shortened};
+use super::{Code, Incoming, Problem};
+
+/// The header that selects the replies: `all` or `final`.
+const REPLY: &str = "x-gavel-reply";
+/// A send time more than a day old is considered wrong and is ignored.
+const LONGEST_WAIT_MS: i64 = 24 * 3600 * 1000;
+
+/// Returns whether the message asks for a run instead of a submission.
+pub(super) fn is_run(kind: Option<&str>) -> Result<bool, Problem> {
+    match kind {
+        None | Some(CREATE) => Ok(false),
+        Some(CREATE_RUN) => Ok(true),
+        Some(kind) => {
+            let sentence = format!(
+                "type is {:?}, not {CREATE} or {CREATE_RUN}",
+                shortened(kind)
+            );
+            Err(Problem::new(Code::UnknownType, sentence))
+        }
+    }
+}
+
+/// Returns whether the producer wants only the verdict or the rejection.
+pub(super) fn wants_final_reply_only(
+    incoming: &Incoming,
+    opened: &Opened,
+) -> Result<bool, Problem> {
+    match incoming.text(REPLY) {
+        Some("final") => Ok(true),
+        text if text == Some("all") || !incoming.headers.contains_key(REPLY) => {
+            Ok(opened.expects_one_reply)
+        }
+        _ => {
+            let sentence = format!("the header {REPLY} must be final or all");
+            Err(Problem::new(Code::InvalidProperty, sentence))
+        }
+    }
+}
+
+pub(super) fn message_id(id: Option<&str>) -> Result<String, Problem> {
+    let sound = |id: &&str| {
+        (1..=64).contains(&id.len())
+            && id
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte))
+    };
+    id.filter(sound).map(ToOwned::to_owned).ok_or_else(|| {
+        let sentence = "message_id must be 1 to 64 letters, digits, '.', '_', ':' or '-'; reuse it when retrying";
+        Problem::new(Code::InvalidMessageId, sentence)
+    })
+}
+
+/// Returns the priority that the AMQP property asks for, and a warning if it may be unintended. 7 to
+/// 9 is high, 4 to 6 normal, and 0 to 3 low. aio-pika and Spring AMQP write 0 when the sender chose
+/// nothing, so 0 does not demote a contest submission.
+pub(super) fn priority(
+    number: Option<u8>,
+    in_contest: bool,
+) -> Result<(Priority, Option<&'static str>), Problem> {
+    const WARNING: &str = "the AMQP priority 0 means low, and some clients set it by default: \
+        use priority 5 for normal, or the field priority in the body";
+    match number {
+        Some(0) if !in_contest => Ok((Priority::Low, Some(WARNING))),
+        None | Some(0) => Ok((Priority::usual(in_contest), None)),
+        Some(1..=3) => Ok((Priority::Low, None)),
+        Some(4..=6) => Ok((Priority::Normal, None)),
+        Some(7..=9) => Ok((Priority::High, None)),
+        Some(other) => {
+            let sentence = format!("priority is {other}, not 0 to 9");
+            Err(Problem::new(Code::InvalidProperty, sentence))
+        }
+    }
+}
+
+/// Returns the send time if it is plausible. Time spent in the queue must not count against a
+/// contestant.
+pub(super) fn submitted_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
+    let arrived = incoming.arrived_at;
+    let is_sound =
+        |at: &Timestamp| (0..LONGEST_WAIT_MS).contains(&(arrived.0.saturating_sub(at.0)));
+    sent_at.filter(is_sound).unwrap_or(arrived)
+}
+
+/// `expiration` counts from the send time if there is one, but at the latest from the arrival,
+/// because the producer's clock may be ahead.
+pub(super) fn expires_at(
+    incoming: &Incoming,
+    opened: &Opened,
+) -> Result<Option<Timestamp>, Problem> {
+    let Some(text) = incoming.expiration.as_deref() else {
+        return Ok(opened.expires_at);
+    };
+    let ms: u32 = text.parse().map_err(|_| {
+        let sentence = format!(
+            "expiration is {:?}, not whole milliseconds",
+            shortened(text)
+        );
+        Problem::new(Code::InvalidProperty, sentence)
+    })?;
+    let arrived_at = incoming.arrived_at;
+    let since = opened.sent_at.unwrap_or(arrived_at).min(arrived_at);
+    let at = Timestamp(since.0.saturating_add(i64::from(ms)));
+    Ok(Some(opened.expires_at.map_or(at, |other| at.min(other))))
+}

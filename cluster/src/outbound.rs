@@ -1,0 +1,21 @@
+//! Sends verdicts to other services through the broker: as replies to producers, and to the feeds
+//! of tenants.
+//!
+//! Both follow the event log on the leader, with a [cursor](crate::cursor) that the next leader
+//! resumes from. It therefore does not matter which gateway accepted a submission or how it ended.
+//!
+//! **Invariants**: a verdict may be sent twice, always with the same message id. A reply is either
+//! confirmed by the broker, or logged and counted as given up. A feed never gives up.
+
+mod addresses;
+mod duty;
+mod feeds;
+mod parts;
+mod replies;
+mod sender;
+
+pub use addresses::Address;
+pub use duty::Duty;
+pub use feeds::Feed;
+pub use parts::{Describe, Outbound, Outputs};
+pub use sender::Sender;

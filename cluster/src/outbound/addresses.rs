@@ -1,0 +1,90 @@
+//! The reply addresses of a submission, which every gateway has on disk. The address of the first
+//! request is stored with the submission. A repeated request may name another, which is a record.
+
+use actors::records::RecordError;
+use judging::ids::SubmissionId;
+use judging::records::DELIVERY;
+use serde::{Deserialize, Serialize};
+
+use super::{Outbound, Outputs};
+use crate::cursor::receiver_name;
+use crate::intake::Outcome;
+use crate::messages::{JobNote, ReplyTo};
+
+/// The maximum number of additional addresses. A producer may have a new one after each restart.
+const ADDITIONAL: usize = 4;
+
+/// Where to send a verdict.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Address {
+    /// The queue and the format.
+    pub to: ReplyTo,
+    /// The W3C trace context of the request.
+    pub traceparent: Option<String>,
+}
+
+fn key_prefix(submission: SubmissionId) -> String {
+    format!("reply {submission} ")
+}
+
+fn name(to: &ReplyTo) -> String {
+    receiver_name(&format!("{:?}", (&to.queue, &to.correlation_id, to.form)))
+}
+
+impl Outbound {
+    /// Handles a repeated request. Returns the verdict if there is one, and otherwise makes sure
+    /// that it will be sent to `address`.
+    ///
+    /// # Errors
+    /// Fails if the store cannot be read or the address cannot be stored.
+    pub async fn verdict_for(
+        &self,
+        submission: SubmissionId,
+        address: Address,
+    ) -> Result<Option<Outcome>, RecordError> {
+        if let Some(outcome) = self.latest_outcome(submission)? {
+            return Ok(Some(outcome));
+        }
+        let (known, name) = (self.addresses(submission)?, name(&address.to));
+        if known.iter().any(|(_, it)| self::name(&it.to) == name) {
+            return Ok(None);
+        }
+        let additional = known.iter().filter_map(|(key, _)| key.as_ref());
+        for key in additional.skip(ADDITIONAL - 1) {
+            self.records.delete(DELIVERY, key).await?;
+        }
+        let key = key_prefix(submission) + &name;
+        self.records.set(DELIVERY, &key, &address).await?;
+        // A verdict that reached the stream before the address did not find it.
+        let outcome = self.latest_outcome(submission)?;
+        if outcome.is_some() {
+            self.records.delete(DELIVERY, &key).await?;
+        }
+        Ok(outcome)
+    }
+
+    fn latest_outcome(&self, submission: SubmissionId) -> Result<Option<Outcome>, RecordError> {
+        let report = self.store.latest_judgement(submission);
+        let Some(report) = report.map_err(RecordError::Read)? else {
+            return Ok(None);
+        };
+        let outcome = self.outcome(report.judgement, Outputs::Included);
+        outcome.map_err(RecordError::Read)
+    }
+
+    /// Returns all addresses of a submission. An additional one comes with the key of its record.
+    pub(super) fn addresses(
+        &self,
+        submission: SubmissionId,
+    ) -> Result<Vec<(Option<String>, Address)>, RecordError> {
+        let note = self.store.note(submission).map_err(RecordError::Read)?;
+        let note = note
+            .and_then(|note| JobNote::read(&note))
+            .unwrap_or_default();
+        let traceparent = note.traceparent;
+        let first = note.reply.map(|to| (None, Address { to, traceparent }));
+        let additional = self.records.all(DELIVERY, &key_prefix(submission))?;
+        let additional = additional.into_iter().map(|(key, it)| (Some(key), it));
+        Ok(first.into_iter().chain(additional).collect())
+    }
+}

@@ -1,0 +1,316 @@
+//! Verdict feeds: durable queues that get every verdict of one tenant.
+//!
+//! Each feed follows the event log with its own cursor. While its queue is full the cursor waits,
+//! so the feed catches up from the store afterwards and delays nothing else.
+//!
+//! **Invariant**: a feed's cursor never passes a verdict that the broker has not confirmed.
+
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::event_log::{EventLog, follow};
+use actors::in_full;
+use actors::records::{RecordError, Records};
+use futures_util::StreamExt;
+use futures_util::future::join_all;
+use judging::events::{Event, Sequenced};
+use judging::records::{DELIVERY, FEED};
+use lapin::options::QueueDeleteOptions;
+use serde::{Deserialize, Serialize};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::duty::CHECK_INTERVAL;
+use super::parts::FollowError;
+use super::sender::BACKOFF;
+use super::{Outbound, Outputs};
+use crate::cursor::{Cursor, QUIET};
+use crate::intake::amqp::message;
+use crate::publisher::{Message, PublishError};
+use crate::topology::declare_queue;
+
+/// The interval between writes of a cursor, and the delay after an error.
+const WRITE_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of events per read, which is also the most that a feed publishes concurrently.
+const BATCH: usize = 16;
+/// The timeout for declaring or deleting a queue.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The record of a feed. Its key is the name of the broker user that reads it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Feed {
+    /// Distinguishes it from earlier feeds of the same broker user.
+    pub id: Uuid,
+    /// The name of the tenant.
+    pub tenant: String,
+    /// The newest event at the time of its creation.
+    pub created_after: u64,
+    /// Whether it begins with the verdicts that were already stored.
+    pub has_history: bool,
+    /// The capacity of its queue.
+    pub max_messages: u32,
+    /// Whether its queue is to be deleted. The record is deleted after that.
+    pub is_removed: bool,
+}
+
+impl Feed {
+    fn cursor_key(&self) -> String {
+        format!("feed {}", self.id)
+    }
+
+    /// Returns whether the leader has declared the feed's queue.
+    ///
+    /// # Errors
+    /// Fails if the records cannot be read.
+    pub fn has_started(&self, records: &Records) -> Result<bool, RecordError> {
+        let cursor = records.get::<Cursor>(DELIVERY, &self.cursor_key())?;
+        Ok(cursor.is_some())
+    }
+}
+
+impl Outbound {
+    /// Fills the feeds whenever this gateway is on duty. Runs forever.
+    pub async fn fill_feeds(self) {
+        loop {
+            self.duty.begins().await;
+            if let Err(error) = self.supervise_feeds().await {
+                tracing::warn!(error = in_full(&error), "failed to run the feeds; retrying");
+                tokio::time::sleep(WRITE_INTERVAL).await;
+            }
+        }
+    }
+
+    /// Keeps one task running for each feed, until the duty ends.
+    async fn supervise_feeds(&self) -> Result<(), FollowError> {
+        let mut tasks = JoinSet::new();
+        let mut running = HashMap::<String, (Feed, AbortHandle)>::new();
+        let mut changes = self.records.watch();
+        changes.mark_changed();
+        while self.duty.is_on() {
+            // A replica that is catching up would act on outdated records.
+            if changes.has_changed().unwrap_or(false) && self.duty.may_begin() {
+                changes.mark_unchanged();
+                let feeds: HashMap<String, Feed> =
+                    self.records.all(FEED, "")?.into_iter().collect();
+                let outdated = running.extract_if(|user, (feed, _)| feeds.get(user) != Some(feed));
+                outdated.for_each(|(_, (_, task))| task.abort());
+                for (user, feed) in feeds {
+                    running.entry(user.clone()).or_insert_with(|| {
+                        let task = FeedTask {
+                            outbound: self.clone(),
+                            queue: self.topology.feed(&user),
+                            feed: feed.clone(),
+                            user,
+                        };
+                        (feed, tasks.spawn(task.run()))
+                    });
+                }
+            }
+            while let Some(ended) = tasks.try_join_next() {
+                ended.or_else(|error| if error.is_panic() { Err(error) } else { Ok(()) })?;
+            }
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+        Ok(())
+    }
+}
+
+struct FeedTask {
+    outbound: Outbound,
+    user: String,
+    queue: String,
+    feed: Feed,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum FeedError {
+    #[error(transparent)]
+    Follow(#[from] FollowError),
+    #[error("failed to declare or delete the queue: {0}")]
+    Queue(String),
+    #[error("the queue was deleted, with the verdicts that it held")]
+    Deleted,
+}
+
+impl FeedTask {
+    async fn run(self) {
+        let mut delay = WRITE_INTERVAL;
+        loop {
+            let ended = match self.feed.is_removed {
+                true => self.remove().await,
+                false => self.fill().await.map(|never| match never {}),
+            };
+            let Err(error) = ended else { return };
+            tracing::warn!(
+                queue = self.queue,
+                error = in_full(&error),
+                "a feed failed; retrying"
+            );
+            tokio::time::sleep(delay).await;
+            delay = (delay * 2).min(BACKOFF.1);
+        }
+    }
+
+    async fn remove(&self) -> Result<(), FeedError> {
+        self.on_channel(async |channel| {
+            let deleted =
+                channel.queue_delete(self.queue.as_str().into(), QueueDeleteOptions::default());
+            deleted.await.map(drop).map_err(|error| error.to_string())
+        })
+        .await?;
+        let records = &self.outbound.records;
+        let deleted = async {
+            records.delete(DELIVERY, &self.feed.cursor_key()).await?;
+            records.delete(FEED, &self.user).await
+        };
+        Ok(deleted.await.map_err(FollowError::from)?)
+    }
+
+    async fn on_channel<F: Future<Output = Result<(), String>>>(
+        &self,
+        work: impl FnOnce(lapin::Channel) -> F,
+    ) -> Result<(), FeedError> {
+        let done = tokio::time::timeout(QUEUE_TIMEOUT, async {
+            let channel = self.outbound.sender.publisher().channel().await;
+            work(channel.ok_or("no connection")?).await
+        });
+        let done = done.await.unwrap_or_else(|_| Err("no response".to_owned()));
+        done.map_err(FeedError::Queue)
+    }
+
+    async fn fill(&self) -> Result<Infallible, FeedError> {
+        let Outbound {
+            store,
+            records,
+            topology,
+            ..
+        } = &self.outbound;
+        let queue = topology.feed_queue(&self.user, self.feed.max_messages);
+        self.on_channel(async |channel| {
+            let declared = declare_queue(&channel, &queue).await;
+            declared.map_err(|error| in_full(&error))
+        })
+        .await?;
+        let key = self.feed.cursor_key();
+        let mut cursor = self.resume(&key).await?;
+        let (mut read, mut written) = (cursor.least(), cursor.least());
+        let mut batches = std::pin::pin!(follow(Arc::new(store.log()), read, BATCH));
+        let (mut has_sent, mut next_write) = (false, Instant::now());
+        loop {
+            self.note_lag(store.log().last_seq().saturating_sub(read));
+            let is_due = has_sent || read >= written + QUIET;
+            tokio::select! {
+                biased;
+                () = tokio::time::sleep_until(next_write), if is_due => {
+                    let reached = cursor.advanced(read, std::iter::empty());
+                    if records.set(DELIVERY, &key, &reached).await.is_ok() {
+                        (written, has_sent) = (read, false);
+                    }
+                    next_write = Instant::now() + WRITE_INTERVAL;
+                }
+                Some(batch) = batches.next() => {
+                    let messages = self.messages(read, &batch.events)?;
+                    has_sent |= !messages.is_empty();
+                    self.publish(messages, read).await?;
+                    batch.events.iter().for_each(|event| cursor.note_read(event));
+                    read = batch.through;
+                }
+                else => std::future::pending().await,
+            }
+        }
+    }
+
+    /// Returns the stored cursor, or stores the first one.
+    async fn resume(&self, key: &str) -> Result<Cursor, FollowError> {
+        let Outbound { store, records, .. } = &self.outbound;
+        if let Some(cursor) = records.get::<Cursor>(DELIVERY, key)? {
+            return Ok(cursor.fit_to(&store.log())?);
+        }
+        let cursor = match self.feed.has_history {
+            true => Cursor::at(0),
+            false => Cursor::at(self.feed.created_after),
+        };
+        records.set(DELIVERY, key, &cursor).await?;
+        Ok(cursor)
+    }
+
+    /// Builds the messages for the tenant's verdicts among the events that follow `read`.
+    fn messages(
+        &self,
+        mut read: u64,
+        events: &[Arc<Sequenced>],
+    ) -> Result<Vec<Message>, FollowError> {
+        let mut messages = Vec::new();
+        for event in events {
+            if event.seq > read.max(self.feed.created_after) + 1 {
+                metrics::counter!("gavel_feed_gaps_total").increment(1);
+                tracing::error!(
+                    queue = self.queue,
+                    "retention deleted events that a feed had not reached; it may lack verdicts"
+                );
+            }
+            read = event.seq;
+            let Event::Judged(report) = &event.event else {
+                continue;
+            };
+            let is_own = match self.outbound.store.view(report.judgement.submission) {
+                Ok(found) => {
+                    found.is_some_and(|it| it.submission.tenant.owner() == self.feed.tenant)
+                }
+                Err(error) if error.is_of_a_record() => false,
+                Err(error) => return Err(error.into()),
+            };
+            if is_own
+                && let Some(outcome) = self.outbound.outcome(report.judgement, Outputs::Omitted)?
+            {
+                messages.push(message(outcome.feed_entry(&self.queue)));
+            }
+        }
+        Ok(messages)
+    }
+
+    /// Publishes messages, and waits for as long as the queue is full.
+    async fn publish(&self, mut messages: Vec<Message>, read: u64) -> Result<(), FeedError> {
+        let mut delay = BACKOFF.0;
+        let mut has_warned = false;
+        loop {
+            let attempts = messages
+                .iter()
+                .map(|it| self.outbound.sender.publish(it.clone()));
+            let results = join_all(attempts).await;
+            let (before, mut sent) = (messages.len(), results.iter().map(Result::is_ok));
+            messages.retain(|_| sent.next() != Some(true));
+            metrics::counter!("gavel_feed_messages_total")
+                .increment((before - messages.len()) as u64);
+            let error = match results.into_iter().find_map(Result::err) {
+                None => return Ok(()),
+                Some(PublishError::Unroutable) => return Err(FeedError::Deleted),
+                Some(error) => error,
+            };
+            // A consumer that is only slow fills the queue again and again, which is not logged.
+            if messages.len() < before {
+                delay = BACKOFF.0;
+            } else if delay > WRITE_INTERVAL && !std::mem::replace(&mut has_warned, true) {
+                tracing::warn!(queue = self.queue, %error, "a feed is full or unavailable; it will catch up");
+            }
+            self.note_lag(self.outbound.store.log().last_seq().saturating_sub(read));
+            tokio::time::sleep(delay).await;
+            delay = (delay * 2).min(BACKOFF.1);
+        }
+    }
+
+    fn note_lag(&self, events: u64) {
+        metrics::gauge!("gavel_feed_lag_events", "queue" => self.queue.clone()).set(events as f64);
+    }
+}
+
+impl Drop for FeedTask {
+    /// Another gateway reports the lag from now on.
+    fn drop(&mut self) {
+        self.note_lag(0);
+    }
+}

@@ -1,0 +1,90 @@
+//! What replies and feeds share.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use actors::clock::Clock;
+use actors::event_log::LogError;
+use actors::records::{RecordError, Records};
+use actors::store::{Store, StoreError, SubmissionView};
+use actors::supervision::Faults;
+use judging::ids::JudgementId;
+use judging::judgements::VerdictReport;
+
+use super::{Duty, Sender};
+use crate::intake::Outcome;
+use crate::topology::Topology;
+
+/// Whether the result of a run includes what the program wrote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outputs {
+    /// With standard output and standard error.
+    Included,
+    /// Without them.
+    Omitted,
+}
+
+/// Builds the message about a finished submission or run.
+pub type Describe = fn(SubmissionView, VerdictReport, Outputs) -> Outcome;
+
+/// Sends replies and feeds. Cheap to clone.
+#[derive(Clone)]
+pub struct Outbound {
+    /// Publishes the messages.
+    pub sender: Sender,
+    /// The names of the queues.
+    pub topology: Topology,
+    /// The store that holds the verdicts.
+    pub store: Store,
+    /// The records that hold cursors, feeds and additional reply addresses.
+    pub records: Records,
+    /// Whether this gateway is the one that sends.
+    pub duty: Arc<Duty>,
+    /// Builds the messages.
+    pub describe: Describe,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// The name of this gateway.
+    pub name: String,
+    /// Set while there are replies that the stored cursor does not reflect. A shutdown waits for
+    /// it, so that they are not sent again.
+    pub is_replying: Arc<AtomicBool>,
+    /// Injected faults.
+    pub faults: Faults,
+}
+
+/// Why following the log stopped. It resumes from the stored cursor.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FollowError {
+    #[error("failed to read the store")]
+    Store(#[from] StoreError),
+    #[error("failed to read the event log")]
+    Log(#[from] LogError),
+    #[error("failed to use a record")]
+    Record(#[from] RecordError),
+    #[error("a delivery panicked")]
+    Panicked(#[from] tokio::task::JoinError),
+}
+
+impl Outbound {
+    /// Builds the message about a judgement. Returns `None` if it is no longer stored, or if its
+    /// record is unreadable, which must not block later verdicts.
+    pub(super) fn outcome(
+        &self,
+        judgement: JudgementId,
+        outputs: Outputs,
+    ) -> Result<Option<Outcome>, StoreError> {
+        let read = || {
+            let found = self.store.view(judgement.submission)?;
+            Ok::<_, StoreError>(found.zip(self.store.judgement(judgement)?))
+        };
+        match read() {
+            Ok(found) => Ok(found.map(|(found, report)| (self.describe)(found, report, outputs))),
+            Err(error) if error.is_of_a_record() => {
+                tracing::error!(%judgement, %error, "a verdict cannot be read and is not sent");
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Manages verdict feeds. The leader declares, fills and deletes their queues.
+//!
+//! **Invariant**: a feed's queue is named after a broker user of its tenant, and that user stays
+//! with the tenant until the queue is deleted. So a broker permission for one user's queue never
+//! shows another tenant's verdicts.
+
+use std::time::Duration;
+
+use cluster::outbound::Feed;
+use judging::records::FEED;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Access;
+use crate::{Caller, Refusal, Role, Scope};
+
+/// The maximum number of feeds. Each reads the whole event log.
+const MAX_FEEDS: usize = 256;
+/// The default and the maximum capacity of a feed's queue.
+const MESSAGES: (u32, u32) = (100_000, 1_000_000);
+/// How long a request waits for the leader to declare or delete a queue, and the poll interval.
+const WAIT: (Duration, Duration) = (Duration::from_secs(10), Duration::from_millis(50));
+
+/// A request for a verdict feed.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema, clap::Args)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct NewFeed {
+    /// The tenant whose verdicts the feed gets
+    #[schema(example = "acme")]
+    pub tenant: String,
+    /// The RabbitMQ user that reads the feed [default: the tenant's only one]
+    #[arg(long, value_name = "USER")]
+    pub broker_user: Option<String>,
+    /// The capacity of the queue; further verdicts wait in the store [default: 100000]
+    #[schema(minimum = 1, maximum = 1_000_000)]
+    #[arg(long, value_name = "N")]
+    pub max_messages: Option<u32>,
+    /// Begins with the verdicts that are already stored
+    #[serde(default)]
+    #[arg(long)]
+    pub history: bool,
+}
+
+/// A verdict feed.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FeedView {
+    tenant: String,
+    /// The RabbitMQ user that reads the feed.
+    broker_user: String,
+    /// The name of the queue.
+    queue: String,
+    /// The capacity of the queue.
+    max_messages: u32,
+    state: FeedState,
+}
+
+/// Whether a feed's queue is still to be declared, exists, or is still to be deleted.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+enum FeedState {
+    Starting,
+    Active,
+    Removing,
+}
+
+impl Access {
+    /// Lists the feeds of the tenants that the caller manages.
+    pub fn feeds(&self, caller: &Caller) -> Result<Vec<FeedView>, Refusal> {
+        caller.needs(Scope::Admin)?;
+        let all = self.records.all::<Feed>(FEED, "")?.into_iter();
+        all.filter(|(_, feed)| caller.is_of(&feed.tenant))
+            .map(|(user, feed)| self.feed_view(user, feed))
+            .collect()
+    }
+
+    /// Creates a feed, and waits briefly until its queue exists.
+    pub async fn add_feed(&self, caller: &Caller, new: NewFeed) -> Result<FeedView, Refusal> {
+        caller.operates(Scope::Admin)?;
+        let alone = self.changing.lock().await;
+        let tenant = self.managed(caller, Some(&new.tenant), Role::Admin)?;
+        let max_messages = new.max_messages.unwrap_or(MESSAGES.0);
+        if !(1..=MESSAGES.1).contains(&max_messages) {
+            let sentence = format!("a feed's capacity must be 1 to {} messages", MESSAGES.1);
+            return Err(Refusal::invalid(sentence));
+        }
+        if !self.has_broker {
+            let sentence = "a feed needs RabbitMQ, and this server has none (amqp.urls)";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        let user = self.reader(&tenant, new.broker_user)?;
+        self.check_has_no_feed(&user)?;
+        if self.records.all::<Feed>(FEED, "")?.len() >= MAX_FEEDS {
+            let sentence = format!("there can be at most {MAX_FEEDS} feeds; remove one first");
+            return Err(Refusal::Conflict(sentence));
+        }
+        let feed = Feed {
+            id: uuid::Uuid::now_v7(),
+            tenant,
+            created_after: self.records.last_seq(),
+            has_history: new.history,
+            max_messages,
+            is_removed: false,
+        };
+        self.records.set(FEED, &user, &feed).await?;
+        drop(alone);
+        wait_until(|| feed.has_started(&self.records).unwrap_or(false)).await;
+        self.feed_view(user, feed)
+    }
+
+    /// Removes a feed, and waits briefly until its queue is deleted with the verdicts in it.
+    pub async fn remove_feed(&self, caller: &Caller, broker_user: &str) -> Result<(), Refusal> {
+        caller.operates(Scope::Admin)?;
+        let alone = self.changing.lock().await;
+        let feed = self.records.get::<Feed>(FEED, broker_user)?;
+        let feed = Feed {
+            is_removed: true,
+            ..feed.ok_or(Refusal::NoSuch("feed"))?
+        };
+        self.records.set(FEED, broker_user, &feed).await?;
+        drop(alone);
+        wait_until(|| self.check_has_no_feed(broker_user).is_ok()).await;
+        Ok(())
+    }
+
+    pub(super) fn check_has_no_feed(&self, broker_user: &str) -> Result<(), Refusal> {
+        match self.records.get::<Feed>(FEED, broker_user)? {
+            None => Ok(()),
+            Some(feed) if feed.is_removed => Err(Refusal::Conflict(format!(
+                "the feed of {broker_user:?} is still being removed; retry later"
+            ))),
+            Some(_) => Err(Refusal::Conflict(format!(
+                "{broker_user:?} has a feed; remove it first with gavel admin feed remove"
+            ))),
+        }
+    }
+
+    /// Returns the `named` broker user of a tenant, or else its only one.
+    fn reader(&self, tenant: &str, named: Option<String>) -> Result<String, Refusal> {
+        let users = self.producers_of(tenant)?;
+        let user = match (named, &users[..]) {
+            (Some(named), _) if users.contains(&named) => named,
+            (None, [only]) => only.clone(),
+            (None, [_, _, ..]) => {
+                let sentence =
+                    format!("{tenant} has several broker users; name the one that reads the feed");
+                return Err(Refusal::invalid(sentence));
+            }
+            _ => {
+                return Err(Refusal::invalid(format!(
+                    "a feed needs a broker user of its tenant: gavel admin tenant set {tenant} \
+                     --broker-user USER"
+                )));
+            }
+        };
+        if self.topology.feed(&user).len() > 255 {
+            return Err(Refusal::invalid(
+                "the broker user's name is too long for a queue name",
+            ));
+        }
+        Ok(user)
+    }
+
+    fn feed_view(&self, broker_user: String, feed: Feed) -> Result<FeedView, Refusal> {
+        let state = match feed.has_started(&self.records)? {
+            _ if feed.is_removed => FeedState::Removing,
+            true => FeedState::Active,
+            false => FeedState::Starting,
+        };
+        Ok(FeedView {
+            tenant: feed.tenant,
+            queue: self.topology.feed(&broker_user),
+            broker_user,
+            max_messages: feed.max_messages,
+            state,
+        })
+    }
+}
+
+async fn wait_until(holds: impl Fn() -> bool) {
+    let polling = async {
+        while !holds() {
+            tokio::time::sleep(WAIT.1).await;
+        }
+    };
+    let _ = tokio::time::timeout(WAIT.0, polling).await;
+}
