@@ -104,7 +104,7 @@ impl CompileCache {
             Ok(plan) => plan,
             Err(refused) => return Ok(Build::Failed(refused_sources(&refused.to_string()))),
         };
-        let key = key(&plan, lease.pool().origin());
+        let key = key(&plan, lease.pool().origin(), &sources.cache_scope);
         if let Some(artifact) = self.disk.get_open(&key) {
             return Ok(found(artifact));
         }
@@ -148,7 +148,9 @@ impl CompileCache {
         origin: &str,
     ) -> Option<Build> {
         let plan = toolchain.compile_plan(sources, bounds).ok()?;
-        self.disk.get_open(&key(&plan, origin)).map(found)
+        self.disk
+            .get_open(&key(&plan, origin, &sources.cache_scope))
+            .map(found)
     }
 
     /// Compiles, and also returns whether the compiler rejected the sources, which is
@@ -225,10 +227,13 @@ impl CompileCache {
 
 /// Computes a program's cache key from the plan's key and the toolchain's origin. Two hosts can
 /// have different libraries even if their compiler versions match.
-fn key(plan: &CompilePlan, origin: &str) -> String {
+fn key(plan: &CompilePlan, origin: &str, scope: &str) -> String {
     let mut hasher = blake3::Hasher::new();
     hasher.update(plan.cache_key.as_bytes());
     hasher.update(origin.as_bytes());
+    if !scope.is_empty() {
+        hasher.update(b"\0").update(scope.as_bytes());
+    }
     hasher.finalize().to_hex().to_string()
 }
 

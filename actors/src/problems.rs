@@ -7,6 +7,7 @@
 
 mod inventory;
 mod limits;
+mod lookup;
 mod sharing;
 mod testcases;
 mod uploads;

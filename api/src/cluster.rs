@@ -304,7 +304,7 @@ fn open_and_remove(path: &Path) -> io::Result<(File, u64, ContentHash)> {
 
 /// Streams the chunks from `next` until it returns `None`. Each chunk is read only after the
 /// previous one was consumed.
-fn pieces<S: Send + 'static>(
+pub(crate) fn pieces<S: Send + 'static>(
     state: S,
     next: impl Fn(&mut S) -> io::Result<Option<Vec<u8>>> + Copy + Send + 'static,
 ) -> impl Stream<Item = Result<Bytes, io::Error>> {
@@ -314,7 +314,7 @@ fn pieces<S: Send + 'static>(
         match read.and_then(|read| read) {
             Ok((piece, state)) => Ok(piece.map(|piece| (Bytes::from(piece), state))),
             Err(error) => {
-                tracing::error!(%error, "a transfer to a cluster member failed");
+                tracing::error!(%error, "a download failed");
                 Err(error)
             }
         }

@@ -16,6 +16,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use gavel_service::Refusal;
+use gavel_service::problems::ProblemError;
 
 /// The stable error codes of the HTTP layer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,11 +26,6 @@ pub enum Code {
     Unauthorized,
     ForbiddenOrigin,
     NotFound,
-    ProblemNotFound,
-    InvalidProblemId,
-    VersionNotFound,
-    ProblemInUse,
-    ProblemNotUploaded,
     PackageTooLarge,
     MethodNotAllowed,
     RequestTimeout,
@@ -40,8 +36,6 @@ pub enum Code {
     TooManyBodies,
     Busy,
     Draining,
-    /// This process's role does not support the operation.
-    NotHere,
     Internal,
 }
 
@@ -55,11 +49,6 @@ impl Code {
             Self::Unauthorized => (S::UNAUTHORIZED, "unauthorized"),
             Self::ForbiddenOrigin => (S::FORBIDDEN, "forbidden_origin"),
             Self::NotFound => (S::NOT_FOUND, "not_found"),
-            Self::ProblemNotFound => (S::NOT_FOUND, "problem_not_found"),
-            Self::InvalidProblemId => (S::UNPROCESSABLE_ENTITY, "invalid_problem_id"),
-            Self::VersionNotFound => (S::NOT_FOUND, "version_not_found"),
-            Self::ProblemInUse => (S::CONFLICT, "problem_in_use"),
-            Self::ProblemNotUploaded => (S::CONFLICT, "problem_not_uploaded"),
             Self::PackageTooLarge => (S::PAYLOAD_TOO_LARGE, "package_too_large"),
             Self::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "method_not_allowed"),
             Self::RequestTimeout => (S::REQUEST_TIMEOUT, "request_timeout"),
@@ -70,7 +59,6 @@ impl Code {
             Self::TooManyBodies => (S::SERVICE_UNAVAILABLE, "too_many_bodies"),
             Self::Busy => (S::SERVICE_UNAVAILABLE, "busy"),
             Self::Draining => (S::SERVICE_UNAVAILABLE, "draining"),
-            Self::NotHere => (S::NOT_IMPLEMENTED, "not_here"),
             Self::Internal => (S::INTERNAL_SERVER_ERROR, "internal"),
         }
     }
@@ -257,6 +245,16 @@ fn status_of(refusal: &Refusal) -> StatusCode {
             RefusalKind::TooManyRequests => S::TOO_MANY_REQUESTS,
             RefusalKind::Unavailable => S::SERVICE_UNAVAILABLE,
             RefusalKind::Conflict => S::CONFLICT,
+        },
+        Refusal::Problem(error) => match error {
+            ProblemError::InvalidId(_) | ProblemError::Package { .. } => S::UNPROCESSABLE_ENTITY,
+            ProblemError::NoVersion => S::NOT_FOUND,
+            ProblemError::NotUploaded | ProblemError::InContest(_) | ProblemError::Awaited(_) => {
+                S::CONFLICT
+            }
+            ProblemError::OverQuota { .. } => S::PAYLOAD_TOO_LARGE,
+            ProblemError::Changed => S::PRECONDITION_FAILED,
+            ProblemError::Busy | ProblemError::Arriving => S::SERVICE_UNAVAILABLE,
         },
         Refusal::InvalidId => S::BAD_REQUEST,
         Refusal::Forbidden(_) => S::FORBIDDEN,

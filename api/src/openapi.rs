@@ -9,8 +9,8 @@ use utoipa::OpenApi;
 
 use super::{health, metrics};
 use crate::v1::{
-    admin, batches, contests, create, feeds, jobs, languages, problems, runs, signing_in,
-    statements, submissions, system, uploads, verification, webhooks, workspaces,
+    admin, batches, contests, create, editing, feeds, jobs, languages, problems, runs, signing_in,
+    statements, submissions, system, uploads, verification, versions, webhooks, workspaces,
 };
 
 /// The document.
@@ -43,9 +43,16 @@ use crate::v1::{
         statements::read,
         statements::file,
         uploads::upload,
-        uploads::versions,
-        uploads::delete,
-        uploads::delete_version,
+        versions::versions,
+        versions::download,
+        editing::definition,
+        editing::edit,
+        editing::add_testcase,
+        editing::read_testcase,
+        editing::edit_testcase,
+        editing::delete_testcase,
+        versions::delete,
+        versions::delete_version,
         verification::verify,
         languages::list,
         contests::list,
@@ -113,12 +120,12 @@ const STATUSES: [(&str, &str); 17] = [
     ("404", "not found, or not visible to the caller"),
     ("408", "timed out reading the request"),
     ("409", "the request conflicts with the current state"),
+    ("412", "the version in `If-Match` is no longer in use"),
     ("413", "the body or its content is too large"),
     ("415", "the content type is not supported"),
     ("422", "validation failed; do not retry unchanged"),
     ("429", "the caller exceeded a rate limit or quota"),
     ("500", "internal server error"),
-    ("501", "not supported on a gateway"),
     ("503", "temporarily unavailable; retry later"),
 ];
 

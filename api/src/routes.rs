@@ -7,8 +7,8 @@ use actix_web::{FromRequest, Handler, Responder, Route, web};
 use super::error::{ApiError, Code};
 use super::{health, metrics, openapi};
 use crate::v1::{
-    admin, batches, contests, create, feeds, jobs, languages, problems, runs, signing_in,
-    statements, submissions, system, uploads, verification, webhooks, workspaces,
+    admin, batches, contests, create, editing, feeds, jobs, languages, problems, runs, signing_in,
+    statements, submissions, system, uploads, verification, versions, webhooks, workspaces,
 };
 use crate::ws::{asyncapi, websocket};
 
@@ -16,6 +16,7 @@ use crate::ws::{asyncapi, websocket};
 pub(super) fn configure(app: &mut web::ServiceConfig) {
     let mut all = Routes::default();
     of_judging(&mut all);
+    of_problems(&mut all);
     of_workspaces(&mut all);
     of_access(&mut all);
     crate::web_ui::add(&mut all);
@@ -54,6 +55,15 @@ fn of_judging(all: &mut Routes) {
         webhooks::resend,
     );
     all.add("DELETE /api/v1/webhooks/{id}", webhooks::remove);
+    all.add("GET /api/v1/languages", languages::list);
+    all.add("GET /api/v1/contests", contests::list);
+    all.add("GET /api/v1/contests/{id}", contests::read);
+    all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
+    all.add("GET /api/v1/system", system::read);
+    all.add("POST /api/v1/system/faults", system::plant);
+}
+
+fn of_problems(all: &mut Routes) {
     all.add("GET /api/v1/problems", problems::list);
     all.add("POST /api/v1/problems", uploads::upload);
     all.add("GET /api/v1/problems/{id}", problems::read);
@@ -62,19 +72,32 @@ fn of_judging(all: &mut Routes) {
         "GET /api/v1/problems/{id}/statement/{file}",
         statements::file,
     );
-    all.add("DELETE /api/v1/problems/{id}", uploads::delete);
-    all.add("GET /api/v1/problems/{id}/versions", uploads::versions);
+    all.add("DELETE /api/v1/problems/{id}", versions::delete);
+    all.add("GET /api/v1/problems/{id}/versions", versions::versions);
     all.add(
         "DELETE /api/v1/problems/{id}/versions/{hash}",
-        uploads::delete_version,
+        versions::delete_version,
     );
     all.add("POST /api/v1/problems/{id}/verify", verification::verify);
-    all.add("GET /api/v1/languages", languages::list);
-    all.add("GET /api/v1/contests", contests::list);
-    all.add("GET /api/v1/contests/{id}", contests::read);
-    all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
-    all.add("GET /api/v1/system", system::read);
-    all.add("POST /api/v1/system/faults", system::plant);
+    all.add("GET /api/v1/problems/{id}/package", versions::download);
+    all.add("GET /api/v1/problems/{id}/definition", editing::definition);
+    all.add("PATCH /api/v1/problems/{id}", editing::edit);
+    all.add(
+        "POST /api/v1/problems/{id}/testcases",
+        editing::add_testcase,
+    );
+    all.add(
+        "GET /api/v1/problems/{id}/testcases/{number}",
+        editing::read_testcase,
+    );
+    all.add(
+        "PATCH /api/v1/problems/{id}/testcases/{number}",
+        editing::edit_testcase,
+    );
+    all.add(
+        "DELETE /api/v1/problems/{id}/testcases/{number}",
+        editing::delete_testcase,
+    );
 }
 
 fn of_workspaces(all: &mut Routes) {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 pub use judging::networks::network;
 use serde::{Deserialize, Serialize};
 
-use super::units::Span;
+use super::units::{Size, Span};
 
 /// Access control settings. They apply once accounts exist.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -15,6 +15,10 @@ use super::units::Span;
 pub struct Access {
     /// Whether anonymous users may read problems that belong to no contest.
     pub public_problems: bool,
+    /// Disk space for all versions of one tenant's problems.
+    pub problem_quota: Size,
+    /// Maximum size of a problem or an edit in JSON.
+    pub max_problem_json: Size,
     /// Lifetime of a browser session.
     pub session_lifetime: Span,
     /// [Trusted JWT issuers](authentication.md#jwt).
@@ -25,6 +29,8 @@ impl Default for Access {
     fn default() -> Self {
         Self {
             public_problems: false,
+            problem_quota: Size(4 << 30),
+            max_problem_json: Size(32 << 20),
             session_lifetime: Span::secs(7 * 24 * 3600),
             issuers: Vec::new(),
         }

@@ -9,9 +9,11 @@ pub enum Audience {
     Owner,
     /// Judges, services, admins and operators.
     Staff,
+    /// Staff who may also see the secrets of the submission's problem.
+    Jury,
 }
 
 impl Audience {
     /// All audiences, from the least to the most privileged.
-    pub const ALL: [Self; 3] = [Self::Public, Self::Owner, Self::Staff];
+    pub const ALL: [Self; 4] = [Self::Public, Self::Owner, Self::Staff, Self::Jury];
 }

@@ -171,7 +171,7 @@ impl Contest {
         if !self.teams.iter().any(|known| known.id == *team) {
             return Err(Refusal::UnknownTeam);
         }
-        if !self.problems.iter().any(|known| known.id == *problem) {
+        if !self.lists(problem) {
             return Err(Refusal::UnknownProblem);
         }
         match self.phase(at) {
@@ -179,6 +179,13 @@ impl Contest {
             Phase::Over => Err(Refusal::Over),
             Phase::Running | Phase::Frozen => Ok(()),
         }
+    }
+
+    /// Returns whether the contest lists a problem, under the id by which its tenant knows it.
+    #[must_use]
+    pub fn lists(&self, problem: &ProblemId) -> bool {
+        let name = problem.name_for(&self.tenant);
+        self.problems.iter().any(|it| it.id.as_str() == name)
     }
 
     /// Returns whether submissions received at `at` count.

@@ -11,6 +11,7 @@ pub mod audiences;
 pub mod bytes;
 pub mod checkers;
 pub mod contests;
+pub mod definitions;
 pub mod drafts;
 pub mod events;
 pub mod evidence;

@@ -39,6 +39,8 @@ pub const WEBHOOK: &str = "webhook";
 pub const DELIVERY: &str = "delivery";
 /// A tenant's verdict feed. The key is the name of the broker user that reads it.
 pub const FEED: &str = "feed";
+/// The visibility of a problem. The key is its id.
+pub const PROBLEM: &str = "problem";
 /// Marks a run as no longer visible. The key is its id.
 pub const WITHDRAWN: &str = "withdrawn";
 
@@ -48,7 +50,7 @@ pub const WORKSPACE: &str = "workspace";
 /// The kinds that this version interprets. Records of other kinds are preserved.
 pub const KINDS: &[&str] = &[
     PACKAGE, SITE, TENANT, PRODUCER, ACCOUNT, RIGHTS, PASSWORD, KEY, SESSION, WEBHOOK, DELIVERY,
-    WITHDRAWN, WORKSPACE, FEED,
+    WITHDRAWN, WORKSPACE, FEED, PROBLEM,
 ];
 
 /// One write of a record.

@@ -189,6 +189,7 @@ impl Scoreboard {
                 at,
             } => {
                 if self.contest.is_open(*at) {
+                    let problem = &problem.name_for(&self.contest.tenant).into();
                     self.jury.submitted(*submission, team, problem, *at);
                     self.public.submitted(*submission, team, problem, *at);
                 }

@@ -1,10 +1,12 @@
-//! How a submission records its tenant.
+//! How submissions and problems record their tenant.
 //!
 //! **Invariant**: A tenant is stored as its name followed by a slash, which no name contains.
 //! Without accounts, clients choose the text of that field themselves. Such a submission belongs to
 //! no tenant whatever the text is, and the two cases can be distinguished without a timestamp.
+//!
+//! The id of a tenant's problem is `TENANT~NAME`. The tenant itself calls it `NAME`.
 
-use crate::ids::{TenantId, UserId};
+use crate::ids::{ProblemId, TenantId, UserId};
 use crate::submissions::Submission;
 
 /// The tenant of operators, and of contests that name none.
@@ -31,7 +33,42 @@ impl TenantId {
     }
 }
 
+/// Separates the tenant from the name in the id of a tenant's problem. It needs no escaping in URLs.
+const SEPARATOR: char = '~';
+
+impl ProblemId {
+    /// Returns the id of a tenant's problem. The id of one of the operator's is just its name.
+    #[must_use]
+    pub fn of_tenant(tenant: &str, name: &str) -> Self {
+        match tenant {
+            OPERATOR => Self::from(name),
+            _ => Self(format!("{tenant}{SEPARATOR}{name}")),
+        }
+    }
+
+    /// Returns the tenant and the name, if the id has both.
+    #[must_use]
+    pub fn split(&self) -> Option<(&str, &str)> {
+        self.0.split_once(SEPARATOR)
+    }
+
+    /// Returns the id by which a tenant knows the problem.
+    #[must_use]
+    pub fn name_for(&self, tenant: &str) -> &str {
+        match self.split() {
+            Some((owner, name)) if owner == tenant => name,
+            _ => self.as_str(),
+        }
+    }
+}
+
 impl Submission {
+    /// Returns the id by which the submission's tenant knows its problem.
+    #[must_use]
+    pub fn problem_name(&self) -> &str {
+        self.problem.name_for(self.tenant.owner())
+    }
+
     /// `TENANT/USER`, or the user alone where it belongs to no tenant.
     #[must_use]
     pub fn full_user(&self) -> UserId {

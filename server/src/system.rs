@@ -97,6 +97,8 @@ pub struct System {
     pub websocket: WebSocket,
     /// Largest request for a run or a batch.
     pub max_run_body: usize,
+    /// The maximum size of a problem in JSON.
+    pub max_problem_json: usize,
     /// The name of the session cookie.
     pub session_cookie: &'static str,
 
@@ -189,6 +191,7 @@ impl System {
             proxies: proxies.filter_map(|it| network(it)).collect(),
             websocket: config.websocket.clone(),
             max_run_body: config.runs.max_body.bytes(),
+            max_problem_json: config.access.max_problem_json.bytes(),
             catalogue,
             open_sessions: Arc::default(),
             session_cookie: config.session_cookie(),

@@ -110,14 +110,21 @@ impl Role {
         }
     }
 
-    /// Returns all scopes that this role can use.
+    /// Returns the scopes that a key with this role can be given.
+    pub fn grantable_scopes(self) -> &'static [Scope] {
+        match self {
+            Self::Service => &[Scope::Read, Scope::Submit, Scope::Upload, Scope::Judge],
+            _ => self.scopes(),
+        }
+    }
+
+    /// Returns the scopes that this role has by default.
     pub fn scopes(self) -> &'static [Scope] {
         match self {
             Self::Public => &[Scope::Read],
             Self::User | Self::Team => &[Scope::Read, Scope::Submit],
             Self::Judge | Self::Service => &[Scope::Read, Scope::Submit, Scope::Judge],
-            Self::Admin => &[Scope::Read, Scope::Submit, Scope::Judge, Scope::Admin],
-            Self::Operator => &Scope::ALL,
+            Self::Admin | Self::Operator => &Scope::ALL,
         }
     }
 }

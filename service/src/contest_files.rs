@@ -30,13 +30,13 @@ pub struct Contests {
 impl Contests {
     /// Returns warnings about the loaded contests. A missing problem is only a warning, because it
     /// may be uploaded later.
-    pub fn warnings(&self, is_here: impl Fn(&ProblemId) -> bool) -> Vec<(ContestId, String)> {
+    pub fn warnings(&self, is_here: impl Fn(&str, &ProblemId) -> bool) -> Vec<(ContestId, String)> {
         let mut warnings = self.remarks.clone();
         for contest in self.by_id.values() {
             let missing = contest
                 .problems
                 .iter()
-                .filter(|problem| !is_here(&problem.id));
+                .filter(|problem| !is_here(&contest.tenant, &problem.id));
             warnings.extend(missing.map(|problem| {
                 let sentence = format!("there is no problem {:?}", problem.id.as_str());
                 (contest.id.clone(), sentence)
@@ -83,7 +83,10 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Contests {
                 let reason = format!("there is another contest {}", contest.id);
                 contests.broken.push((path, reason));
             }
-            Ok(contest) => {
+            Ok(mut contest) => {
+                for problem in &mut contest.problems {
+                    problem.id = problem.id.name_for(&contest.tenant).into();
+                }
                 contests
                     .remarks
                     .extend(remark.map(|remark| (contest.id.clone(), remark)));

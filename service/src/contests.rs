@@ -2,12 +2,11 @@
 
 use actors::scoreboard::{BoardSnapshot, View};
 use judging::contests::Contest;
-use judging::ids::{ContestId, ProblemId};
+use judging::ids::ContestId;
 
 use super::views::standings::{
     BrokenContest, ContestList, ContestView, ContestWarning, StandingsView, standings,
 };
-use super::views::times;
 use super::{Caller, Refusal, Scope, Service};
 
 impl Service {
@@ -18,18 +17,20 @@ impl Service {
         let all = self.parts.contests.by_id.values();
         let all = all.filter(|contest| caller.watches(contest));
         let mut list = ContestList {
-            contests: all.map(|contest| ContestView::from(&**contest)).collect(),
+            contests: all.map(|contest| self.contest_view(contest)).collect(),
             broken: Vec::new(),
             warnings: Vec::new(),
         };
         if caller.is_operator() {
             let (contests, problems) = (&self.parts.contests, &self.parts.problems);
+            let is_here =
+                |tenant: &str, id: &_| problems.get(&self.resolve_for(tenant, id)).is_some();
             for (path, message) in &contests.broken {
                 let file = path.file_name().unwrap_or_default().display().to_string();
                 let message = message.clone();
                 list.broken.push(BrokenContest { file, message });
             }
-            for (contest, message) in contests.warnings(|id| problems.get(id).is_some()) {
+            for (contest, message) in contests.warnings(is_here) {
                 let contest = contest.to_string();
                 list.warnings.push(ContestWarning { contest, message });
             }
@@ -39,7 +40,17 @@ impl Service {
 
     /// Returns one contest.
     pub fn contest(&self, caller: &Caller, id: &ContestId) -> Result<ContestView, Refusal> {
-        self.watched(caller, id, View::Public).map(Into::into)
+        Ok(self.contest_view(self.watched(caller, id, View::Public)?))
+    }
+
+    fn contest_view(&self, contest: &Contest) -> ContestView {
+        let mut view = ContestView::from(contest);
+        for listed in &contest.problems {
+            let id = self.resolve_for(&contest.tenant, &listed.id);
+            view.problem_ids
+                .insert(listed.id.0.clone(), self.absolute_id(&id));
+        }
+        view
     }
 
     /// Returns the current scoreboard.
@@ -70,20 +81,6 @@ impl Service {
             return Err(caller.may_not("see the jury's scoreboard"));
         }
         Ok(contest)
-    }
-
-    /// Whether a problem is visible to the caller.
-    pub fn shows(&self, caller: &Caller, problem: &ProblemId) -> bool {
-        caller.knows_problem(
-            self.contests_with(problem),
-            self.parts.public_problems,
-            times::now(),
-        )
-    }
-
-    pub(super) fn contests_with(&self, problem: &ProblemId) -> impl Iterator<Item = &Contest> {
-        let all = self.parts.contests.by_id.values().map(AsRef::as_ref);
-        all.filter(move |one: &&Contest| one.problems.iter().any(|has| has.id == *problem))
     }
 
     pub(super) fn standings(&self, snapshot: &BoardSnapshot) -> Option<StandingsView> {

@@ -53,7 +53,7 @@ impl Service {
 
     /// Returns the maximum number of bytes that unpacking a draft's answer archive adds, or 0 if it
     /// has none.
-    pub fn unpacked_bytes(&self, draft: &Draft) -> usize {
+    pub fn unpacked_bytes(&self, caller: &Caller, draft: &Draft) -> usize {
         let content = match &draft.body.source {
             drafts::Source::Lone(content) => content,
             drafts::Source::Files(files) if files.len() == 1 => &files[0].content,
@@ -62,8 +62,16 @@ impl Service {
         if !answers::is_packed(content) {
             return 0;
         }
-        let package = self.parts.problems.get(&draft.body.problem);
+        let package = self.package(caller, &self.resolve(caller, &draft.body.problem));
         source_bytes(package.as_deref(), self.parts.usual)
+    }
+
+    /// Replaces the name of a draft's problem by its id. In a contest, it is the name that the
+    /// contest's tenant uses.
+    pub(super) fn resolve_draft(&self, caller: &Caller, draft: &mut Draft) {
+        let contest = draft.body.entry.as_ref().map(|(contest, _)| contest);
+        let tenant = self.namespace(caller, contest);
+        draft.body.problem = self.resolve_for(tenant, &draft.body.problem);
     }
 
     /// Returns a problem's package if it is visible to the caller.

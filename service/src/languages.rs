@@ -129,7 +129,8 @@ impl Service {
             .filter_map(|it| self.offered(&it.id))
     }
 
-    pub(super) fn check_available(&self, language: &LanguageId) -> Result<(), Refusal> {
+    /// Fails if a language is known to work nowhere.
+    pub fn check_available(&self, language: &LanguageId) -> Result<(), Refusal> {
         let LanguageAvailability { pools, members, .. } = &self.parts.availability;
         // Judgehosts do not announce internal languages.
         let Some(known) = self

@@ -18,6 +18,7 @@ mod contests;
 mod draft;
 mod languages;
 mod parts;
+pub mod problems;
 mod reading;
 mod refusal;
 pub mod renewed;

@@ -13,13 +13,15 @@ use sandboxes::languages::Catalogue;
 
 use crate::access::Access;
 use crate::contest_files::Contests;
-use crate::{LanguageAvailability, Stop, statements, webhooks, workspaces};
+use crate::{LanguageAvailability, Stop, problems, statements, webhooks, workspaces};
 
 /// The components that the service uses to validate, store and read submissions.
 pub struct Parts {
     pub access: Arc<Access>,
     /// Whether anonymous users may read problems that belong to no contest.
     pub public_problems: bool,
+    /// The disk space for one tenant's problems, in bytes.
+    pub problem_quota: u64,
     pub reception: Reception,
     pub store: Store,
     pub log: Arc<dyn EventLog>,
@@ -43,6 +45,7 @@ pub struct Parts {
 pub struct Service {
     pub(crate) parts: Parts,
     pub(crate) converted: statements::Converted,
+    pub(crate) uploading: problems::Uploading,
 }
 
 impl Service {
@@ -50,6 +53,7 @@ impl Service {
         Arc::new(Self {
             parts,
             converted: statements::Converted::default(),
+            uploading: problems::Uploading::default(),
         })
     }
 

@@ -62,7 +62,7 @@ impl Service {
         audience: Audience,
     ) -> Result<SubmissionView, Refusal> {
         let head = &found.submission;
-        let has_outputs = audience == Audience::Staff
+        let has_outputs = audience == Audience::Jury
             || head.is_snippet()
             || match &head.contest {
                 Some(contest) => self
@@ -142,6 +142,9 @@ impl Service {
         {
             *named = LanguageId(language.id.clone());
         }
+        if let Some(named) = &mut filter.problem {
+            *named = self.filtered_problem(caller, filter.contest.as_ref(), named);
+        }
         let (mut submissions, mut last) = (Vec::new(), 0);
         loop {
             // Each store call scans a bounded number of rows, so an abandoned request stops costing
@@ -196,8 +199,11 @@ impl Service {
     pub(super) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
         let contest = found.submission.contest.as_ref();
         let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
-        let visibility =
+        let mut visibility =
             caller.visibility(&found.submission, contest.map(AsRef::as_ref), times::now())?;
+        if visibility.audience == Audience::Staff {
+            visibility.audience = self.staff_audience(caller, &found.submission);
+        }
         if found.submission.is_snippet() && self.is_withdrawn(found.submission.id) {
             return None;
         }

@@ -9,6 +9,8 @@ use actors::store::StoreError;
 use actors::{admission, in_full};
 use judging::drafts;
 
+use crate::problems::ProblemError;
+
 /// The reason why a request was refused or failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Refusal {
@@ -18,6 +20,9 @@ pub enum Refusal {
     /// The caller must retry later, or the request conflicts with an earlier one.
     #[error(transparent)]
     NotNow(#[from] admission::Refusal),
+    /// A problem cannot be created, changed or deleted.
+    #[error(transparent)]
+    Problem(#[from] ProblemError),
     #[error("{0}")]
     Forbidden(String),
     #[error("{0}")]
@@ -60,6 +65,7 @@ impl Refusal {
         match self {
             Self::Never(refusal) => refusal.code.name(),
             Self::NotNow(refusal) => refusal.code,
+            Self::Problem(error) => error.code(),
             Self::Forbidden(_) => "forbidden",
             Self::Unauthorized(_) => "unauthorized",
             Self::TooManyLogins(_) => "too_many_logins",
@@ -83,6 +89,7 @@ impl Refusal {
     pub fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::NotNow(refusal) => refusal.retry_after,
+            Self::Problem(error) => error.retry_after(),
             Self::TooManyLogins(wait) => Some(*wait),
             Self::Behind | Self::StoreAway | Self::Unconfirmed => Some(Duration::from_secs(1)),
             // This is how long a stopped cluster member is remembered.

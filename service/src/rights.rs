@@ -69,7 +69,7 @@ impl Caller {
 
     /// Whether the caller is a broker user that belongs to no tenant. It may submit whatever it
     /// could before accounts existed.
-    fn is_stray(&self) -> bool {
+    pub(super) fn is_stray(&self) -> bool {
         self.rights.role == Role::Service && self.tenant.name().is_none()
     }
 
@@ -189,7 +189,7 @@ impl Caller {
                 .as_ref()
                 .is_some_and(|team| self.is_team(team));
         match self.rights.role {
-            Role::Operator => Some(Audience::Staff),
+            Role::Operator => Some(Audience::Jury),
             Role::Public => submission
                 .tenant
                 .name()
@@ -212,8 +212,10 @@ impl Caller {
     ) -> Result<(), Refusal> {
         let is_own = self.user == submission.user && self.tenant == submission.tenant;
         match visibility.audience {
-            Audience::Staff if !is_own || submission.contest.is_some() => self.needs(Scope::Judge),
-            Audience::Staff => self.needs(Scope::Submit),
+            Audience::Staff | Audience::Jury if !is_own || submission.contest.is_some() => {
+                self.needs(Scope::Judge)
+            }
+            Audience::Staff | Audience::Jury => self.needs(Scope::Submit),
             Audience::Owner if submission.contest.is_none() => self.needs(Scope::Submit),
             Audience::Owner | Audience::Public => {
                 Err(self.may_not("cancel a submission to a contest"))

@@ -11,7 +11,7 @@ use serde::Serialize;
 use statements::{Content, Sample, Statements};
 use utoipa::ToSchema;
 
-use super::{Caller, Refusal, Scope, Service};
+use super::{Caller, Refusal, Service};
 
 /// The number of package versions whose statements are cached. It is enough for several concurrent
 /// contests.
@@ -44,16 +44,6 @@ pub struct RenderedStatement {
 }
 
 impl Service {
-    /// Returns a problem if it is visible to the caller.
-    pub fn problem(&self, caller: &Caller, id: &ProblemId) -> Result<Arc<ProblemPackage>, Refusal> {
-        caller.needs(Scope::Read)?;
-        self.parts
-            .problems
-            .get(id)
-            .filter(|_| self.shows(caller, id))
-            .ok_or(Refusal::NoProblem)
-    }
-
     /// Returns the statement in the first available `wanted` language, falling back to English and
     /// then to any language.
     pub async fn statement(
@@ -72,8 +62,7 @@ impl Service {
             .find_map(|it| all.by_language.get_key_value(it));
         let (language, one) = found.or(all.by_language.first_key_value()).unzip();
         let one = one.cloned().unwrap_or_default();
-        let is_staff =
-            caller.is_operator() || self.contests_with(id).any(|it| caller.is_staff_of(it));
+        let is_staff = self.is_problem_staff(caller, &package.id);
         Ok(RenderedStatement {
             name: language
                 .and_then(|it| package.names.get(it))

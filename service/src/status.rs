@@ -42,21 +42,4 @@ impl Service {
         }
         (slots, self.parts.reception.gate().status().outstanding)
     }
-
-    /// Returns a contest that uses the problem, if any, and the number of the problem's submissions
-    /// without a verdict. Blocks.
-    pub fn use_of(
-        &self,
-        caller: &Caller,
-        problem: &ProblemId,
-    ) -> Result<(Option<ContestId>, usize), Refusal> {
-        caller.operates(Scope::Upload)?;
-        let contest = self.contests_with(problem).next();
-        let mut waiting = 0;
-        for pending in self.parts.store.pending()? {
-            let found = self.parts.store.view(pending.judgement.submission)?;
-            waiting += usize::from(found.is_some_and(|view| view.submission.problem == *problem));
-        }
-        Ok((contest.map(|contest| contest.id.clone()), waiting))
-    }
 }

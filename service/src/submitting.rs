@@ -1,7 +1,5 @@
 //! Accepts drafts as submissions.
 
-use std::time::Duration;
-
 use actors::admission::{self, Client, LimitStatus, Receipt, RefusalKind};
 use actors::judge::ANSWERS;
 use cluster::messages::Envelope;
@@ -9,11 +7,10 @@ use judging::drafts::{self, Code};
 use judging::ids::{LanguageId, ProblemId, SubmissionId};
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
+use judging::tenants::OPERATOR;
 
+use super::problems::ProblemError;
 use super::{Caller, Draft, Refusal, Scope, Service};
-
-/// The retry delay while a package is being replicated.
-const ARRIVAL: Duration = Duration::from_secs(1);
 
 /// A submission that is on disk and will be judged.
 pub struct AcceptedSubmission {
@@ -30,11 +27,15 @@ impl Service {
     pub async fn submit(
         &self,
         caller: &Caller,
-        draft: Draft,
+        mut draft: Draft,
     ) -> Result<AcceptedSubmission, Refusal> {
+        self.resolve_draft(caller, &mut draft);
         let package = self.package(caller, &draft.body.problem);
         let submission = self.submission(caller, draft, package.as_deref())?;
-        let (problem, language) = (submission.problem.clone(), submission.language.clone());
+        let (problem, language) = (
+            submission.problem_name().into(),
+            submission.language.clone(),
+        );
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => self.take(caller, submission).await?,
             // A submission accepted before the contest ended can still be repeated afterwards.
@@ -48,7 +49,12 @@ impl Service {
     }
 
     /// Accepts a draft whose id may already have been submitted, here or at another gateway.
-    pub async fn submit_by_id(&self, caller: &Caller, draft: Draft) -> Result<Receipt, Refusal> {
+    pub async fn submit_by_id(
+        &self,
+        caller: &Caller,
+        mut draft: Draft,
+    ) -> Result<Receipt, Refusal> {
+        self.resolve_draft(caller, &mut draft);
         let package = self.package(caller, &draft.body.problem);
         let submission = self.submission(caller, draft, package.as_deref())?;
         let may_be_new = |it: &Submission| self.may_be_new(caller, it, package.as_deref());
@@ -189,10 +195,15 @@ impl Service {
         let problem = &submission.problem;
         let Some(package) = package else {
             // The contest's teams know that the problem exists, so explain that it is too early.
-            if submission.contest.is_some() && self.parts.problems.get(problem).is_some() {
+            let is_known = match &submission.contest {
+                Some(_) if self.owner_of(problem) == OPERATOR => true,
+                Some(contest) => self.contests_with(problem).any(|it| it.id == *contest),
+                None => false,
+            };
+            if is_known && self.parts.problems.get(problem).is_some() {
                 self.may_take_part(caller, submission)?;
             }
-            return Err(self.unknown(problem));
+            return Err(self.unknown(caller, problem));
         };
         if !package.kind.submit_answer {
             self.parts.availability.check(&submission.language)?;
@@ -216,15 +227,9 @@ impl Service {
         admitted.map_err(|refusal| drafts::Refusal::from(refusal).into())
     }
 
-    fn unknown(&self, problem: &ProblemId) -> Refusal {
-        if self.parts.problems.expects(problem) {
-            return Refusal::NotNow(admission::Refusal {
-                code: "busy",
-                kind: RefusalKind::Unavailable,
-                message: "this problem's package is still being copied from another gateway"
-                    .to_owned(),
-                retry_after: Some(ARRIVAL),
-            });
+    fn unknown(&self, caller: &Caller, problem: &ProblemId) -> Refusal {
+        if self.parts.problems.expects(problem) && self.shows(caller, problem) {
+            return ProblemError::Arriving.into();
         }
         let sentence = "there is no problem with this id; see /api/v1/problems";
         drafts::Refusal::new(Code::UnknownProblem, sentence).into()

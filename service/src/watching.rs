@@ -56,7 +56,7 @@ impl Service {
         id: SubmissionId,
         mut step: impl FnMut(&Event),
     ) -> Result<VerdictReport, Refusal> {
-        if self.find(caller, id)?.1.audience != Audience::Staff {
+        if self.find(caller, id)?.1.audience != Audience::Jury {
             return Err(caller.may_not("see all of a verdict"));
         }
         let (mut grown, mut since) = (self.parts.log.watch(), 0);

@@ -8,8 +8,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use super::doctor::command as doctor;
 use super::{
-    admin, app, cancel, demo, judge, lint, manual, race, run, serve, submit, validate_output,
-    verify, watch, workspace,
+    admin, app, cancel, demo, judge, lint, manual, problem, race, run, serve, submit,
+    validate_output, verify, watch, workspace,
 };
 use gavel_server::system::Role;
 
@@ -49,6 +49,9 @@ enum Command {
     Verify(verify::Args),
     /// Lists deviations from the problem package format
     Lint(lint::Args),
+    /// Creates, uploads, lists, downloads and deletes problems
+    #[command(subcommand)]
+    Problem(problem::Args),
     /// Submits source files to a server
     Submit(submit::Args),
     /// Runs a program on a server with your standard input and prints its output
@@ -90,6 +93,7 @@ pub(crate) fn run() -> ExitCode {
         #[cfg(feature = "benches")]
         Command::Bench(args) => super::bench::run(args),
         Command::Lint(args) => lint::run(&args),
+        Command::Problem(args) => problem::run(args),
         Command::Submit(args) => submit::run(&args),
         Command::Run(args) => run::run(&args),
         Command::Watch(args) => watch::run(&args),

@@ -15,6 +15,7 @@ pub(crate) mod judge;
 pub(crate) mod lint;
 mod machines;
 pub(crate) mod manual;
+mod problem;
 mod race;
 mod run;
 pub(crate) mod serve;

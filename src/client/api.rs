@@ -1,5 +1,7 @@
 //! A blocking client for the HTTP API.
 
+use std::fs::File;
+use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -7,7 +9,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::HeaderValue;
+use ureq::http::request::Builder;
 use ureq::tls::TlsConfig;
+
+type Response = ureq::http::Response<ureq::Body>;
 
 /// Maximum size of a response body. A submission with thousands of runs is far smaller.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
@@ -62,6 +67,24 @@ pub(crate) struct ApiResponse {
 }
 
 impl ApiResponse {
+    fn of(mut response: Response) -> anyhow::Result<Self> {
+        let retry_after = response.headers().get("retry-after");
+        let retry_after = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
+        let status = response.status().as_u16();
+        let body = response.body_mut().with_config().limit(MAX_RESPONSE_BYTES);
+        let body = match status {
+            200..=202 => body
+                .read_json()
+                .context("the server's response is not JSON")?,
+            _ => body.read_json().unwrap_or_default(),
+        };
+        Ok(Self {
+            status,
+            body,
+            retry_after,
+        })
+    }
+
     /// Parses the body of a successful response.
     ///
     /// # Errors
@@ -170,36 +193,70 @@ impl Api {
         body: Option<&Value>,
         headers: &[(&str, &str)],
     ) -> anyhow::Result<ApiResponse> {
-        let mut request = ureq::http::Request::builder()
-            .method(method)
-            .uri(format!("{}{path}", self.base))
-            .header("Content-Type", "application/json");
-        let user = self.user.as_deref().map(|user| ("X-Gavel-User", user));
-        for (name, value) in headers.iter().copied().chain(user) {
-            request = request.header(name, value);
-        }
-        if let Some(key) = &self.key {
-            request = request.header("Authorization", key);
+        let mut request = self.request(method, path, "application/json");
+        for (name, value) in headers {
+            request = request.header(*name, *value);
         }
         let response = match body {
             Some(body) => self.agent.run(request.body(body.to_string())?),
             None => self.agent.run(request.body(())?),
         };
-        let mut response = response.with_context(|| format!("failed to reach {}", self.base))?;
-        let retry_after = response.headers().get("retry-after");
-        let retry_after = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
-        let status = response.status().as_u16();
-        let body = response.body_mut().with_config().limit(MAX_RESPONSE_BYTES);
-        let body = match status {
-            200..=202 => body
-                .read_json()
-                .context("the server's response is not JSON")?,
-            _ => body.read_json().unwrap_or_default(),
-        };
-        Ok(ApiResponse {
-            status,
-            body,
-            retry_after,
-        })
+        ApiResponse::of(self.reached(response)?)
+    }
+
+    /// Sends a file, however long that takes.
+    ///
+    /// # Errors
+    /// When the server is unreachable.
+    pub(crate) fn upload(
+        &self,
+        path: &str,
+        media_type: &str,
+        file: &File,
+    ) -> anyhow::Result<ApiResponse> {
+        let request = self.request("POST", path, media_type).body(file)?;
+        let request = self
+            .agent
+            .configure_request(request)
+            .timeout_global(None)
+            .build();
+        ApiResponse::of(self.reached(self.agent.run(request))?)
+    }
+
+    /// Writes the body of a response to `out`, however long that takes.
+    ///
+    /// # Errors
+    /// When the server is unreachable or returns an error, or `out` cannot be written.
+    pub(crate) fn download(&self, path: &str, out: &mut impl Write) -> anyhow::Result<()> {
+        let request = self.request("GET", path, "application/json").body(())?;
+        let request = self
+            .agent
+            .configure_request(request)
+            .timeout_global(None)
+            .build();
+        let mut response = self.reached(self.agent.run(request))?;
+        if !response.status().is_success() {
+            bail!("{}", ApiResponse::of(response)?.refusal());
+        }
+        std::io::copy(&mut response.body_mut().as_reader(), out).context("the download failed")?;
+        Ok(())
+    }
+
+    fn request(&self, method: &str, path: &str, media_type: &str) -> Builder {
+        let mut request = ureq::http::Request::builder()
+            .method(method)
+            .uri(format!("{}{path}", self.base))
+            .header("Content-Type", media_type);
+        if let Some(user) = &self.user {
+            request = request.header("X-Gavel-User", user);
+        }
+        if let Some(key) = &self.key {
+            request = request.header("Authorization", key);
+        }
+        request
+    }
+
+    fn reached(&self, response: Result<Response, ureq::Error>) -> anyhow::Result<Response> {
+        response.with_context(|| format!("failed to reach {}", self.base))
     }
 }

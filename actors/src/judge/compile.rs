@@ -64,6 +64,7 @@ pub(super) fn sources_of(submission: &Submission) -> Sources {
         files: own.collect(),
         entry_point: submission.entry_point.clone(),
         dialect: submission.extras.dialect.clone(),
+        cache_scope: submission.tenant.name().unwrap_or_default().to_owned(),
         ..Default::default()
     }
 }

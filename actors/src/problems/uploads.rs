@@ -284,41 +284,6 @@ impl ProblemLibrary {
         Ok(())
     }
 
-    /// Returns the package with this content hash: an active one, an overridden one, or any version
-    /// that is still on disk. Its files are kept while it is held. Blocks, because an old version
-    /// is read completely.
-    ///
-    /// # Errors
-    /// [`UploadError`] if it cannot be loaded.
-    pub fn with_hash(&self, hash: ContentHash) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
-        let contents = self.shared.packages.read();
-        let mut known = contents.by_id.values().chain(contents.covered.values());
-        if let Some(package) = known.find(|package| package.hash == hash) {
-            return Ok(Some(Arc::clone(package)));
-        }
-        drop(contents);
-        let Ok(uploads) = self.uploads() else {
-            return Ok(None);
-        };
-        if let Some(package) = uploads.changes.lock().held(hash) {
-            return Ok(Some(package));
-        }
-        let Some(problem) = uploads.inventory().problem_of(hash) else {
-            return Ok(None);
-        };
-        // Not under the lock: reading hundreds of megabytes would keep uploads waiting.
-        let package = load(&uploads.versions.package_dir(&problem, hash))?;
-        let mut changes = uploads.changes.lock();
-        if let Some(package) = changes.held(hash) {
-            return Ok(Some(package));
-        }
-        let deleted = !uploads.inventory().has(&problem, hash);
-        if deleted || package.hash != hash || !package.root.exists() {
-            return Ok(None);
-        }
-        Ok(Some(changes.keep(package)))
-    }
-
     /// Keeps the files of deleted versions until the result is dropped.
     #[must_use]
     pub fn pause_removals(&self) -> Option<Arc<()>> {
@@ -406,15 +371,22 @@ impl Uploads {
 
 impl Changes {
     /// Returns a version that is still in use, even if it was deleted.
-    fn held(&self, hash: ContentHash) -> Option<Arc<ProblemPackage>> {
-        let mut versions = self.loaded.iter();
-        let (_, held) = versions.find(|((_, version), _)| *version == hash)?;
-        held.upgrade()
+    pub(super) fn held(
+        &self,
+        id: Option<&ProblemId>,
+        hash: ContentHash,
+    ) -> Option<Arc<ProblemPackage>> {
+        let is_it = |(problem, version): &(ProblemId, ContentHash)| {
+            *version == hash && id.is_none_or(|id| id == problem)
+        };
+        self.loaded
+            .iter()
+            .find_map(|(key, held)| held.upgrade().filter(|_| is_it(key)))
     }
 
     /// Returns the instance that all users of a version share. Its files are kept until the last of
     /// them drops it.
-    fn keep(&mut self, package: ProblemPackage) -> Arc<ProblemPackage> {
+    pub(super) fn keep(&mut self, package: ProblemPackage) -> Arc<ProblemPackage> {
         let key = (package.id.clone(), package.hash);
         if let Some(held) = self.loaded.get(&key).and_then(Weak::upgrade) {
             return held;
@@ -455,7 +427,7 @@ fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
 }
 
 /// Loads a stored package with all the files it was stored with.
-fn load(root: &Path) -> Result<ProblemPackage, UploadError> {
+pub(super) fn load(root: &Path) -> Result<ProblemPackage, UploadError> {
     load_with(root, &Leniency::kept())
 }
 

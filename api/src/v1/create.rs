@@ -68,7 +68,7 @@ pub(crate) async fn create(
         authenticate_and_read(&system, &request, payload, longest(&system, &request)).await?;
     let (json, mut reservation) = body.json()?;
     let (mut draft, unknown) = intake::draft(json)?;
-    reservation.grow(system.service().unpacked_bytes(&draft))?;
+    reservation.grow(system.service().unpacked_bytes(&caller, &draft))?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
     draft.idempotency_key = idempotency_key(request.headers())?;
 

@@ -1,6 +1,7 @@
 //! `POST /api/v1/problems/{id}/verify`: judges a problem's jury submissions and compares them with
 //! their expected verdicts. The response streams one JSON object per line and ends with a summary.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use actix_web::error::Error;
@@ -8,6 +9,7 @@ use actix_web::{HttpResponse, web};
 use futures_util::stream;
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -22,8 +24,30 @@ use gavel_server::verify::package::{Bench, PackageVerifier};
 use gavel_server::verify::wishes::Wishes;
 use gavel_service::Scope;
 
-/// Allows one verification at a time, because it occupies the slots that contestants leave free.
-static VERIFY_PERMITS: Semaphore = Semaphore::const_new(1);
+/// The tenants that are verifying a problem. Each may verify one at a time, because a verification
+/// occupies the slots that contestants leave free.
+static VERIFYING: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// Counts a tenant as verifying until it is dropped.
+struct Verifying(String);
+
+impl Verifying {
+    fn begin(tenant: &str) -> Result<Self, ApiError> {
+        match VERIFYING.lock().insert(tenant.to_owned()) {
+            true => Ok(Self(tenant.to_owned())),
+            false => Err(ApiError::new(
+                Code::Busy,
+                "another problem is being verified",
+            )),
+        }
+    }
+}
+
+impl Drop for Verifying {
+    fn drop(&mut self) {
+        VERIFYING.lock().remove(&self.0);
+    }
+}
 
 /// The summary, which is the last line.
 #[derive(Serialize, ToSchema)]
@@ -70,28 +94,20 @@ impl Drop for Working {
 /// Judges all jury submissions of a problem, and streams one line per result.
 #[utoipa::path(post, path = "/api/v1/problems/{id}/verify", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
     responses((status = 200, body = VerifyLine<'_>, content_type = "application/x-ndjson", description = "a line per submission, then a summary"),
-        (status = 404, body = crate::error::ErrorBody), (status = 501, body = crate::error::ErrorBody), (status = 503, body = crate::error::ErrorBody)))]
+        (status = 404, body = crate::error::ErrorBody), (status = 503, body = crate::error::ErrorBody)))]
 pub(crate) async fn verify(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
-    caller.operates(Scope::Upload)?;
-    let package = system
-        .problems
-        .get(&ProblemId(id.into_inner()))
-        .ok_or_else(|| ApiError::new(Code::ProblemNotFound, "there is no problem with this id"))?;
-    if system.judging().is_none() {
-        let sentence = "a gateway cannot verify packages; run gavel verify on a judgehost";
-        return Err(ApiError::new(Code::NotHere, sentence));
-    }
-    let permit = VERIFY_PERMITS
-        .try_acquire()
-        .map_err(|_| ApiError::new(Code::Busy, "another problem is being verified"))?;
+    let service = system.service();
+    let package = service.managed_problem(&caller, &ProblemId(id.into_inner()), Scope::Upload)?;
+    let shown = service.id_for(&caller, &package.id);
+    let permit = Verifying::begin(caller.tenant.owner())?;
     let (sender, lines) = mpsc::unbounded_channel();
     let work = actix_web::rt::spawn(async move {
         let _permit = permit;
-        work(&system, package, &sender).await;
+        work(&system, package, shown, &sender).await;
     });
     let working = Working { lines, work };
     let body = stream::unfold(working, |mut working| async {
@@ -107,13 +123,15 @@ pub(crate) async fn verify(
 async fn work(
     system: &System,
     package: Arc<ProblemPackage>,
+    shown: String,
     lines: &mpsc::UnboundedSender<String>,
 ) {
+    let slots = system.service().capacity().0.max(1);
     let bench = Bench {
         system,
         // Contestants go first: jury submissions have low priority, and only this many are queued
         // at a time.
-        permits: Semaphore::new(system.judges().pools.slots()),
+        permits: Semaphore::new(slots),
         ledger: Ledger::default(),
         wishes: Wishes::default(),
     };
@@ -122,7 +140,6 @@ async fn work(
         let _ = lines.send(serde_json::to_string(&line).unwrap_or_default() + "\n");
     };
     let notify = |line: Line| send(VerifyLine::Submission(line));
-    let shown = package.id.to_string();
     match PackageVerifier::new(&bench, package, shown, &notify)
         .verify()
         .await
@@ -131,7 +148,7 @@ async fn work(
             summary: true,
             ok: verified.is_ok(),
             verified,
-            cost: bench.ledger.cost(system.judges().pools.slots()),
+            cost: bench.ledger.cost(slots),
         })),
         Err(error) => {
             let error = ApiError::internal("verify a problem", &error);

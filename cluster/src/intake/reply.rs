@@ -53,7 +53,7 @@ impl Outcome {
     #[must_use]
     pub fn of_submission(submission: &Submission, report: &VerdictReport) -> Self {
         let mut body = verdict(report);
-        body["problem"] = json!(submission.problem);
+        body["problem"] = json!(submission.problem_name());
         body["language"] = json!(submission.language);
         body["contest"] = json!(submission.contest);
         body["team"] = json!(submission.team);

@@ -27,6 +27,7 @@ mod load;
 mod metadata;
 mod newer_groups;
 mod package;
+mod packing;
 mod programs;
 mod score_rules;
 mod statements;
@@ -53,5 +54,6 @@ pub use package::{
     ProblemKind, ProblemPackage, Statement, Testcase, Unsupported, Validation,
 };
 pub use package::{ProgramFile, ProgramSource};
+pub use packing::pack;
 pub use time_limits::{MeasuredLimits, TimeLimit, TimeLimitSource};
 pub use tree::Leniency;

@@ -37,6 +37,9 @@ pub struct Sources {
     pub options: Vec<String>,
     /// The dialect that the author requested, such as `c++17`. No other is tried then.
     pub dialect: Option<String>,
+    /// Only sources with the same scope share a cached program, because a cache hit reveals that
+    /// the same sources were compiled before.
+    pub cache_scope: String,
 }
 
 impl Sources {

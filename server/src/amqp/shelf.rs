@@ -68,7 +68,7 @@ impl Shelf for LocalShelf {
         match (open, package) {
             (None, Some(hash)) => {
                 // An upload may have replaced this version.
-                let found = self.problems.with_hash(hash);
+                let found = self.problems.version(problem, hash);
                 found.map_err(|error| format!("package {hash}: {error}"))
             }
             (open, _) => Ok(open),

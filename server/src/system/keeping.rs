@@ -147,6 +147,7 @@ impl SubsystemBuilder<'_> {
         let service = Service::new(Parts {
             access: Access::new(self.config, records.clone(), issuers, informed),
             public_problems: self.config.access.public_problems || http.practice,
+            problem_quota: self.config.access.problem_quota.0,
             reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
             store: store.clone(),
             log: Arc::clone(log),

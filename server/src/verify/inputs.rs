@@ -42,7 +42,17 @@ pub struct Inputs {
 /// # Errors
 /// When sandboxes fail or an input cannot be read.
 pub(crate) async fn validate(system: &System, package: &ProblemPackage) -> anyhow::Result<Inputs> {
-    let report = check_inputs(&system.judges().environment, package).await;
+    let Some(judging) = system.judging() else {
+        let skipped = package.input_validators.iter().map(|it| SkippedValidator {
+            validator: it.name.clone(),
+            reason: "a gateway runs no programs; run gavel verify on the package".to_owned(),
+        });
+        return Ok(Inputs {
+            skipped_input_validators: skipped.collect(),
+            ..Inputs::default()
+        });
+    };
+    let report = check_inputs(&judging.environment, package).await;
     let report = report.map_err(|why| anyhow::anyhow!("failed to validate inputs: {why}"))?;
     let invalid = report.rejected.into_iter().map(|bad| InvalidInput {
         testcase: bad.testcase,

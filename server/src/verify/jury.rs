@@ -115,11 +115,24 @@ pub fn stand_in(system: &System, language: &str) -> Option<JuryLanguage> {
         .then(|| JuryLanguage::of(other))
 }
 
-/// Returns why a language is disabled on this machine, or `None` if it is not known to be disabled.
+/// Returns why a language is disabled on this machine, or on all judgehosts of a gateway.
 pub fn off(system: &System, language: &str) -> Option<Skipped> {
+    let refusal = match system.judging() {
+        Some(judging) => off_here(&judging.pools, language)?,
+        None => system.service().check_available(&language.into()).err()?,
+    };
     Some(Skipped {
-        reason: off_here(&system.judges().pools, language)?.in_a_line(),
+        reason: refusal.in_a_line(),
         language: Some(system.catalogue.get(language)?.id.clone()),
+    })
+}
+
+/// Returns why a package's own programs cannot run on this machine, if so. A gateway cannot tell.
+pub(super) fn missing_for(system: &System, package: &ProblemPackage) -> Option<String> {
+    let pools = &system.judging()?.pools;
+    actors::judge::misses_testlib(system.testlib.as_deref(), package).or_else(|| {
+        let missing = actors::judge::misses_language(pools, package)?;
+        Some(format!("this machine lacks {missing}"))
     })
 }
 
@@ -162,7 +175,10 @@ pub async fn judge(
     options: JudgingOptions,
 ) -> anyhow::Result<VerdictReport> {
     let id = draft.id;
-    let _held = system.judges().options.hold(id, options);
+    // The judgehosts of a gateway judge it like any other submission.
+    let _held = system
+        .judging()
+        .map(|judging| judging.options.hold(id, options));
     let jury = Caller::command("jury");
     accept(system, &jury, draft).await?;
     Ok(system.service().verdict(&jury, id, |_| {}).await?)

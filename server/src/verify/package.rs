@@ -102,6 +102,7 @@ impl<'a> PackageVerifier<'a> {
         let mut rest: Vec<&JurySubmission> = self.package.submissions.iter().collect();
         if let (None, TimeLimit::Infer(inference)) = (self.limit(), &self.package.time_limit)
             && !self.package.kind.submit_answer
+            && self.bench.system.judging().is_some()
         {
             let (measured, others): (Vec<_>, Vec<_>) =
                 rest.into_iter().partition(|jury| sets_limit(jury));
@@ -240,21 +241,13 @@ impl<'a> PackageVerifier<'a> {
         if !wishes.languages.is_empty() && !wishes.languages.contains(&language.id) {
             return Ok(Done::NotSelected);
         }
-        let testlib = actors::judge::misses_testlib(system.testlib.as_deref(), &self.package);
-        if let Some(reason) = testlib.or_else(|| self.misses_language()) {
+        if let Some(reason) = jury::missing_for(system, &self.package) {
             return Ok(Done::Skipped(Skipped {
                 language: Some(language.id.clone()),
                 reason,
             }));
         }
         self.run(jury, language, files, options).await
-    }
-
-    /// Returns why the package's own programs cannot run here, if so.
-    fn misses_language(&self) -> Option<String> {
-        let pools = &self.bench.system.judges().pools;
-        let missing = actors::judge::misses_language(pools, &self.package)?;
-        Some(format!("this machine lacks {missing}"))
     }
 
     /// Judges a submission, and retries with another implementation of its language if the result

@@ -66,7 +66,7 @@ pub struct NewKey {
     /// Account that the key acts as, instead of having its own name and role
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
-    /// Scopes of the key; defaults to all scopes of its role
+    /// Scopes of the key; defaults to those of its role, which for a service exclude upload
     #[arg(long, value_delimiter = ',')]
     scopes: Option<Vec<Scope>>,
     /// Expiry as a duration or a time: 90d, or 2027-06-01T00:00:00Z
@@ -123,6 +123,7 @@ impl Key {
         }
         // Promoting an account must not raise the role of keys that an admin created for it.
         caller.rights.role = caller.rights.role.min(self.role);
+        caller.scopes = caller.rights.role.grantable_scopes().to_vec();
         caller.scopes.retain(|scope| self.scopes.contains(scope));
         caller.expires_at = self.expires_at;
         caller
@@ -149,7 +150,7 @@ impl NewKey {
             (20..=1024).contains(&token.len()) && token.bytes().all(|it| it.is_ascii_graphic())
         };
         let are_its = |scopes: &Vec<Scope>| {
-            !scopes.is_empty() && scopes.iter().all(|it| role.scopes().contains(it))
+            !scopes.is_empty() && scopes.iter().all(|it| role.grantable_scopes().contains(it))
         };
         let is_rate = |rate: f64| rate.is_finite() && rate > 0.0;
         let rules = [

@@ -145,7 +145,7 @@ impl Access {
         Ok(name.to_owned())
     }
 
-    pub(super) fn has_tenant(&self, name: &str) -> Result<bool, Refusal> {
+    pub(crate) fn has_tenant(&self, name: &str) -> Result<bool, Refusal> {
         let tenant = self.records.get::<Tenant>(TENANT, name)?;
         Ok(tenant.is_some_and(|tenant| !tenant.removed))
     }

@@ -44,7 +44,7 @@ impl RunState {
     }
 
     pub(crate) fn of(found: Stored, mut report: Option<VerdictReport>, audience: Audience) -> Self {
-        if let Some(report) = report.as_mut().filter(|_| audience != Audience::Staff) {
+        if let Some(report) = report.as_mut().filter(|_| audience < Audience::Staff) {
             (report.staff_message, report.provenance) = (None, None);
             report.compile.iter_mut().for_each(|it| it.cached = false);
         }

@@ -171,7 +171,7 @@ fn of<P>(judgement: JudgementId, what: P) -> Of<P> {
 fn queued(submission: &Submission) -> Queued<'_> {
     Queued {
         submission_id: submission.id.to_string(),
-        problem: submission.problem.as_str(),
+        problem: submission.problem_name(),
         language: submission.language.as_str(),
         contest_id: submission.contest.as_ref().map(|id| id.as_str()),
         team_id: submission.team.as_ref().map(|id| id.as_str()),

@@ -1,8 +1,8 @@
 //! Defines which audience sees each field of a submission, in single views, lists and events.
 //!
-//! **Invariant**: a field that is not listed here is visible only to staff, and fails a test.
+//! **Invariant**: a field that is not listed here is visible only to the jury, and fails a test.
 
-use judging::audiences::Audience::{self, Owner, Public, Staff};
+use judging::audiences::Audience::{self, Jury, Owner, Public, Staff};
 use serde::ser::Error;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -13,6 +13,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("submissionId", Public),
     ("status", Public),
     ("problem", Public),
+    ("problemOwner", Public),
     ("language", Public),
     ("contest", Public),
     ("contestId", Public),
@@ -73,16 +74,16 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("files.content", Owner),
     ("files.contentBase64", Owner),
     ("tenant", Staff),
-    ("staffMessage", Staff),
+    ("staffMessage", Jury),
     ("judgehost", Staff),
     ("attempt", Staff),
     // A cache hit reveals that another user submitted the same source.
     ("compile.cached", Staff),
-    ("runs.judgeMessage", Staff),
-    ("runs.attachments", Staff),
-    ("runs.attachments.name", Staff),
-    ("runs.attachments.text", Staff),
-    ("runs.attachments.base64", Staff),
+    ("runs.judgeMessage", Jury),
+    ("runs.attachments", Jury),
+    ("runs.attachments.name", Jury),
+    ("runs.attachments.text", Jury),
+    ("runs.attachments.base64", Jury),
     ("provenance", Staff),
     ("provenance.judgehost", Staff),
     ("provenance.pool", Staff),
@@ -117,15 +118,15 @@ impl<T> Seen<T> {
         }
     }
 
-    /// Returns the unfiltered view if the audience is staff.
+    /// Returns the unfiltered view if the audience is the jury.
     pub fn whole(self) -> Option<T> {
-        (self.audience == Staff).then_some(self.whole)
+        (self.audience == Jury).then_some(self.whole)
     }
 }
 
 impl<T: Serialize> Serialize for Seen<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if self.audience == Staff {
+        if self.audience == Jury {
             return self.whole.serialize(serializer);
         }
         let mut value = serde_json::to_value(&self.whole).map_err(S::Error::custom)?;
@@ -139,10 +140,19 @@ pub(crate) fn sees(audience: Audience, at: &str, name: &str) -> bool {
     let line = FIELDS
         .iter()
         .find(|(path, _)| path.strip_prefix(at) == Some(name));
-    audience >= line.map_or(Staff, |(_, first)| *first)
+    audience >= line.map_or(Jury, |(_, first)| *first)
 }
 
 fn cut(value: &mut Value, at: &str, audience: Audience) {
+    let is_sample = |run: &Value| {
+        run["testcase"]
+            .as_str()
+            .is_some_and(|it| it.starts_with("sample/"))
+    };
+    // What a validator says about a sample is not secret.
+    if audience == Staff && at == "runs." && is_sample(value) {
+        return;
+    }
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| cut(item, at, audience)),
         Value::Object(fields) => fields.retain(|name, value| {

@@ -24,6 +24,9 @@ pub struct SubmissionLine {
     id: String,
     status: Status,
     problem: String,
+    /// The tenant that owns the problem. Absent for the operator's problems.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem_owner: Option<String>,
     language: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     contest: Option<String>,
@@ -87,7 +90,8 @@ pub(crate) fn line(view: actors::store::SubmissionView) -> SubmissionLine {
             State::Judging { .. } => Status::Judging,
             State::Judged(_) => Status::Done,
         },
-        problem: problem.0,
+        problem: problem.name_for(tenant.owner()).to_owned(),
+        problem_owner: problem.split().map(|(owner, _)| owner.to_owned()),
         language: language.0,
         contest: contest.map(|id| id.0),
         team: team.map(|id| id.0),

@@ -33,7 +33,11 @@ pub struct SubmissionView {
     /// A version 7 UUID.
     pub id: String,
     pub status: Status,
+    /// The id by which the submission's tenant knows the problem.
     pub problem: String,
+    /// The tenant that owns the problem. Absent for the operator's problems.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem_owner: Option<String>,
     pub language: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entry_point: Option<String>,
@@ -248,7 +252,11 @@ impl SubmissionView {
         Self {
             id: submission.id.to_string(),
             status: Status::Queued,
-            problem: submission.problem.to_string(),
+            problem: submission.problem_name().to_owned(),
+            problem_owner: submission
+                .problem
+                .split()
+                .map(|(owner, _)| owner.to_owned()),
             language: submission.language.to_string(),
             entry_point: submission.entry_point.clone(),
             contest: submission.contest.as_ref().map(ToString::to_string),

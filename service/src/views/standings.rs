@@ -1,5 +1,7 @@
 //! JSON representations of contests and scoreboards. `gavel watch` also parses them.
 
+use std::collections::BTreeMap;
+
 use actors::scoreboard::BoardSnapshot;
 use judging::contests::{Contest, ContestProblem, Phase};
 use judging::scoreboards::{Row, View};
@@ -70,6 +72,8 @@ pub struct ContestView {
     /// Whether users outside the tenant may view the contest.
     public: bool,
     problems: Vec<ContestProblem>,
+    /// For the id of each problem, the id that means the same problem to every tenant.
+    pub(crate) problem_ids: BTreeMap<String, String>,
     teams: Vec<judging::contests::Team>,
 }
 
@@ -87,6 +91,7 @@ impl From<&Contest> for ContestView {
             tenant: contest.tenant.clone(),
             public: contest.public,
             problems: contest.problems.clone(),
+            problem_ids: BTreeMap::new(),
             teams: contest.teams.clone(),
         }
     }

@@ -66,7 +66,10 @@ fn each_field_has_a_line_and_each_line_a_field() {
 #[test]
 fn the_manual_has_the_table() {
     let manual = include_str!("../../../docs/reference/http-api.md");
-    for (audience, name) in Audience::ALL.into_iter().zip(["public", "owner", "staff"]) {
+    for (audience, name) in Audience::ALL
+        .into_iter()
+        .zip(["public", "owner", "staff", "jury"])
+    {
         let is_implied = |path: &str| {
             path.rsplit_once('.')
                 .is_some_and(|(above, _)| FIELDS.contains(&(above, audience)))
@@ -126,7 +129,7 @@ fn report() -> VerdictReport {
 }
 
 #[test]
-fn one_submission_has_three_views() {
+fn one_submission_has_four_views() {
     let report = report();
     let submission = json!({
         "id": report.judgement.submission, "problem": "PUBLIC", "language": "c", "files": [], "tenant": "STAFF/", "user": "OWNER",
@@ -159,6 +162,7 @@ fn one_submission_has_three_views() {
         [
             ([1, 0, 0], [0, 0, 0]),
             ([1, 5, 0], [0, 6, 0]),
+            ([1, 5, 1], [0, 6, 0]),
             ([1, 5, 5], [0, 6, 7])
         ]
     );

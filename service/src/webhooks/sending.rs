@@ -17,7 +17,7 @@ use super::Webhooks;
 use super::guard::Guarded;
 use crate::views::snippets::SnippetView;
 use crate::views::{Seen, times};
-use crate::{Refusal, Service};
+use crate::{Caller, Refusal, Role, Service};
 
 /// The maximum number of response bytes read. A connection can be reused only after its response
 /// has been read.
@@ -108,7 +108,12 @@ impl Service {
         let audience = match webhook.form {
             Form::Judge0 => return Ok(callback(&self.with_report(found, Audience::Owner).await?)),
             Form::Owner => Audience::Owner,
-            Form::Staff => Audience::Staff,
+            Form::Staff => {
+                let head = &found.submission;
+                let service =
+                    Caller::new(head.tenant.clone(), head.user.clone(), Role::Service.into());
+                self.staff_audience(&service, head)
+            }
         };
         let id = found.submission.id;
         let (event, at) = match &found.state {

@@ -17,6 +17,7 @@ pub(super) fn of(snippet: &Snippet, submission: &Submission, language: &Language
         entry_point: submission.entry_point.clone(),
         dialect: submission.extras.dialect.clone(),
         options,
+        cache_scope: submission.tenant.name().unwrap_or_default().to_owned(),
         ..Sources::default()
     };
     let is_own = |name: &str| {

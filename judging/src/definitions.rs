@@ -1,0 +1,23 @@
+//! Problems as JSON. A definition is written as a problem package of the format 2025-09, and an edit
+//! changes the files of a copy of a package. The engine sees only packages.
+//!
+//! **Invariant**: a file is removed before it is written, because the copy shares its files with
+//! the earlier version through hard links.
+
+mod body;
+mod editor;
+mod error;
+mod programs;
+mod reading;
+mod settings;
+mod testcases;
+#[cfg(test)]
+mod tests;
+
+pub use body::{
+    Checker, CheckerConvention, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody,
+    Solution, TestcaseBody, Visibility, parse,
+};
+pub use editor::{Edit, Editor, SourceName};
+pub use error::DefinitionError;
+pub use reading::{Definition, TestcaseContent};

@@ -1,0 +1,184 @@
+//! The JSON bodies that create and change problems.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use super::error::{DefinitionError, invalid};
+
+/// A problem, or the fields of one that change.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schema(examples(json!({"id": "sum", "name": "Sum", "timeLimitMs": 1000,
+    "testcases": [{"input": "1 2\n", "output": "3\n", "sample": true}]})))]
+pub struct ProblemBody {
+    /// The id by which your tenant knows the problem. It cannot be changed.
+    pub id: Option<String>,
+    /// The title. Defaults to the id.
+    pub name: Option<String>,
+    /// Who may read the problem and submit to it.
+    pub visibility: Option<Visibility>,
+    /// The CPU time limit of a run. Defaults to 1000.
+    pub time_limit_ms: Option<u32>,
+    /// The memory limit of a run.
+    pub memory_limit_bytes: Option<u64>,
+    /// The output limit of a run. Defaults to 8 MiB, and is raised to fit the largest answer.
+    pub output_limit_bytes: Option<u64>,
+    /// The statement in Markdown, with formulas between dollar signs.
+    pub statement: Option<String>,
+    /// How output is compared with the answer. Defaults to `tokens`.
+    pub comparison: Option<Comparison>,
+    /// The absolute or relative error that numbers may have. It is 1e-6 by default if `comparison`
+    /// is `tolerance`.
+    pub tolerance: Option<f64>,
+    /// A program that judges the output, in place of a comparison.
+    pub checker: Option<Checker>,
+    /// The file that programs read in place of standard input. Empty: standard input.
+    pub input_file: Option<String>,
+    /// The file that programs write in place of standard output. Empty: standard output.
+    pub output_file: Option<String>,
+    /// The signature of a function problem: `name`, `parameters` and `returns`.
+    #[schema(value_type = Option<Object>)]
+    pub function: Option<Value>,
+    /// Groups of testcases with points. They make it a scoring problem.
+    pub groups: Option<Vec<Group>>,
+    /// All testcases. Samples are judged first, and the others in this order within their groups.
+    pub testcases: Option<Vec<TestcaseBody>>,
+    /// Reference solutions, which verifying the problem judges.
+    pub solutions: Option<Vec<Solution>>,
+}
+
+/// Who may read a problem and submit to it, besides its owner's staff and its contests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = ProblemVisibility)]
+pub enum Visibility {
+    /// Nobody else.
+    Private,
+    /// Every account of the owner.
+    Tenant,
+    /// Every account.
+    Public,
+}
+
+/// How output is compared with the answer. Letter case always matters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Comparison {
+    /// The same words, with any white space between them.
+    Tokens,
+    /// The same words in the same lines.
+    Lines,
+    /// The same bytes.
+    Exact,
+    /// Like `tokens`, but numbers may differ by the tolerance.
+    Tolerance,
+}
+
+/// A program that judges output.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Checker {
+    /// The id or alias of its language.
+    pub language: String,
+    /// Its source code.
+    pub source: String,
+    /// How it is called. Defaults to `testlib`.
+    pub convention: Option<CheckerConvention>,
+}
+
+/// How a checker is called.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CheckerConvention {
+    /// With the files `input output answer`. It prints `ok` and exits with 0, or exits with 1.
+    Testlib,
+    /// With `input answer feedback_dir`, and the output as its input. It exits with 42 or 43.
+    Kattis,
+    /// With the files `input answer output`. It prints a score from 0 to 1.
+    Cms,
+}
+
+/// A group of testcases.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = TestcaseGroup)]
+pub struct Group {
+    /// 1 to 40 letters, digits, `_` and `-`.
+    pub name: String,
+    /// The maximum score.
+    pub points: f64,
+    /// Defaults to `all`.
+    pub scoring: Option<GroupScoring>,
+}
+
+/// How a group earns its points.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum GroupScoring {
+    /// Only if all of its testcases pass.
+    All,
+    /// Each testcase earns an equal share.
+    Each,
+}
+
+/// One testcase.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TestcaseBody {
+    /// The input.
+    pub input: Option<String>,
+    /// The expected output.
+    pub output: Option<String>,
+    /// The arguments, in a function problem.
+    #[schema(value_type = Option<Vec<Value>>)]
+    pub args: Option<Vec<Value>>,
+    /// The expected result, in a function problem.
+    pub expected: Option<Value>,
+    /// Whether everyone who may read the problem sees it. A sample earns no points.
+    pub sample: Option<bool>,
+    /// The name of its group, if the problem has groups.
+    pub group: Option<String>,
+}
+
+/// A reference solution.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Solution {
+    /// The id or alias of its language.
+    pub language: String,
+    /// Its source code.
+    pub source: String,
+    /// The verdict that it must get. Defaults to `AC`.
+    pub verdict: Option<ExpectedVerdict>,
+}
+
+/// The verdict that a reference solution must get.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum ExpectedVerdict {
+    /// Accepted.
+    Ac,
+    /// Wrong answer.
+    Wa,
+    /// Time limit exceeded.
+    Tle,
+    /// Run-time error.
+    Rte,
+}
+
+/// Converts JSON into a body.
+///
+/// # Errors
+/// [`DefinitionError::Field`] with the path of the first field that is wrong or unknown.
+pub fn parse<T: DeserializeOwned>(json: Value) -> Result<T, DefinitionError> {
+    serde_path_to_error::deserialize(json).map_err(|error| {
+        let field = match error.path().to_string() {
+            root if root == "." => "the body".to_owned(),
+            path => format!("{path:.100}"),
+        };
+        // The reason may quote a value of any length.
+        invalid(field, format!("{:.400}", error.into_inner().to_string()))
+    })
+}

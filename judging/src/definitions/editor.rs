@@ -1,0 +1,221 @@
+//! Applies a definition or an edit to a package directory.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use serde_json::{Map, Value};
+
+use super::body::{ProblemBody, TestcaseBody};
+use super::error::{DefinitionError, invalid};
+use crate::packages::{Member, MemberKind, ProblemPackage};
+use crate::{text, yaml};
+
+pub(super) const METADATA: &str = "problem.yaml";
+/// The file with the signature of a function problem.
+pub(super) const FUNCTION: &str = "function.json";
+
+/// Returns the id of a language and the name of its source file, or `None` if it is unknown.
+pub type SourceName<'a> = &'a dyn Fn(&str) -> Option<(String, String)>;
+
+/// A change to a problem.
+#[derive(Clone, Debug)]
+pub enum Edit {
+    /// Replaces the fields that are given.
+    Fields(Box<ProblemBody>),
+    /// Adds a testcase after the last one of its kind or group.
+    AddTestcase(TestcaseBody),
+    /// Replaces the input, the output or both of the testcase with this number, from 1.
+    ReplaceTestcase(usize, TestcaseBody),
+    /// Removes the testcase with this number.
+    RemoveTestcase(usize),
+}
+
+/// Changes the files of a package that is not served yet.
+pub struct Editor<'a> {
+    root: &'a Path,
+    pub(super) source_name: SourceName<'a>,
+    /// The content of `problem.yaml`, which is written last.
+    pub(super) metadata: Map<String, Value>,
+    /// Whether the package has a format before 2025-09.
+    pub(super) is_legacy: bool,
+    /// The size of the largest answer that was written.
+    pub(super) largest_answer: u64,
+}
+
+impl<'a> Editor<'a> {
+    /// Writes a new package into the directory `root`, which must not exist. Blocks.
+    ///
+    /// # Errors
+    /// [`DefinitionError`].
+    pub fn create(
+        root: &'a Path,
+        mut body: ProblemBody,
+        source_name: SourceName<'a>,
+    ) -> Result<(), DefinitionError> {
+        if body.testcases.is_none() {
+            return Err(invalid("testcases", "at least one is required"));
+        }
+        body.name = body.name.or_else(|| body.id.clone());
+        body.time_limit_ms.get_or_insert(1000);
+        if body.checker.is_none() {
+            body.comparison.get_or_insert(super::Comparison::Tokens);
+        }
+        fs::create_dir(root)?;
+        let mut editor = Self {
+            root,
+            source_name,
+            metadata: Map::from_iter([("problem_format_version".into(), "2025-09".into())]),
+            is_legacy: false,
+            largest_answer: 0,
+        };
+        editor.set_fields(&body)?;
+        editor.finish()
+    }
+
+    /// Applies an edit to `root`, which has a copy of `package`. Blocks.
+    ///
+    /// # Errors
+    /// [`DefinitionError`].
+    pub fn edit(
+        root: &'a Path,
+        package: &ProblemPackage,
+        edit: &Edit,
+        source_name: SourceName<'a>,
+    ) -> Result<(), DefinitionError> {
+        let mut editor = Self {
+            root,
+            source_name,
+            metadata: read_yaml(&root.join(METADATA))?,
+            is_legacy: package.format.is_legacy(),
+            largest_answer: 0,
+        };
+        let testcase = |number: &usize| {
+            let found = package.testcases.get(number.wrapping_sub(1));
+            let found = found.filter(|it| it.static_validation.is_none());
+            found.ok_or(DefinitionError::NoTestcase)
+        };
+        match edit {
+            Edit::Fields(body) => editor.set_fields(body)?,
+            Edit::AddTestcase(body) => editor.add_testcase(body)?,
+            Edit::ReplaceTestcase(number, body) => {
+                editor.replace_testcase(testcase(number)?, body)?
+            }
+            Edit::RemoveTestcase(number) => editor.remove_testcase(testcase(number)?)?,
+        }
+        editor.finish()
+    }
+
+    /// Copies the members of a package into the new directory `root`. With `links`, files are hard
+    /// links, which is safe only if the originals never change. Blocks.
+    ///
+    /// # Errors
+    /// If a file cannot be read or written.
+    pub fn copy(members: &[Member], root: &Path, links: bool) -> io::Result<()> {
+        fs::create_dir(root)?;
+        for member in members {
+            let to = root.join(&member.path);
+            match &member.kind {
+                MemberKind::Directory => fs::create_dir(to)?,
+                MemberKind::File { real, .. } if links && fs::hard_link(real, &to).is_ok() => {}
+                MemberKind::File { real, .. } => drop(fs::copy(real, to)?),
+            }
+        }
+        Ok(())
+    }
+
+    fn set_fields(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
+        if let Some(function) = &body.function {
+            self.write(FUNCTION, format!("{function:#}\n"))?;
+        }
+        self.set_settings(body)?;
+        self.set_testcases_and_groups(body)?;
+        self.set_validation(body)?;
+        body.solutions
+            .iter()
+            .try_for_each(|all| self.set_solutions(all))
+    }
+
+    fn finish(mut self) -> Result<(), DefinitionError> {
+        self.fit_output_limit();
+        // An unchanged file keeps its comments.
+        if self.metadata != read_yaml(&self.path(METADATA))? {
+            self.write_yaml(METADATA, &self.metadata)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.root.join(name)
+    }
+
+    /// Fails for a package in a legacy format, where `field` would need other files.
+    pub(super) fn needs_new_format(&self, field: &str) -> Result<(), DefinitionError> {
+        const REASON: &str = "can be changed only in a package of the format 2025-09; download \
+            the package, change it and upload it again";
+        if self.is_legacy {
+            Err(invalid(field, REASON))
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(super) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> io::Result<()> {
+        self.remove(name)?;
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().unwrap_or(self.root))?;
+        fs::write(path, content)
+    }
+
+    pub(super) fn write_yaml(&self, name: &str, content: &Map<String, Value>) -> io::Result<()> {
+        self.write(
+            name,
+            serde_saphyr::to_string(content).map_err(io::Error::other)?,
+        )
+    }
+
+    /// Changes a YAML file, which need not exist.
+    pub(super) fn update_yaml(
+        &self,
+        name: &str,
+        change: impl FnOnce(&mut Map<String, Value>),
+    ) -> io::Result<()> {
+        let mut content = read_yaml(&self.path(name))?;
+        change(&mut content);
+        match content.is_empty() {
+            true => self.remove(name),
+            false => self.write_yaml(name, &content),
+        }
+    }
+
+    /// Removes a file or a directory, if it exists.
+    pub(super) fn remove(&self, name: &str) -> io::Result<()> {
+        let path = self.path(name);
+        match path.symlink_metadata() {
+            Ok(found) if found.is_dir() => fs::remove_dir_all(path),
+            Ok(_) => fs::remove_file(path),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the sorted names in a directory, which need not exist.
+    pub(super) fn names(&self, dir: &str) -> io::Result<Vec<String>> {
+        let entries = match fs::read_dir(self.path(dir)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries?,
+        };
+        let mut names = Vec::new();
+        for entry in entries {
+            names.extend(entry?.file_name().into_string());
+        }
+        names.sort();
+        Ok(names)
+    }
+}
+
+fn read_yaml(path: &Path) -> io::Result<Map<String, Value>> {
+    match text::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Map::new()),
+        content => yaml::parse_untrusted(&content?).map_err(io::Error::other),
+    }
+}

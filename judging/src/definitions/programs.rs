@@ -1,0 +1,125 @@
+//! Writes the comparison or checker of a problem, and its reference solutions.
+
+use serde_json::{Map, json};
+
+use super::body::{CheckerConvention, Comparison, ExpectedVerdict, ProblemBody, Solution};
+use super::editor::Editor;
+use super::error::{DefinitionError, invalid};
+
+const MAX_SOLUTIONS: usize = 64;
+/// The maximum size of a checker's source, which may include testlib.
+const MAX_CHECKER_BYTES: usize = 1 << 20;
+/// The default code limit of the package format.
+const MAX_SOLUTION_BYTES: usize = 128 << 10;
+const DEFAULT_TOLERANCE: f64 = 1e-6;
+
+impl Editor<'_> {
+    pub(super) fn set_validation(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
+        let compares = body.comparison.is_some() || body.tolerance.is_some();
+        let field = match &body.checker {
+            Some(_) if compares => {
+                return Err(invalid(
+                    "checker",
+                    "cannot be combined with comparison or tolerance",
+                ));
+            }
+            Some(_) => "checker",
+            None if compares => "comparison",
+            None => return Ok(()),
+        };
+        self.needs_new_format(field)?;
+        self.remove("output_validator")?;
+        self.remove("output_validators")?;
+        self.metadata.remove("validator_convention");
+        self.metadata.remove("validator_flags");
+        let Some(checker) = &body.checker else {
+            return self.set_flags(&flags(body)?);
+        };
+        if checker.source.len() > MAX_CHECKER_BYTES {
+            return Err(invalid("checker.source", "must be at most 1 MiB"));
+        }
+        let (_, file) = self.source("checker", &checker.language)?;
+        self.write(&format!("output_validator/{file}"), &checker.source)?;
+        let convention = checker.convention.unwrap_or(CheckerConvention::Testlib);
+        self.metadata
+            .insert("validator_convention".into(), json!(convention));
+        self.set_flags(&[])
+    }
+
+    /// Replaces all reference solutions.
+    pub(super) fn set_solutions(&self, solutions: &[Solution]) -> Result<(), DefinitionError> {
+        if solutions.len() > MAX_SOLUTIONS {
+            return Err(invalid(
+                "solutions",
+                format!("there can be at most {MAX_SOLUTIONS}"),
+            ));
+        }
+        self.remove("submissions")?;
+        let mut languages = Map::new();
+        for (index, solution) in solutions.iter().enumerate() {
+            let field = format!("solutions[{index}]");
+            if solution.source.len() > MAX_SOLUTION_BYTES {
+                return Err(invalid(
+                    format!("{field}.source"),
+                    "must be at most 128 KiB",
+                ));
+            }
+            let (language, file) = self.source(&field, &solution.language)?;
+            let dir = match solution.verdict.unwrap_or(ExpectedVerdict::Ac) {
+                ExpectedVerdict::Ac => "accepted",
+                ExpectedVerdict::Wa => "wrong_answer",
+                ExpectedVerdict::Tle => "time_limit_exceeded",
+                ExpectedVerdict::Rte => "run_time_error",
+            };
+            let name = format!("{dir}/{}-{language}", index + 1);
+            self.write(&format!("submissions/{name}/{file}"), &solution.source)?;
+            languages.insert(name, json!({"language": solution.language}));
+        }
+        Ok(self.update_yaml("submissions/submissions.yaml", |all| *all = languages)?)
+    }
+
+    fn source(&self, field: &str, language: &str) -> Result<(String, String), DefinitionError> {
+        (self.source_name)(language).ok_or_else(|| {
+            invalid(
+                format!("{field}.language"),
+                format!("unknown language {language:.64}"),
+            )
+        })
+    }
+
+    /// Sets the validator's arguments for the samples and for the other testcases.
+    fn set_flags(&self, flags: &[String]) -> Result<(), DefinitionError> {
+        const KEY: &str = "output_validator_args";
+        for dir in ["data/sample", "data/secret"] {
+            self.update_yaml(&format!("{dir}/test_group.yaml"), |settings| {
+                settings.remove(KEY);
+                settings.extend((!flags.is_empty()).then(|| (KEY.into(), json!(flags))));
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the flags of the default validator.
+fn flags(body: &ProblemBody) -> Result<Vec<String>, DefinitionError> {
+    let mut flags = vec!["case_sensitive".to_owned()];
+    let mut tolerance = body.tolerance;
+    match body.comparison.unwrap_or(Comparison::Tolerance) {
+        Comparison::Tokens => {}
+        Comparison::Lines => flags.push("line_sensitive".into()),
+        Comparison::Exact if tolerance.is_some() => {
+            return Err(invalid(
+                "tolerance",
+                "cannot be combined with the comparison exact",
+            ));
+        }
+        Comparison::Exact => flags.push("space_change_sensitive".into()),
+        Comparison::Tolerance => tolerance = tolerance.or(Some(DEFAULT_TOLERANCE)),
+    }
+    match tolerance {
+        Some(error) if error < 0.0 => return Err(invalid("tolerance", "must be at least 0")),
+        Some(error) => flags.extend(["float_tolerance".into(), format!("{error:e}")]),
+        None => {}
+    }
+    Ok(flags)
+}

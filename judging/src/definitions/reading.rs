@@ -1,0 +1,165 @@
+//! Describes a package in the terms of a definition, for the people and programs that edit it.
+
+use std::path::Path;
+
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::body::{Comparison, Group, GroupScoring};
+use super::testcases::{group_name, group_of};
+use crate::packages::{ProblemPackage, ScoreAggregation, Testcase, TimeLimit, Validation};
+use crate::validation::{Flags, Tolerance};
+
+/// The size of the largest file whose content is shown.
+const MAX_TEXT_BYTES: u64 = 1 << 20;
+
+/// The editable parts of a problem, without the content of its testcases and programs.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Definition {
+    /// The hash of this version, for `If-Match`.
+    hash: String,
+    name: String,
+    /// Null if the limit is measured.
+    time_limit_ms: Option<u64>,
+    memory_limit_bytes: u64,
+    output_limit_bytes: u64,
+    /// The English statement. Null unless it is in Markdown.
+    statement: Option<String>,
+    /// The comparison of the first testcase. Null if the problem has a checker.
+    comparison: Option<Comparison>,
+    tolerance: Option<f64>,
+    /// The files of the checker.
+    checker_files: Vec<String>,
+    /// The groups, if they have points.
+    groups: Vec<Group>,
+    /// In judging order.
+    testcases: Vec<TestcaseSummary>,
+    /// The names of the reference solutions.
+    solutions: Vec<String>,
+}
+
+/// A testcase without its content.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct TestcaseSummary {
+    /// Its position in the judging order, from 1.
+    number: usize,
+    /// Its name in verdicts.
+    name: String,
+    sample: bool,
+    group: Option<String>,
+    input_bytes: u64,
+    output_bytes: u64,
+}
+
+/// A testcase with its content.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct TestcaseContent {
+    #[serde(flatten)]
+    summary: TestcaseSummary,
+    /// Null if it is not UTF-8 or has more than 1 MiB. Download the package to get it.
+    input: Option<String>,
+    /// Null if it is not UTF-8 or has more than 1 MiB.
+    output: Option<String>,
+}
+
+impl Definition {
+    /// Describes a package. Blocks.
+    #[must_use]
+    pub fn of(package: &ProblemPackage) -> Self {
+        let mut statements = package.statements.iter();
+        let markdown = statements
+            .find(|it| it.language == "en" && it.path.extension().is_some_and(|it| it == "md"));
+        let (flags, validators) = match &package.validation {
+            Validation::Default(_) => (package.testcases.first().map(|it| &it.flags), &[][..]),
+            Validation::Custom { validators, .. } => (None, &validators[..]),
+        };
+        let files = validators.iter().flat_map(|it| &it.files);
+        Self {
+            hash: package.hash.to_string(),
+            name: package.name.clone(),
+            time_limit_ms: match package.time_limit {
+                TimeLimit::Given { limit, .. } => {
+                    Some((limit.as_secs_f64() * 1000.0).round() as u64)
+                }
+                TimeLimit::Infer(_) => None,
+            },
+            memory_limit_bytes: package.limits.memory_bytes,
+            output_limit_bytes: package.limits.output_bytes,
+            statement: markdown.and_then(|it| text(&it.path)),
+            comparison: flags.map(comparison),
+            tolerance: flags.and_then(|it| {
+                it.absolute
+                    .as_ref()
+                    .or(it.relative.as_ref())
+                    .map(Tolerance::value)
+            }),
+            checker_files: files.map(|it| it.name.clone()).collect(),
+            groups: groups(package),
+            testcases: (1..).zip(&package.testcases).map(summary).collect(),
+            solutions: package
+                .submissions
+                .iter()
+                .map(|it| it.name.clone())
+                .collect(),
+        }
+    }
+}
+
+impl TestcaseContent {
+    /// Reads the testcase with this number, from 1. Blocks.
+    #[must_use]
+    pub fn of(package: &ProblemPackage, number: usize) -> Option<Self> {
+        let testcase = package.testcases.get(number.checked_sub(1)?)?;
+        Some(Self {
+            summary: summary((number, testcase)),
+            input: text(&testcase.input),
+            output: text(&testcase.answer),
+        })
+    }
+}
+
+fn summary((number, testcase): (usize, &Testcase)) -> TestcaseSummary {
+    TestcaseSummary {
+        number,
+        name: testcase.name.clone(),
+        sample: testcase.is_sample,
+        group: group_of(testcase).map(str::to_owned),
+        input_bytes: testcase.input_bytes,
+        output_bytes: testcase.answer_bytes,
+    }
+}
+
+fn comparison(flags: &Flags) -> Comparison {
+    if flags.space_change_sensitive {
+        Comparison::Exact
+    } else if flags.compares_numbers() {
+        Comparison::Tolerance
+    } else {
+        Comparison::Tokens
+    }
+}
+
+fn groups(package: &ProblemPackage) -> Vec<Group> {
+    let groups = package.groups.iter().filter_map(|group| {
+        let dir = group
+            .name
+            .strip_prefix("secret/")
+            .filter(|it| !it.contains('/'))?;
+        Some(Group {
+            name: group_name(dir).to_owned(),
+            points: Some(group.config.range.1).filter(|it| it.is_finite())?,
+            scoring: match group.config.aggregation? {
+                ScoreAggregation::Sum => Some(GroupScoring::Each),
+                ScoreAggregation::PassFail | ScoreAggregation::Min => Some(GroupScoring::All),
+            },
+        })
+    });
+    groups.collect()
+}
+
+fn text(path: &Path) -> Option<String> {
+    let is_small = path.metadata().is_ok_and(|it| it.len() <= MAX_TEXT_BYTES);
+    is_small.then(|| std::fs::read_to_string(path).ok())?
+}

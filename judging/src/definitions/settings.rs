@@ -1,0 +1,112 @@
+//! Writes the name, limits, file names and statement of a problem.
+
+use serde_json::{Map, Value, json};
+
+use super::body::ProblemBody;
+use super::editor::Editor;
+use super::error::{DefinitionError, invalid};
+use crate::yaml;
+
+const MIB: u64 = 1 << 20;
+/// The default output limit of the package format.
+const OUTPUT_BYTES: u64 = 8 * MIB;
+const MAX_NAME_BYTES: usize = 200;
+/// The size of the largest source that is converted to HTML.
+const MAX_STATEMENT_BYTES: usize = 256 << 10;
+
+impl Editor<'_> {
+    pub(super) fn set_settings(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
+        if let Some(name) = &body.name {
+            self.set_name(name.trim())?;
+        }
+        if let Some(ms) = body.time_limit_ms {
+            if !(1..=86_400_000).contains(&ms) {
+                return Err(invalid("timeLimitMs", "must be 1 to 86400000"));
+            }
+            self.limits()
+                .insert("time_limit".into(), json!(f64::from(ms) / 1000.0));
+        }
+        for (field, key, bytes) in [
+            ("memoryLimitBytes", "memory", body.memory_limit_bytes),
+            ("outputLimitBytes", "output", body.output_limit_bytes),
+        ] {
+            match bytes {
+                Some(bytes) if (MIB..=MIB * MIB).contains(&bytes) => {
+                    self.limits().insert(key.into(), json!(bytes.div_ceil(MIB)));
+                }
+                Some(_) => return Err(invalid(field, "must be 1 MiB (1048576) to 1 TiB")),
+                None => {}
+            }
+        }
+        for (key, name) in [
+            ("input_file", &body.input_file),
+            ("output_file", &body.output_file),
+        ] {
+            match name.as_deref() {
+                Some("") => drop(self.metadata.remove(key)),
+                Some(name) => drop(self.metadata.insert(key.into(), name.into())),
+                None => {}
+            }
+        }
+        body.statement
+            .iter()
+            .try_for_each(|text| self.set_statement(text))
+    }
+
+    /// Raises the output limit to twice the largest answer that was written.
+    pub(super) fn fit_output_limit(&mut self) {
+        let limit = self
+            .metadata
+            .get("limits")
+            .and_then(|it| yaml::number(it.get("output")?));
+        let limit = limit.map_or(OUTPUT_BYTES, |mib| (mib * MIB as f64) as u64);
+        if self.largest_answer * 2 > limit {
+            let mib = (self.largest_answer * 2).div_ceil(MIB);
+            self.limits().insert("output".into(), json!(mib));
+        }
+    }
+
+    fn limits(&mut self) -> &mut Map<String, Value> {
+        let limits = self.metadata.entry("limits").or_insert(Value::Null);
+        if !limits.is_object() {
+            *limits = json!({});
+        }
+        limits.as_object_mut().expect("it was just made an object")
+    }
+
+    fn set_name(&mut self, name: &str) -> Result<(), DefinitionError> {
+        if !(1..=MAX_NAME_BYTES).contains(&name.len()) || name.contains(char::is_control) {
+            let reason = format!("must be one line of 1 to {MAX_NAME_BYTES} bytes");
+            return Err(invalid("name", reason));
+        }
+        match self.metadata.get_mut("name") {
+            Some(Value::Object(translations)) => translations.insert("en".into(), name.into()),
+            _ => self.metadata.insert("name".into(), name.into()),
+        };
+        Ok(())
+    }
+
+    /// Replaces the English statement, whatever its format. Translations stay.
+    fn set_statement(&self, text: &str) -> Result<(), DefinitionError> {
+        if text.len() > MAX_STATEMENT_BYTES {
+            return Err(invalid("statement", "must be at most 256 KiB"));
+        }
+        for dir in ["statement", "problem_statement"] {
+            for stem in ["problem", "problem.en"] {
+                for extension in ["tex", "md", "pdf"] {
+                    self.remove(&format!("{dir}/{stem}.{extension}"))?;
+                }
+            }
+        }
+        self.remove("problem.pdf")?;
+        let dir = if self.is_legacy {
+            "problem_statement"
+        } else {
+            "statement"
+        };
+        if !text.is_empty() {
+            self.write(&format!("{dir}/problem.en.md"), text)?;
+        }
+        Ok(())
+    }
+}

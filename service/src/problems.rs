@@ -1,0 +1,20 @@
+//! Problems: who owns and sees them, and how they are listed, created, changed and deleted.
+//!
+//! **Invariants**: a tenant's problem is visible only by a decision, which is its visibility or a
+//! contest that lists it. A problem that the caller may not see is reported as not found. A change
+//! that is refused leaves the previous version in use.
+
+mod error;
+mod listing;
+mod quota;
+mod sources;
+mod uploading;
+mod versions;
+mod visibility;
+
+pub use error::ProblemError;
+pub use listing::{ProblemList, ProblemQuery, ProblemView};
+pub(crate) use quota::Uploading;
+pub use sources::{ReceivedArchive, Source};
+pub use uploading::{PendingVersion, UploadedView};
+pub use versions::VersionList;

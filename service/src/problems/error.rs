@@ -1,0 +1,99 @@
+//! The reasons why a problem cannot be created, changed or deleted.
+
+use std::time::Duration;
+
+use actors::problems::UploadError;
+use judging::definitions::DefinitionError;
+use judging::packages::archives::ArchiveError;
+
+use crate::Refusal;
+
+/// Why a request about a problem was refused.
+#[derive(Debug, thiserror::Error)]
+pub enum ProblemError {
+    #[error("{0}")]
+    InvalidId(&'static str),
+    /// The package breaks a rule. The package loader has its own stable codes.
+    #[error("{message}")]
+    Package { code: &'static str, message: String },
+    #[error("there is no such version of the problem")]
+    NoVersion,
+    #[error(
+        "this problem is stored in a configured directory; only uploaded problems can be deleted"
+    )]
+    NotUploaded,
+    #[error("the contest {0} has this problem; add ?force=true to delete it anyway")]
+    InContest(String),
+    #[error(
+        "{0} submissions to this problem wait for their verdict; add ?force=true to delete it anyway"
+    )]
+    Awaited(usize),
+    #[error(
+        "this version needs {needed} bytes, and the tenant's problems already use {used} of \
+         {quota}; delete problems or old versions, or ask for a higher access.problem_quota"
+    )]
+    OverQuota { needed: u64, used: u64, quota: u64 },
+    #[error("the problem has changed since the version in If-Match; read it again")]
+    Changed,
+    #[error("other packages are being uploaded")]
+    Busy,
+    #[error("this problem's package is still being copied from another gateway")]
+    Arriving,
+}
+
+impl ProblemError {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            Self::InvalidId(_) => "invalid_problem_id",
+            Self::Package { code, .. } => code,
+            Self::NoVersion => "version_not_found",
+            Self::NotUploaded => "problem_not_uploaded",
+            Self::InContest(_) | Self::Awaited(_) => "problem_in_use",
+            Self::OverQuota { .. } => "quota_disk",
+            Self::Changed => "problem_changed",
+            Self::Busy | Self::Arriving => "busy",
+        }
+    }
+
+    pub(crate) fn retry_after(&self) -> Option<Duration> {
+        match self {
+            Self::Awaited(_) | Self::Busy => Some(Duration::from_secs(5)),
+            Self::Arriving => Some(Duration::from_secs(1)),
+            _ => None,
+        }
+    }
+}
+
+impl From<UploadError> for Refusal {
+    fn from(error: UploadError) -> Self {
+        match error {
+            UploadError::Package(broken) => {
+                let (code, message) = (broken.code, broken.message);
+                ProblemError::Package { code, message }.into()
+            }
+            UploadError::NoVersion => ProblemError::NoVersion.into(),
+            UploadError::Off => Self::NoSuch("place for uploads on this server"),
+            UploadError::Disk(error) => Self::failed("store a package", &error),
+        }
+    }
+}
+
+impl From<ArchiveError> for Refusal {
+    fn from(error: ArchiveError) -> Self {
+        if let ArchiveError::Disk { .. } = error {
+            return Self::failed("unpack a package", &error);
+        }
+        let (code, message) = (error.code(), error.to_string());
+        ProblemError::Package { code, message }.into()
+    }
+}
+
+impl From<DefinitionError> for Refusal {
+    fn from(error: DefinitionError) -> Self {
+        match error {
+            DefinitionError::Field { .. } => Self::invalid(error.to_string()),
+            DefinitionError::NoTestcase => Self::NoSuch("testcase"),
+            DefinitionError::Disk(_) => Self::failed("write a package", &error),
+        }
+    }
+}

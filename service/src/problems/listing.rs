@@ -1,0 +1,297 @@
+//! Lists and describes problems.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use judging::definitions::{Definition, TestcaseContent, Visibility};
+use judging::ids::ProblemId;
+use judging::packages::{Format, ProblemPackage, Statement};
+use judging::tenants::OPERATOR;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// The text of a statement larger than this is omitted from the response.
+const MAX_STATEMENT_BYTES: u64 = 1 << 20;
+const MAX_PAGE: usize = 1000;
+const MAX_SEARCH_BYTES: usize = 200;
+
+/// Selects problems.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ProblemQuery {
+    /// Words that must all occur in the id, the name or the keywords, in any letter case.
+    #[param(max_length = 200)]
+    search: Option<String>,
+    /// Only the problems of this tenant.
+    owner: Option<String>,
+    /// The size of a page. Without it, all problems are returned.
+    #[param(minimum = 1, maximum = 1000)]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
+}
+
+/// A list of problems.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Problems)]
+pub struct ProblemList {
+    /// Sorted by id.
+    problems: Vec<ProblemView>,
+    /// Pass this as `after` to get the next page. Absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
+    /// Invalid packages, which cannot be used for judging.
+    broken: Vec<BrokenView>,
+}
+
+/// A problem.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProblemView {
+    /// The id by which your tenant knows the problem.
+    id: String,
+    name: String,
+    /// The tenant that owns the problem.
+    owner: String,
+    visibility: Visibility,
+    /// Whether you may change, verify, download and delete it.
+    editable: bool,
+    /// The CPU time limit per run. Absent until it has been derived from the jury's solutions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time_limit_ms: Option<f64>,
+    memory_limit_bytes: u64,
+    output_limit_bytes: u64,
+    testcase_count: usize,
+    sample_count: usize,
+    /// `pass-fail` or `scoring`.
+    r#type: &'static str,
+    /// True if contestants submit answer files instead of a program.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    submit_answer: bool,
+    /// Content hash of the package.
+    package: String,
+    /// `legacy`, `legacy-icpc`, `2025-09`.
+    format: Format,
+    /// Whether the package was uploaded. Otherwise it is stored in a configured directory.
+    uploaded: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+    /// Included only when a single problem is requested.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    statements: Vec<StatementView>,
+}
+
+/// A statement in one language.
+#[derive(Serialize, ToSchema)]
+struct StatementView {
+    /// A language code, such as `en`.
+    language: String,
+    /// `tex`, `md`, `txt`, `pdf`, ...
+    format: String,
+    /// The content, if the format is textual. Only the problem's staff get its comments.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    text: Option<String>,
+}
+
+/// An invalid problem package.
+#[derive(Serialize, ToSchema)]
+struct BrokenView {
+    /// Name of its directory.
+    package: String,
+    /// A stable, machine-readable error code.
+    code: &'static str,
+    /// Names the file and the rule that it violates.
+    message: String,
+}
+
+impl Service {
+    /// Lists the problems that are visible to the caller.
+    pub fn problems(&self, caller: &Caller, query: &ProblemQuery) -> Result<ProblemList, Refusal> {
+        caller.needs(Scope::Read)?;
+        let search = query.search.as_deref().unwrap_or_default().to_lowercase();
+        if search.len() > MAX_SEARCH_BYTES {
+            return Err(Refusal::invalid(format!(
+                "search must be at most {MAX_SEARCH_BYTES} bytes"
+            )));
+        }
+        if query
+            .limit
+            .is_some_and(|limit| !(1..=MAX_PAGE).contains(&limit))
+        {
+            return Err(Refusal::invalid(format!(
+                "limit must be between 1 and {MAX_PAGE}"
+            )));
+        }
+        let mut found = Vec::new();
+        for package in self.parts.problems.list() {
+            let id = self.id_for(caller, &package.id);
+            if query.after.as_ref().is_none_or(|after| id > *after)
+                && query
+                    .owner
+                    .as_ref()
+                    .is_none_or(|it| it == self.owner_of(&package.id))
+                && matches_search(&id, &package, &search)
+            {
+                found.push((id, package));
+            }
+        }
+        found.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+        let mut visible = found.iter().filter(|(_, it)| self.shows(caller, &it.id));
+        let page = visible.by_ref().take(query.limit.unwrap_or(usize::MAX));
+        let problems: Vec<_> = page.map(|(_, it)| self.problem_view(caller, it)).collect();
+        let broken = self.parts.problems.report().broken.into_iter();
+        let broken = broken
+            .filter(|_| caller.is_operator())
+            .map(|broken| BrokenView {
+                package: broken
+                    .root
+                    .file_name()
+                    .unwrap_or_default()
+                    .display()
+                    .to_string(),
+                code: broken.code,
+                message: broken.message,
+            });
+        Ok(ProblemList {
+            next: visible.next().and(problems.last()).map(|it| it.id.clone()),
+            problems,
+            broken: broken.collect(),
+        })
+    }
+
+    /// Returns a problem with its statements.
+    pub async fn read_problem(
+        &self,
+        caller: &Caller,
+        name: &ProblemId,
+    ) -> Result<ProblemView, Refusal> {
+        let package = self.problem(caller, name)?;
+        let view = self.problem_view(caller, &package);
+        let has_comments = self.is_problem_staff(caller, &package.id);
+        let read = move |package: &ProblemPackage| {
+            let all = package.statements.iter();
+            all.map(|it| statement_view(it, has_comments)).collect()
+        };
+        let statements = read_package(package, read).await?;
+        Ok(ProblemView { statements, ..view })
+    }
+
+    /// Returns the editable parts of a problem.
+    pub async fn definition(
+        &self,
+        caller: &Caller,
+        name: &ProblemId,
+    ) -> Result<Definition, Refusal> {
+        read_package(
+            self.managed_problem(caller, name, Scope::Upload)?,
+            Definition::of,
+        )
+        .await
+    }
+
+    /// Returns a testcase by its number, from 1.
+    pub async fn testcase(
+        &self,
+        caller: &Caller,
+        name: &ProblemId,
+        number: usize,
+    ) -> Result<TestcaseContent, Refusal> {
+        let package = self.managed_problem(caller, name, Scope::Upload)?;
+        let found = read_package(package, move |it| TestcaseContent::of(it, number)).await?;
+        found.ok_or(Refusal::NoSuch("testcase"))
+    }
+
+    /// Returns the visibility as clients see it.
+    pub(super) fn shown_visibility(&self, id: &ProblemId) -> Visibility {
+        self.decided_visibility(id)
+            .unwrap_or(match self.owner_of(id) {
+                OPERATOR => Visibility::Public,
+                _ => Visibility::Private,
+            })
+    }
+
+    fn problem_view(&self, caller: &Caller, package: &ProblemPackage) -> ProblemView {
+        let (id, owner) = (self.id_for(caller, &package.id), self.owner_of(&package.id));
+        let manages = self.manages(caller, owner);
+        let warnings = package.warnings.iter().filter(|_| manages);
+        ProblemView {
+            name: title(package),
+            id,
+            owner: owner.to_owned(),
+            visibility: self.shown_visibility(&package.id),
+            editable: manages && caller.scopes.contains(&Scope::Upload),
+            time_limit_ms: self.parts.problems.time_limit(package).map(times::millis),
+            memory_limit_bytes: package.limits.memory_bytes,
+            output_limit_bytes: package.limits.output_bytes,
+            testcase_count: package.testcases.len(),
+            sample_count: package.testcases.iter().filter(|it| it.is_sample).count(),
+            r#type: if package.kind.scoring {
+                "scoring"
+            } else {
+                "pass-fail"
+            },
+            submit_answer: package.kind.submit_answer,
+            package: package.hash.to_string(),
+            format: package.format,
+            uploaded: self.parts.problems.is_uploaded(&package.id),
+            warnings: warnings.map(ToString::to_string).collect(),
+            statements: Vec::new(),
+        }
+    }
+}
+
+/// Returns the name of a problem. A package without one is named after its id, without the tenant.
+pub(super) fn title(package: &ProblemPackage) -> String {
+    match package.id.split() {
+        Some((_, name)) if package.name == package.id.as_str() => name.to_owned(),
+        _ => package.name.clone(),
+    }
+}
+
+/// Reads the files of a package on a thread that may block.
+pub(super) async fn read_package<T: Send + 'static>(
+    package: Arc<ProblemPackage>,
+    read: impl FnOnce(&ProblemPackage) -> T + Send + 'static,
+) -> Result<T, Refusal> {
+    let read = tokio::task::spawn_blocking(move || read(&package)).await;
+    read.map_err(|error| Refusal::failed("read a package", &error))
+}
+
+fn matches_search(id: &str, package: &ProblemPackage, search: &str) -> bool {
+    if search.is_empty() {
+        return true;
+    }
+    let names = package
+        .names
+        .values()
+        .chain([&package.name])
+        .chain(&package.about.keywords);
+    let text = names
+        .fold(id.to_owned(), |text, name| text + " " + name)
+        .to_lowercase();
+    search.split_whitespace().all(|word| text.contains(word))
+}
+
+fn statement_view(statement: &Statement, has_comments: bool) -> StatementView {
+    let format = statement
+        .path
+        .extension()
+        .and_then(|it| it.to_str())
+        .unwrap_or_default();
+    let text = matches!(format, "tex" | "md" | "txt" | "html").then(|| text(&statement.path));
+    StatementView {
+        language: statement.language.clone(),
+        format: format.to_owned(),
+        text: text.flatten().filter(|_| has_comments), // COMMENTS
+    }
+}
+
+fn text(path: &Path) -> Option<String> {
+    let is_small = path
+        .metadata()
+        .is_ok_and(|it| it.len() <= MAX_STATEMENT_BYTES);
+    is_small.then(|| std::fs::read_to_string(path).ok())?
+}

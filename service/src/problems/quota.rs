@@ -1,0 +1,165 @@
+//! Limits what one owner's uploads may use: concurrent requests, disk space and time limits.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::{ProblemPackage, TimeLimit};
+use judging::tenants::OPERATOR;
+use parking_lot::Mutex;
+use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
+
+use super::ProblemError;
+use crate::{Refusal, Service};
+
+/// The number of archives that one tenant may send at a time. Each may have `http.max_package`.
+const ARCHIVES: usize = 2;
+/// How long a request waits for the same owner's earlier changes.
+const TURN_TIMEOUT: Duration = Duration::from_secs(25);
+/// The default time limit of compilers and validators in the package formats.
+const USUAL_PROGRAM_TIME: Duration = Duration::from_secs(60);
+
+/// The uploads in progress, and the sizes of stored versions.
+#[derive(Default)]
+pub(crate) struct Uploading {
+    tenants: Mutex<HashMap<String, Arc<OfTenant>>>,
+}
+
+struct OfTenant {
+    archives: Arc<Semaphore>,
+    turn: Arc<tokio::sync::Mutex<()>>,
+    /// Versions never change, so each is measured once.
+    sizes: Mutex<HashMap<(ProblemId, ContentHash), u64>>,
+}
+
+impl Uploading {
+    fn of(&self, tenant: &str) -> Arc<OfTenant> {
+        let new = || OfTenant {
+            archives: Arc::new(Semaphore::new(ARCHIVES)),
+            turn: Arc::default(),
+            sizes: Mutex::default(),
+        };
+        let mut tenants = self.tenants.lock();
+        Arc::clone(
+            tenants
+                .entry(tenant.to_owned())
+                .or_insert_with(|| Arc::new(new())),
+        )
+    }
+
+    pub(super) fn archive_permit(
+        &self,
+        tenant: &str,
+    ) -> Result<OwnedSemaphorePermit, ProblemError> {
+        let permits = Arc::clone(&self.of(tenant).archives);
+        permits.try_acquire_owned().map_err(|_| ProblemError::Busy)
+    }
+
+    /// Waits until no other request changes a problem of this owner on this server.
+    pub(super) async fn turn(&self, owner: &str) -> Result<OwnedMutexGuard<()>, ProblemError> {
+        let turn = Arc::clone(&self.of(owner).turn).lock_owned();
+        tokio::time::timeout(TURN_TIMEOUT, turn)
+            .await
+            .map_err(|_| ProblemError::Busy)
+    }
+}
+
+impl Service {
+    /// Checks that a tenant's new version fits its quota and the server's limits. Blocks.
+    pub(super) fn check_allowance(
+        &self,
+        owner: &str,
+        package: &ProblemPackage,
+    ) -> Result<(), Refusal> {
+        if owner == OPERATOR {
+            return Ok(());
+        }
+        self.check_time_limits(package)?;
+        let inventory = Arc::clone(&self.parts.problems.inventory()?.borrow());
+        if inventory.has(&package.id, package.hash) {
+            return Ok(());
+        }
+        let tenant = self.uploading.of(owner);
+        let known = std::mem::take(&mut *tenant.sizes.lock());
+        let mut sizes = HashMap::new();
+        for id in inventory
+            .problems()
+            .filter(|id| id.split().is_some_and(|(of, _)| of == owner))
+        {
+            for version in inventory
+                .versions(id)
+                .into_iter()
+                .map(|hash| (id.clone(), hash))
+            {
+                let measure = || {
+                    self.parts
+                        .problems
+                        .version_dir(id, version.1)
+                        .map_or(0, |dir| disk_bytes(&dir))
+                };
+                let bytes = known.get(&version).copied().unwrap_or_else(measure);
+                sizes.insert(version, bytes);
+            }
+        }
+        let (used, quota) = (sizes.values().sum(), self.parts.problem_quota);
+        *tenant.sizes.lock() = sizes;
+        match disk_bytes(&package.root) {
+            needed if used + needed > quota => Err(ProblemError::OverQuota {
+                needed,
+                used,
+                quota,
+            }
+            .into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// A tenant must not be able to occupy a slot for hours with one run.
+    fn check_time_limits(&self, package: &ProblemPackage) -> Result<(), ProblemError> {
+        let of_runs = self.parts.ceilings.time;
+        let of_programs = of_runs.max(USUAL_PROGRAM_TIME);
+        let given = match package.time_limit {
+            TimeLimit::Given { limit, .. } => limit,
+            TimeLimit::Infer(_) => Duration::ZERO,
+        };
+        let limits = [
+            ("timeLimitMs (limits.time_limit)", given, of_runs),
+            (
+                "limits.compilation_time",
+                package.limits.compilation_time,
+                of_programs,
+            ),
+            (
+                "limits.validation_time",
+                package.limits.validation_time,
+                of_programs,
+            ),
+        ];
+        match limits.into_iter().find(|(_, asked, most)| asked > most) {
+            Some((name, _, most)) => Err(ProblemError::Package {
+                code: "package_limits",
+                message: format!(
+                    "{name} may be at most {} s; see runs.max_time",
+                    most.as_secs_f64()
+                ),
+            }),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Returns the disk space of a directory tree, in whole blocks. A file that versions share counts
+/// for each of them, because other gateways keep separate copies.
+fn disk_bytes(path: &Path) -> u64 {
+    const BLOCK: u64 = 4096;
+    match path.symlink_metadata() {
+        Ok(found) if found.is_dir() => {
+            let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+            BLOCK + entries.map(|entry| disk_bytes(&entry.path())).sum::<u64>()
+        }
+        Ok(found) => found.len().max(1).next_multiple_of(BLOCK),
+        Err(_) => 0,
+    }
+}

@@ -1,0 +1,194 @@
+//! Builds the directory of a new version from JSON, from an archive or from an edit.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use actors::problems::Incoming;
+use judging::definitions::{Edit, Editor, ProblemBody, Visibility};
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::{self, Leniency, ProblemPackage, archives};
+use judging::tenants::OPERATOR;
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::ProblemError;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// What a new version of a problem is made from.
+pub enum Source {
+    /// A whole problem in JSON.
+    Json(Box<ProblemBody>),
+    /// An archive, with settings that override those in it. `file_name` is what the client called it.
+    Archive {
+        archive: ReceivedArchive,
+        file_name: Option<String>,
+        settings: Box<ProblemBody>,
+    },
+    /// A change to the version in use, which must be `expected` if that is given.
+    Edit {
+        problem: ProblemId,
+        edit: Edit,
+        expected: Option<ContentHash>,
+    },
+}
+
+impl Source {
+    pub(super) fn visibility(&self) -> Option<Visibility> {
+        match self {
+            Self::Json(body)
+            | Self::Archive { settings: body, .. }
+            | Self::Edit {
+                edit: Edit::Fields(body),
+                ..
+            } => body.visibility,
+            Self::Edit { .. } => None,
+        }
+    }
+}
+
+/// A place on disk for an archive. Dropping it removes the archive.
+pub struct ReceivedArchive {
+    dir: Incoming,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl ReceivedArchive {
+    /// The file to write the archive to.
+    pub fn path(&self) -> PathBuf {
+        self.dir.path().join("upload.zip")
+    }
+
+    pub(super) fn unpacked(&self) -> PathBuf {
+        self.dir.path().join("unpacked")
+    }
+}
+
+impl Service {
+    /// Checks that the caller may create problems.
+    pub fn may_upload(&self, caller: &Caller) -> Result<(), Refusal> {
+        caller.needs(Scope::Upload)?;
+        match self.manages(caller, caller.tenant.owner()) {
+            true => Ok(()),
+            false => Err(caller.may_not("upload problems: the operator's are for operators")),
+        }
+    }
+
+    /// Returns a place for an archive that the caller is about to send.
+    pub fn receive_archive(&self, caller: &Caller) -> Result<ReceivedArchive, Refusal> {
+        self.may_upload(caller)?;
+        Ok(ReceivedArchive {
+            _permit: self.uploading.archive_permit(caller.tenant.owner())?,
+            dir: self.parts.problems.incoming()?,
+        })
+    }
+
+    /// Returns the id of the problem that the caller creates under a name. An operator may give
+    /// `TENANT~NAME` to create it for a tenant.
+    pub fn new_problem_id(&self, caller: &Caller, name: &str) -> Result<ProblemId, Refusal> {
+        let given = ProblemId::from(name);
+        let (owner, name) = given.split().unwrap_or((caller.tenant.owner(), name));
+        // This is the rule for directory names (legacy and 2025-09 formats, "Problem package").
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
+        if !(1..=100).contains(&name.len())
+            || name.starts_with(['.', '-'])
+            || !name.bytes().all(is_allowed)
+        {
+            return Err(ProblemError::InvalidId(
+                "a problem id must be 1 to 100 letters, digits, '_', '.' and '-', beginning with a letter, digit or '_'",
+            ).into());
+        }
+        if !self.manages(caller, owner) {
+            return Err(caller.may_not("create a problem for another owner"));
+        }
+        if owner != OPERATOR && !self.access().has_tenant(owner)? {
+            return Err(
+                ProblemError::InvalidId("the part of the id before '~' must be a tenant").into(),
+            );
+        }
+        Ok(ProblemId::of_tenant(owner, name))
+    }
+
+    /// Unpacks an archive, and returns the name of its only directory, if it has one. Blocks.
+    pub(super) fn unpack(
+        &self,
+        caller: &Caller,
+        archive: &ReceivedArchive,
+    ) -> Result<Option<String>, Refusal> {
+        let mut bounds = archives::Bounds::default();
+        if !caller.is_operator() {
+            bounds.bytes = bounds.bytes.min(self.parts.problem_quota);
+        }
+        let file = File::open(archive.path())
+            .map_err(|error| Refusal::failed("open an upload", &error))?;
+        Ok(archives::unpack(file, &archive.unpacked(), bounds)?)
+    }
+
+    /// Writes the files of the new version to `root`. Returns warnings. Blocks.
+    pub(super) fn write_version(
+        &self,
+        source: Source,
+        current: Option<&ProblemPackage>,
+        root: &Path,
+    ) -> Result<Vec<String>, Refusal> {
+        let source_name = |language: &str| {
+            let language = self.named(language, false).ok()?;
+            Some((language.id.0, language.file_name))
+        };
+        let failed = |error| Refusal::failed("stage a package", &error);
+        let mut warnings = Vec::new();
+        match source {
+            Source::Json(body) => Editor::create(root, *body, &source_name)?,
+            Source::Edit { edit, .. } => {
+                let current = current.ok_or(Refusal::NoProblem)?;
+                let members =
+                    packages::members(&current.root, &current.leniency).map_err(broken)?;
+                let links = self.parts.problems.is_uploaded(&current.id);
+                Editor::copy(&members, root, links).map_err(failed)?;
+                Editor::edit(root, current, &edit, &source_name)?;
+            }
+            Source::Archive {
+                archive, settings, ..
+            } => {
+                std::fs::rename(archive.unpacked(), root).map_err(failed)?;
+                // PLAIN
+                if changes_files(&settings) {
+                    // Editing a copy follows no link of the archive.
+                    let package =
+                        packages::load_with(root, &Leniency::default()).map_err(broken)?;
+                    let members = packages::members(root, &package.leniency).map_err(broken)?;
+                    let copy = archive.unpacked();
+                    Editor::copy(&members, &copy, true).map_err(failed)?;
+                    Editor::edit(&copy, &package, &Edit::Fields(settings), &source_name)?;
+                    std::fs::remove_dir_all(root)
+                        .and_then(|()| std::fs::rename(copy, root))
+                        .map_err(failed)?;
+                }
+            }
+        }
+        Ok(warnings)
+    }
+}
+
+/// Whether a body has a field that is stored in the package.
+pub(super) fn changes_files(body: &ProblemBody) -> bool {
+    let bare = ProblemBody {
+        id: body.id.clone(),
+        visibility: body.visibility,
+        ..ProblemBody::default()
+    };
+    *body != bare
+}
+
+pub(super) fn broken(error: packages::PackageError) -> Refusal {
+    let (code, message) = (error.code(), actors::in_full(&error));
+    ProblemError::Package { code, message }.into()
+}
+
+/// Returns `hello` for `hello.zip`.
+pub(super) fn stem(file_name: &str) -> Option<&str> {
+    let base = file_name.rsplit(['/', '\\']).next()?;
+    let (stem, extension) = base.rsplit_once('.')?;
+    let is_archive = ["zip", "kpp"]
+        .iter()
+        .any(|it| extension.eq_ignore_ascii_case(it));
+    is_archive.then_some(stem)
+}

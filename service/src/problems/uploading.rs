@@ -1,0 +1,238 @@
+//! Creates a new version of a problem in two steps: it is staged and read, and then it is stored.
+//! Between them, a server that judges tries its programs.
+
+use std::sync::Arc;
+
+use actors::problems::{Incoming, Staged};
+use judging::definitions::{Edit, Visibility};
+use judging::ids::ProblemId;
+use judging::packages::{Format, ProblemPackage};
+use judging::tenants::OPERATOR;
+use serde::Serialize;
+use tokio::sync::OwnedMutexGuard;
+use utoipa::ToSchema;
+
+use super::listing::title;
+use super::sources::{changes_files, stem};
+use super::{ProblemError, Source};
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// A version that has been read and is not in use yet. Dropping it discards it.
+pub struct PendingVersion {
+    id: ProblemId,
+    /// `None` if only the visibility changes.
+    files: Option<(Incoming, Staged)>,
+    visibility: Option<Visibility>,
+    /// What the uploader should know. The caller may add to it.
+    pub warnings: Vec<String>,
+    _turn: OwnedMutexGuard<()>,
+}
+
+impl PendingVersion {
+    /// The new package, unless only the visibility changes.
+    pub fn package(&self) -> Option<&Arc<ProblemPackage>> {
+        self.files.as_ref().map(|(_, staged)| &staged.package)
+    }
+}
+
+/// The version of a problem that an upload or an edit has put in use.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UploadedView {
+    /// The id by which your tenant knows the problem.
+    pub id: String,
+    name: String,
+    /// The tenant that owns the problem.
+    owner: String,
+    visibility: Visibility,
+    /// The content hash, which identifies this version.
+    pub hash: String,
+    /// `legacy`, `legacy-icpc`, `2025-09`.
+    format: Format,
+    testcases: usize,
+    samples: usize,
+    /// The number of jury submissions in the package.
+    submissions: usize,
+    /// Whether this version is new.
+    pub created: bool,
+    warnings: Vec<String>,
+}
+
+impl Service {
+    /// Builds and reads a new version. Other changes to the owner's problems wait until the result
+    /// is stored or dropped.
+    pub async fn stage_version(
+        self: &Arc<Self>,
+        caller: &Caller,
+        source: Source,
+    ) -> Result<PendingVersion, Refusal> {
+        self.may_upload(caller)?;
+        self.access().informed(false).await?;
+        let (service, by) = (Arc::clone(self), caller.clone());
+        let (id, source) = blocking(move || Ok((service.target(&by, &source)?, source))).await?;
+        let owner = self.owner_of(&id).to_owned();
+        let mut pending = PendingVersion {
+            _turn: self.uploading.turn(&owner).await?,
+            id: id.clone(),
+            files: None,
+            visibility: source.visibility(),
+            warnings: Vec::new(),
+        };
+        let current = self.parts.problems.get(&id);
+        if let Source::Edit { edit, expected, .. } = &source {
+            let current = current.as_ref().ok_or(Refusal::NoProblem)?;
+            if self.parts.problems.expects(&id) {
+                return Err(ProblemError::Arriving.into());
+            }
+            if expected.is_some_and(|hash| hash != current.hash) {
+                return Err(ProblemError::Changed.into());
+            }
+            if matches!(edit, Edit::Fields(body) if !changes_files(body)) {
+                return Ok(pending);
+            }
+        }
+        let service = Arc::clone(self);
+        blocking(move || {
+            let replacement = replacement_warning(&source, &id, current.as_deref());
+            let incoming = service.parts.problems.incoming()?;
+            let root = incoming.path().join(id.as_str());
+            pending.warnings = service.write_version(source, current.as_deref(), &root)?;
+            let staged = Staged::read(&incoming, &id)?;
+            service.check_allowance(&owner, &staged.package)?;
+            let replaces = current.is_some_and(|it| it.hash != staged.package.hash);
+            pending.warnings.extend(replacement.filter(|_| replaces));
+            pending.files = Some((incoming, staged));
+            Ok(pending)
+        })
+        .await
+    }
+
+    /// Stores a staged version and puts it in use.
+    pub async fn store_version(
+        &self,
+        caller: &Caller,
+        pending: PendingVersion,
+    ) -> Result<UploadedView, Refusal> {
+        let PendingVersion {
+            id,
+            files,
+            visibility,
+            warnings: notes,
+            _turn,
+        } = pending;
+        let (library, owner) = (self.parts.problems.clone(), self.owner_of(&id));
+        let is_first = owner != OPERATOR && !library.is_uploaded(&id) && !library.expects(&id);
+        // The record comes first. A gateway that would ignore it, and show the problem to everyone,
+        // makes it fail. A problem also must not be visible for a moment with new secrets.
+        match visibility {
+            Some(Visibility::Public) if !is_first => {}
+            Some(visibility) => self.set_visibility(&id, visibility).await?,
+            None if is_first => self.set_visibility(&id, Visibility::Private).await?,
+            None => {}
+        }
+        let (package, created, mut warnings) = match files {
+            None => (
+                library.get(&id).ok_or(Refusal::NoProblem)?,
+                false,
+                Vec::new(),
+            ),
+            Some((incoming, staged)) => {
+                let stored =
+                    blocking(move || Ok(library.upload(&incoming, staged, times::now())?)).await?;
+                let warnings = stored.warnings.iter().map(ToString::to_string).collect();
+                (stored.package, stored.is_new, warnings)
+            }
+        };
+        if let Some(visibility) = visibility {
+            self.set_visibility(&id, visibility).await?;
+        }
+        drop(_turn);
+        warnings.extend(notes);
+        if let Ok(statements) = self.statements(&package).await {
+            warnings.extend(statements.warnings());
+        }
+        Ok(UploadedView {
+            id: self.id_for(caller, &id),
+            name: title(&package),
+            owner: owner.to_owned(),
+            visibility: self.shown_visibility(&id),
+            hash: package.hash.to_string(),
+            format: package.format,
+            testcases: package.testcases.len(),
+            samples: package.testcases.iter().filter(|it| it.is_sample).count(),
+            submissions: package.submissions.len(),
+            created,
+            warnings,
+        })
+    }
+
+    /// Returns the problem that gets the new version. Unpacks an archive to find out. Blocks.
+    fn target(&self, caller: &Caller, source: &Source) -> Result<ProblemId, Refusal> {
+        match source {
+            Source::Json(body) => {
+                let name = body
+                    .id
+                    .as_ref()
+                    .ok_or_else(|| Refusal::invalid("id: is missing"))?;
+                self.new_problem_id(caller, name)
+            }
+            Source::Archive {
+                archive,
+                file_name,
+                settings,
+            } => {
+                let folder = self.unpack(caller, archive)?;
+                let by_file = file_name.as_deref().and_then(stem);
+                let name = settings.id.as_deref().or(folder.as_deref()).or(by_file);
+                self.new_problem_id(caller, name.ok_or(ProblemError::InvalidId(
+                    "cannot determine the problem id: give the archive a name ending in .zip, or add ?id=",
+                ))?)
+            }
+            Source::Edit { problem, edit, .. } => {
+                let id = self
+                    .managed_problem(caller, problem, Scope::Upload)?
+                    .id
+                    .clone();
+                if let Edit::Fields(body) = edit
+                    && body
+                        .id
+                        .as_deref()
+                        .is_some_and(|it| self.resolve(caller, &it.into()) != id)
+                {
+                    return Err(Refusal::invalid("id: cannot be changed"));
+                }
+                Ok(id)
+            }
+        }
+    }
+}
+
+/// Archives of different problems often have folders with the same name.
+fn replacement_warning(
+    source: &Source,
+    id: &ProblemId,
+    current: Option<&ProblemPackage>,
+) -> Option<String> {
+    let Source::Archive {
+        file_name,
+        settings,
+        ..
+    } = source
+    else {
+        return None;
+    };
+    let name = id.split().map_or(id.as_str(), |(_, name)| name);
+    let called = stem(file_name.as_deref()?).filter(|it| settings.id.is_none() && *it != name)?;
+    Some(format!(
+        "the archive {called} has the folder {name:?}, so this package replaces {:?}; upload it with ?id={called} to create a separate problem",
+        title(current?)
+    ))
+}
+
+pub(super) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
+) -> Result<T, Refusal> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Refusal::failed("work on a package", &error))?
+}

@@ -1,0 +1,97 @@
+//! The output of `gavel problem`.
+
+use anstream::{eprintln, println};
+use comfy_table::Table;
+use serde_json::Value;
+
+use crate::cli::table::plain;
+
+pub(super) fn list(list: &Value, json: bool) {
+    if json {
+        return println!("{list}");
+    }
+    let mut table = Table::new();
+    table.set_header(["id", "name", "owner", "visibility", "testcases"]);
+    for problem in items(&list["problems"]) {
+        table.add_row(
+            ["id", "name", "owner", "visibility", "testcaseCount"].map(|it| text(&problem[it])),
+        );
+    }
+    println!("{table}");
+    for broken in items(&list["broken"]) {
+        eprintln!("broken: {}", text(&broken["message"]));
+    }
+}
+
+pub(super) fn problem(problem: &Value, json: bool) {
+    if json {
+        return println!("{problem}");
+    }
+    let field = |name: &str| text(&problem[name]);
+    let time = problem["timeLimitMs"]
+        .as_f64()
+        .map(|ms| format!("{} s", ms / 1000.0));
+    let mib = problem["memoryLimitBytes"].as_u64().unwrap_or(0) >> 20;
+    println!("{}: {}", field("id"), field("name"));
+    println!("owner:       {}", field("owner"));
+    println!("visibility:  {}", field("visibility"));
+    println!("type:        {}", field("type"));
+    println!(
+        "limits:      {}, {mib} MiB",
+        time.as_deref().unwrap_or("time not measured yet")
+    );
+    println!(
+        "testcases:   {} (samples: {})",
+        field("testcaseCount"),
+        field("sampleCount")
+    );
+    for version in items(&problem["versions"]) {
+        let note = if version["active"] == true {
+            " (in use)"
+        } else {
+            ""
+        };
+        println!(
+            "version:     {} {}{note}",
+            text(&version["hash"]),
+            text(&version["uploadedAt"])
+        );
+    }
+    warnings(problem);
+}
+
+pub(super) fn uploaded(version: &Value, json: bool) {
+    if json {
+        return println!("{version}");
+    }
+    let [id, testcases, visibility, hash] =
+        ["id", "testcases", "visibility", "hash"].map(|it| text(&version[it]));
+    let what = if version["created"] == true {
+        "new"
+    } else {
+        "existing"
+    };
+    println!(
+        "{id}: {what} version {hash:.12} is in use; testcases: {testcases}; visibility: {visibility}"
+    );
+    warnings(version);
+}
+
+fn warnings(of: &Value) {
+    for warning in items(&of["warnings"]) {
+        eprintln!("warning: {}", text(warning));
+    }
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Formats a field without the control characters that a problem's author could have put in it.
+fn text(value: &Value) -> String {
+    match value {
+        Value::String(text) => plain(text).to_string(),
+        Value::Null => String::new(),
+        other => other.to_string(),
+    }
+}
