@@ -19,6 +19,7 @@ mod interaction;
 mod judgement_runs;
 mod jury;
 pub mod measure;
+mod named_files;
 mod options;
 mod output;
 mod pass;

@@ -77,7 +77,7 @@ pub fn tokens(data: &[u8]) {
         compare(answer, answer, &flags).is_accepted(),
         "an answer is its own answer"
     );
-    if !flags.space_change_sensitive {
+    if !flags.space_change_sensitive && !flags.line_sensitive {
         let spaced = [b"\n \t", answer, b"\r\n"].concat();
         assert!(
             compare(&spaced, answer, &flags).is_accepted(),

@@ -126,9 +126,10 @@ pub(crate) fn why_no_package(problem: &Path) -> String {
     } else if id(problem).is_some() {
         "it has no problem.yaml, and it hides the built-in problem of this name".to_owned()
     } else if problem.is_file() {
-        "it is a file; name the directory of a package, and unpack an archive first".to_owned()
+        "it is a file, but not a .zip or .kpp archive".to_owned()
     } else {
-        "it has no problem.yaml".to_owned()
+        "it has no problem.yaml, and is not a plain folder of testcases such as 1.in with 1.out"
+            .to_owned()
     }
 }
 

@@ -12,9 +12,9 @@ use judging::packages::is_package;
 use judging::submissions::SourceFile;
 use serde::Serialize;
 
-use super::built_in;
 use super::cache::Cache;
 use super::commands::OWN_FAILURE;
+use super::plain::{Opening, PlainArgs};
 use super::table::{self, Progress};
 use super::watch;
 use gavel_config::layers;
@@ -25,13 +25,14 @@ use gavel_config::units::{Span, parse_span};
 use gavel_service::views::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
 
 use crate::process::logging;
-use gavel_server::system::{Launch, Role, System};
+use gavel_server::system::{Launch, Role, System, linking_to};
 use gavel_service::{Caller, Draft, off_here};
 
 /// Arguments of `gavel judge`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Directory of a problem package, or the id of a built-in problem such as hello
+    /// A problem package or a plain folder of testcases, as a directory or an archive (.zip, .kpp),
+    /// or the id of a built-in problem such as hello
     problem: PathBuf,
     /// Source files
     #[arg(required = true, value_name = "FILE")]
@@ -51,7 +52,8 @@ pub(crate) struct Args {
     /// The sandbox backend [default: native]
     #[arg(long, visible_alias = "wall", value_enum)]
     backend: Option<BackendKind>,
-    /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms
+    /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms [default for a plain
+    /// folder: 2s]
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
     /// Cache directory for compiled programs and measured time limits [default: ~/.cache/gavel]
@@ -60,6 +62,8 @@ pub(crate) struct Args {
     /// Directory outside the package that its symbolic links may point to; may be repeated
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
+    #[command(flatten)]
+    plain: PlainArgs,
 }
 
 /// The output of `--json`.
@@ -101,15 +105,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .map(|path| read(path))
         .collect::<anyhow::Result<Vec<_>>>()?;
     let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
-    let problem = built_in::resolve(&args.problem, scratch.path())?;
-    if !is_package(&problem) {
-        bail!(
-            "{} is not a problem package: {}",
-            args.problem.display(),
-            built_in::why_no_package(&args.problem)
-        );
-    }
-    let config = config(args, problem, scratch.path())?;
+    let mut config = config(args, scratch.path())?;
+    config.paths.problems = vec![package(args, &config, scratch.path())?];
     let cache = Cache::open(args.cache.as_deref(), scratch.path());
     let done = actix::System::new().block_on(judge(args, &config, cache.path(), files))?;
     if args.json {
@@ -156,14 +153,30 @@ fn read(path: &Path) -> anyhow::Result<SourceFile> {
     Ok(SourceFile { name, content })
 }
 
-fn config(args: &Args, problem: PathBuf, data: &Path) -> anyhow::Result<Config> {
+/// Returns the directory of the problem's package.
+fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<PathBuf> {
+    let opening = Opening {
+        args: args.plain.clone(),
+        time_limit: args.time_limit.map(|limit| limit.0),
+        solutions: Vec::new(),
+        linked: linking_to(&config.paths.linked)?.linked,
+    };
+    let located = opening.locate(&args.problem, scratch);
+    let root = located.map_err(|refusal| anyhow!(refusal.message))?.root;
+    if !is_package(&root) {
+        let shown = args.problem.display();
+        bail!("{shown} is not a problem package: it has no problem.yaml");
+    }
+    Ok(root)
+}
+
+fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
     let mut config = layers::load(&Sources {
         environment: std::env::vars().collect(),
         flags: args.backend.map(BackendKind::as_flag).into_iter().collect(),
         ..Sources::default()
     })?;
     data.clone_into(&mut config.paths.data);
-    config.paths.problems = vec![problem];
     config.paths.contests = Vec::new();
     config.paths.linked.extend(args.linked.iter().cloned());
     if let Some(backend) = args.backend {

@@ -16,6 +16,7 @@ pub(crate) mod lint;
 mod machines;
 pub(crate) mod manual;
 mod problem;
+mod plain;
 mod race;
 mod run;
 pub(crate) mod serve;

@@ -25,8 +25,8 @@ pub(crate) struct Args {
     answer: PathBuf,
     /// Existing directory in which to write judgemessage.txt
     feedback_dir: PathBuf,
-    /// case_sensitive, space_change_sensitive, float_relative_tolerance E, float_absolute_tolerance
-    /// E, float_tolerance E
+    /// case_sensitive, space_change_sensitive, line_sensitive, float_relative_tolerance E,
+    /// float_absolute_tolerance E, float_tolerance E
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     flags: Vec<String>,
 }

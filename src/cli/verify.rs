@@ -23,12 +23,14 @@ use self::open::{Opened, Opener};
 use self::show::Show;
 use super::cache::Cache;
 use super::commands::OWN_FAILURE;
+use super::plain::{Opening, PlainArgs};
 use crate::process::logging;
 use crate::process::signals::Signals;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
 use gavel_config::model::{Config, Log, LogFormat, is_factor};
 use gavel_config::pools::BackendKind;
+use gavel_config::units::{Span, parse_span};
 use gavel_server::system::{Launch, Role, System, linking_to};
 use gavel_server::verify::ledger::Ledger;
 use gavel_server::verify::outcome::{Broken, Counts, Summary, Verified};
@@ -44,8 +46,8 @@ const INTERRUPTED: u8 = 130;
 /// Arguments of `gavel verify`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Problem packages: directories, archives (.zip, .kpp) or ids of built-in problems; with
-    /// --hostile, the directory of attack programs
+    /// Problem packages or plain folders of testcases, as directories or archives (.zip, .kpp), or
+    /// ids of built-in problems; with --hostile, the directory of attack programs
     #[arg(required_unless_present = "hostile", value_name = "PROBLEM")]
     problems: Vec<PathBuf>,
     /// Prints one JSON object per submission, then one with the totals
@@ -92,6 +94,14 @@ pub(crate) struct Args {
     /// Random seed for --mixed
     #[arg(long, value_name = "S", requires = "mixed", default_value_t = 1)]
     seed: u64,
+    #[command(flatten)]
+    plain: PlainArgs,
+    /// CPU time limit per testcase: 1s, 2500ms [default: 2s]
+    #[arg(long, value_parser = parse_span)]
+    time_limit: Option<Span>,
+    /// A source file that must be accepted; may be repeated
+    #[arg(long, value_name = "FILE")]
+    solution: Vec<PathBuf>,
 }
 
 fn glob(text: &str) -> Result<Glob, String> {
@@ -177,8 +187,13 @@ async fn verify(
     scratch: &TempDir,
 ) -> anyhow::Result<ExitCode> {
     let mut signals = Signals::new().context("failed to install signal handlers")?;
-    let leniency = linking_to(&config.paths.linked)?;
-    let opener = Opener::new(scratch.path().join("packages"), leniency);
+    let opening = Opening {
+        args: args.plain.clone(),
+        time_limit: args.time_limit.map(|limit| limit.0),
+        solutions: args.solution.clone(),
+        linked: linking_to(&config.paths.linked)?.linked,
+    };
+    let opener = Opener::new(scratch.path().join("packages"), opening);
     let launch = Launch {
         judge0_callback: gavel_api::compat::judge0::callback,
         role: Role::Serve,

@@ -141,6 +141,7 @@ fn verdicts(
         found.insert(name, (seen, read));
     }
     runs_without_a_problem(&server);
+    crate::named_files::check_every_kind_of_output(&server, false);
     assert!(server.terminate().success());
     found
 }

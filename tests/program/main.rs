@@ -40,9 +40,13 @@ mod guides;
 #[cfg(test)]
 mod languages;
 #[cfg(test)]
+mod named_files;
+#[cfg(test)]
 mod newcomer;
 #[cfg(test)]
 mod panics;
+#[cfg(test)]
+mod plain_folders;
 #[cfg(test)]
 mod pools;
 #[cfg(test)]

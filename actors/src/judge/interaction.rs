@@ -190,7 +190,7 @@ impl SlotRuns<'_> {
         let ours = prepared.run_of(turn).ok_or_else(|| {
             BackendError::Lost("an interactive problem needs a submitted program".to_owned())
         })?;
-        prepared.furnish(sandbox, turn.testcase).await?;
+        prepared.furnish(sandbox, turn).await?;
         let codes = Codes::of(validators.convention(validator).testlib_role());
         let (validators_sandbox, mut theirs) = validators.prepare(validator, turn).await?;
         let bounds = TalkLimits {

@@ -55,6 +55,7 @@ impl Prepared<'_> {
         matches!(self.submitted, Submitted::Program(_))
             && !self.package.kind.interactive
             && testcase.files.is_empty()
+            && !self.has_named_files()
             && self.beside().is_empty()
             && testcase.static_validation.is_none()
     }
@@ -94,11 +95,13 @@ impl Prepared<'_> {
         let Submitted::Program(program) = &self.submitted else {
             return None;
         };
-        let stdin = Some(Arc::clone(&turn.input));
+        let reads_stdin = self.package.input_file.is_none();
+        let stdin = reads_stdin.then(|| Arc::clone(&turn.input));
+        let keep_work = self.package.output_file.is_some();
         let limits = self.enforced.clone();
         Some(Run {
             starts_in_box: !self.package.allow_file_writing,
-            ..program.run(&turn.testcase.args, stdin, limits, false)
+            ..program.run(&turn.testcase.args, stdin, limits, keep_work)
         })
     }
 
@@ -110,22 +113,24 @@ impl Prepared<'_> {
         }
     }
 
-    /// Places the testcase's files, and the submission's files that it opens by relative path, in
-    /// the next run's working directory. Does nothing if there are none.
+    /// Places the input file, the testcase's files, and the submission's files that it opens by
+    /// relative path, in the next run's working directory. Does nothing if the run needs none.
     pub(super) async fn furnish(
         &self,
         sandbox: &mut SandboxHandle,
-        testcase: &Testcase,
+        turn: &Turn<'_>,
     ) -> Result<(), RunError> {
-        let beside = self.beside();
-        if testcase.files.is_empty() && beside.is_empty() {
+        let (testcase, beside) = (turn.testcase, self.beside());
+        if testcase.files.is_empty() && beside.is_empty() && !self.has_named_files() {
             return Ok(());
         }
         let files = input_files(testcase);
         let mut files = files.map_err(|error| RunError::Attempt(AttemptError::Package(error)))?;
         let given = |own: &&PlacedFile| testcase.files.iter().any(|(path, _)| *path == own.path);
         files.extend(beside.iter().filter(|own| !given(own)).cloned());
-        let writable = self.package.allow_file_writing;
+        files.retain(|file| !self.package.is_named_file(&file.path));
+        files.extend(self.input_file(turn));
+        let writable = self.package.allow_file_writing || self.package.output_file.is_some();
         Ok(sandbox.furnish(files, writable).await?)
     }
 

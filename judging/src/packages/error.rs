@@ -61,6 +61,14 @@ pub enum PackageError {
         /// The answer file.
         path: PathBuf,
     },
+    /// A file of a plain folder whose input or answer is missing.
+    #[error("{path} has no matching {} file", if *.is_input { "answer" } else { "input" }, path = .path.display())]
+    Unpaired {
+        /// The file.
+        path: PathBuf,
+        /// Whether it is an input.
+        is_input: bool,
+    },
     /// There is no testcase under `data/secret` or `data/sample`.
     #[error("{path} contains no testcase: a package needs at least one .in and .ans under data/secret{}", misnamed_note(.misnamed.as_deref()), path = .path.display())]
     NoTestcases {
@@ -132,6 +140,8 @@ impl PackageError {
             Self::UnknownFormat { .. } => "package_unknown_format",
             Self::MissingAnswer { .. } => "package_missing_answer",
             Self::MissingInput { .. } => "package_missing_input",
+            Self::Unpaired { is_input: true, .. } => "package_missing_answer",
+            Self::Unpaired { .. } => "package_missing_input",
             Self::NoTestcases { .. } => "package_no_testcases",
             Self::EscapingLink { .. } => "package_escaping_link",
             Self::LinkLoop { .. } => "package_link_loop",
@@ -153,6 +163,7 @@ impl PackageError {
             | Self::UnknownFormat { path, .. }
             | Self::MissingAnswer { path }
             | Self::MissingInput { path }
+            | Self::Unpaired { path, .. }
             | Self::NoTestcases { path, .. }
             | Self::EscapingLink { path }
             | Self::LinkLoop { path }

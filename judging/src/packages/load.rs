@@ -15,7 +15,7 @@ use super::programs::{self};
 use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
 use super::tree::{Dir, Entry, Leniency, Tree};
-use super::{hash, jury, score_rules, statements};
+use super::{hash, jury, named_files, score_rules, statements};
 use crate::ids::ProblemId;
 
 /// Loads the problem package in the directory `root`. Test data stays on disk, so memory use does
@@ -88,6 +88,8 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         languages: metadata.languages,
         constants: metadata.constants,
         allow_file_writing: metadata.allow_file_writing,
+        input_file: metadata.named_files.input,
+        output_file: metadata.named_files.output,
         about: metadata.about,
         leniency: leniency.clone(),
         misnamed: Vec::new(),
@@ -98,6 +100,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         .or(ini.name)
         .or_else(|| statements::title(&package.statements));
     package.name = named.unwrap_or_else(|| tree.name.clone());
+    named_files::check(&tree, &package)?;
     Ok(with_findings(tree, package))
 }
 

@@ -12,6 +12,7 @@ use super::error::PackageError;
 use super::fields::Fields;
 use super::groups::OnReject;
 use super::limits;
+use super::named_files::NamedFiles;
 use super::package::{About, Format, PackageLimits, ProblemKind};
 use super::time_limits::Inference;
 use super::tree::{File, Tree};
@@ -31,6 +32,7 @@ pub(super) struct Metadata {
     pub(super) custom_validation: bool,
     pub(super) validator_flags: Vec<String>,
     pub(super) convention: Option<Declared>,
+    pub(super) named_files: NamedFiles,
     pub(super) overrides: GradingOverrides,
     pub(super) languages: Option<Vec<String>>,
     pub(super) constants: BTreeMap<String, String>,
@@ -81,6 +83,7 @@ pub(super) fn read(tree: &Tree, file: Option<&File>) -> Result<Metadata, Package
         custom_validation,
         validator_flags: validator_flags(&fields)?,
         convention: Declared::read(&fields)?,
+        named_files: NamedFiles::read(&fields, kind)?,
         overrides,
         languages: fields
             .words("languages")?

@@ -25,9 +25,11 @@ mod lint;
 mod lint_rules;
 mod load;
 mod metadata;
+mod named_files;
 mod newer_groups;
 mod package;
 mod packing;
+pub mod plain;
 mod programs;
 mod score_rules;
 mod statements;
@@ -48,6 +50,7 @@ pub use groups::{
 };
 pub use lint::{Deviation, lint};
 pub use load::{is_package, load, load_with};
+pub use named_files::{FILE_NAME_RULE, is_file_name};
 pub use package::JurySubmission;
 pub use package::{
     About, Format, IncludedFiles, InputValidatorArgs, MAX_SUBMISSION_BYTES, PackageLimits,

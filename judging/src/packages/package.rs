@@ -73,6 +73,10 @@ pub struct ProblemPackage {
     /// Whether submissions may write files into their working directory (2025-09
     /// `allow_file_writing`, default false; the legacy formats forbid nothing).
     pub allow_file_writing: bool,
+    /// The file in which programs find the input instead of on standard input (`input_file`).
+    pub input_file: Option<String>,
+    /// The file that is judged instead of standard output (`output_file`).
+    pub output_file: Option<String>,
     /// Descriptive metadata, such as the authors, source and embargo date.
     pub about: About,
     /// The deviations that were allowed during loading. Code that reads the files again must use

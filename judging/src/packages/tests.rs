@@ -432,4 +432,5 @@ mod answers;
 mod archives;
 mod dirt;
 mod errors;
+mod named_files;
 mod names;

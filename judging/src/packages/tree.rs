@@ -137,6 +137,10 @@ impl Tree {
         }
     }
 
+    pub(super) fn first_warning(&self) -> Option<PackageWarning> {
+        self.warnings.borrow().first().cloned()
+    }
+
     /// Returns the warnings, and the paths that were ignored because of their names.
     pub(super) fn into_findings(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
         (self.warnings.into_inner(), self.misnamed.into_inner())
@@ -358,7 +362,7 @@ impl Tree {
 
 /// Returns whether a file or directory in a package may have this name:
 /// `^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,254}$`. `lint` reports the stricter rules of the legacy formats.
-fn is_name(name: &str) -> bool {
+pub(super) fn is_name(name: &str) -> bool {
     let word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
     let mut bytes = name.bytes();
     bytes.next().is_some_and(word) && bytes.all(|byte| word(byte) || b".-".contains(&byte))

@@ -59,6 +59,13 @@ pub enum DifferenceKind {
     Extra,
     /// The white space is different, with `space_change_sensitive`.
     Space,
+    /// The number of line breaks before the token is different, with `line_sensitive`.
+    Lines {
+        /// The number in the answer.
+        expected: u64,
+        /// The number in the output.
+        got: u64,
+    },
 }
 
 impl fmt::Display for Difference {
@@ -84,6 +91,13 @@ impl fmt::Display for Difference {
             DifferenceKind::Space => {
                 write!(f, "expected the white space \"{expected}\", got \"{got}\"")
             }
+            DifferenceKind::Lines {
+                expected: wanted,
+                got: found,
+            } => write!(
+                f,
+                "the number of line breaks before \"{got}\" is {found} instead of {wanted}"
+            ),
         }?;
         if let Some(character) = self.invisible_in_output {
             write!(f, "; the output has {character} there")?;
@@ -119,6 +133,14 @@ pub fn compare(output: &[u8], answer: &[u8], flags: &Flags) -> Comparison {
             (true, true) => return Comparison::Accepted,
             (true, false) => DifferenceKind::Missing,
             (false, true) => DifferenceKind::Extra,
+            (false, false)
+                if flags.line_sensitive && newlines(space) != newlines(expected_space) =>
+            {
+                DifferenceKind::Lines {
+                    expected: newlines(expected_space),
+                    got: newlines(space),
+                }
+            }
             (false, false) if got == expected => continue,
             (false, false) => match token_difference(got, expected, flags) {
                 None => continue,
@@ -201,6 +223,16 @@ pub(super) fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | 0x09..=0x0d)
 }
 
+/// The largest count that fits into a `u8`. Summing bytes lets the CPU add many in parallel.
+pub(super) const CHUNK_BYTES: usize = 255;
+
+/// Counts the line feeds.
+pub(super) fn newlines(bytes: &[u8]) -> u64 {
+    let parts = bytes.chunks(CHUNK_BYTES);
+    let counts = parts.map(|part| part.iter().map(|byte| u8::from(*byte == b'\n')).sum::<u8>());
+    counts.map(u64::from).sum()
+}
+
 /// Returns the length of the common prefix.
 pub(super) fn common_prefix(a: &[u8], b: &[u8]) -> usize {
     const BLOCK: usize = 4096;
@@ -262,7 +294,6 @@ impl<'a> Cursor<'a> {
 #[cold]
 fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]) -> Comparison {
     let before = &output.bytes[..output.piece];
-    let newlines = before.iter().filter(|&&byte| byte == b'\n').count();
     let tokens = before
         .split(|&byte| is_space(byte))
         .filter(|token| !token.is_empty())
@@ -271,7 +302,7 @@ fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]
         |bytes: &[u8]| (kind == DifferenceKind::Space || !bytes.is_empty()).then(|| excerpt(bytes));
     Comparison::Rejected(Box::new(Difference {
         kind,
-        line: newlines as u64 + 1,
+        line: newlines(before) + 1,
         token: tokens as u64 + 1,
         expected: shown(expected),
         got: shown(got),

@@ -11,6 +11,9 @@ pub struct Flags {
     pub case_sensitive: bool,
     /// White space must match byte for byte, at the beginning and the end too.
     pub space_change_sensitive: bool,
+    /// Tokens must be on the same lines as in the answer. White space within a line and empty lines
+    /// at the end do not matter. This is Gavel's extension to the format.
+    pub line_sensitive: bool,
     /// The maximum `|s-a| / |a|`. If it is set, numeric tokens of the answer are compared as
     /// numbers.
     pub relative: Option<Tolerance>,
@@ -106,6 +109,10 @@ impl Flags {
                 }
                 "space_change_sensitive" => {
                     flags.space_change_sensitive = true;
+                    continue;
+                }
+                "line_sensitive" => {
+                    flags.line_sensitive = true;
                     continue;
                 }
                 "float_relative_tolerance" => (true, false),

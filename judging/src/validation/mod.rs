@@ -1,5 +1,5 @@
 //! The default output validator, exactly as the 2025-09 problem package format specifies it
-//! ("Default output validator specification").
+//! ("Default output validator specification"), with the additional flag `line_sensitive`.
 //!
 //! It works on bytes, not Unicode. It takes linear time and constant memory, and no input makes it
 //! panic.

@@ -55,11 +55,22 @@ fn is_number(token: &[u8]) -> bool {
     digits > 0 && matches!(state, 1 | 3 | 6)
 }
 
+/// The number of tokens on each line, without the empty lines at the end.
+fn shape(text: &[u8]) -> Vec<usize> {
+    let lines = text.split(|byte| *byte == b'\n');
+    let mut counts: Vec<usize> = lines.map(|line| pieces(line).1.len()).collect();
+    while counts.last() == Some(&0) {
+        counts.pop();
+    }
+    counts
+}
+
 fn naive(output: &[u8], answer: &[u8], flags: &Flags) -> bool {
     let (spaces, tokens) = pieces(output);
     let (answer_spaces, answer_tokens) = pieces(answer);
     if tokens.len() != answer_tokens.len()
         || (flags.space_change_sensitive && spaces != answer_spaces)
+        || (flags.line_sensitive && shape(output) != shape(answer))
     {
         return false;
     }
@@ -118,11 +129,12 @@ fn tokens() -> impl Strategy<Value = Vec<u8>> {
 
 fn flags() -> impl Strategy<Value = Flags> {
     let tolerance = || prop::option::of(prop_oneof![Just("0"), Just("0.5"), Just("1"), Just("2")]);
-    (any::<bool>(), any::<bool>(), tolerance(), tolerance()).prop_map(
-        |(case, space, relative, absolute)| {
+    (any::<[bool; 3]>(), tolerance(), tolerance()).prop_map(
+        |([case, space, lines], relative, absolute)| {
             let mut args = Vec::new();
             args.extend(case.then_some("case_sensitive"));
             args.extend(space.then_some("space_change_sensitive"));
+            args.extend(lines.then_some("line_sensitive"));
             args.extend(
                 relative
                     .into_iter()
@@ -233,6 +245,39 @@ fn white_space_matters_when_asked() {
     ] {
         check("space_change_sensitive", output, answer, expected);
     }
+}
+
+#[test]
+fn lines_matter_when_asked() {
+    use DifferenceKind::{Extra, Missing, Number, Text};
+    let lines = |expected, got| Some(DifferenceKind::Lines { expected, got });
+    for (more, output, answer, expected) in [
+        ("", " a \t b \r\nC", "a b\nc\n", None),
+        ("", "a\n\n \r\n", "a", None),
+        ("", "a\r\n \r\nb", "a\n\nb\n\n\n", None),
+        ("", "\n\n", "", None),
+        ("", "a b", "a\nb", lines(1, 0)),
+        ("", "a\rb", "a\nb", lines(1, 0)),
+        ("", "a\nb", "a b", lines(0, 1)),
+        ("", "a\n\nb", "a\nb", lines(1, 2)),
+        ("", "\na", "a", lines(0, 1)),
+        ("", "a\n", "a\nb", Some(Missing)),
+        ("", "a\n\nb", "a\n", Some(Extra)),
+        ("case_sensitive", "a\nB", "a\nb", Some(Text)),
+        ("float_tolerance 0.1", "1.05\n2", "1\n2.0", None),
+        ("float_tolerance 0.1", "1.05 2", "1\n2.0", lines(1, 0)),
+        ("float_tolerance 0.1", "1\n3", "1\n2", Some(Number)),
+    ] {
+        check(&format!("line_sensitive {more}"), output, answer, expected);
+    }
+    let flags = Flags::parse(&["line_sensitive"]).unwrap();
+    let Comparison::Rejected(difference) = compare(b"1\n2 3", b"1\n2\n3", &flags) else {
+        panic!("the lines differ");
+    };
+    assert_eq!(
+        difference.to_string(),
+        r#"line 2, token 3: the number of line breaks before "3" is 0 instead of 1"#
+    );
 }
 
 #[test]

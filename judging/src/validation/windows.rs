@@ -7,7 +7,7 @@
 
 use std::io::{self, Read};
 
-use super::compare::{Comparison, common_prefix, compare, is_space};
+use super::compare::{CHUNK_BYTES, Comparison, common_prefix, compare, is_space, newlines};
 use super::flags::Flags;
 
 /// The number of bytes read from each input at a time. It is small enough to stay in the CPU cache.
@@ -35,7 +35,7 @@ fn compare_windows(
     // The length of the prefix that is known to be equal and in which no token ends.
     let mut known = 0;
     loop {
-        if flags.space_change_sensitive {
+        if flags.space_change_sensitive || flags.line_sensitive {
             output.fill(window)?;
             answer.fill(window)?;
         } else {
@@ -100,12 +100,6 @@ fn end_of_last_token(bytes: &[u8], known: usize) -> usize {
     token.map_or(0, |last| last + 1)
 }
 
-fn newlines(bytes: &[u8]) -> u64 {
-    let parts = bytes.chunks(CHUNK_BYTES);
-    let counts = parts.map(|part| part.iter().map(|byte| u8::from(*byte == b'\n')).sum::<u8>());
-    counts.map(u64::from).sum()
-}
-
 /// Counts the tokens that start in `bytes`, which must not begin in the middle of a token.
 fn beginnings(bytes: &[u8]) -> u64 {
     let Some((first, rest)) = bytes.split_first() else {
@@ -119,9 +113,6 @@ fn beginnings(bytes: &[u8]) -> u64 {
     });
     u64::from(!is_space(*first)) + counts.map(u64::from).sum::<u64>()
 }
-
-/// The largest count that fits into a `u8`. Summing bytes lets the CPU add many in parallel.
-const CHUNK_BYTES: usize = 255;
 
 /// Makes the position of a difference relative to the start of the output.
 fn moved(result: Comparison, lines: u64, tokens: u64) -> Comparison {
@@ -258,6 +249,25 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn windows_do_not_change_a_comparison_by_lines(
+            gaps in prop::collection::vec((" ?\r?\n?\n? ?", " ?", 0..12), 0..12),
+            window in 1_usize..12,
+        ) {
+            // Most gaps have equal line breaks, so that differences also occur late.
+            let (mut output, mut answer) = (String::new(), String::new());
+            for (gap, padding, dice) in &gaps {
+                output += &format!("{gap}{padding}{}a", if *dice == 0 { "\n" } else { " " });
+                answer += &format!("{gap} {}", if *dice == 1 { "" } else { "a" });
+            }
+            let flags = flags("line_sensitive");
+            for (output, answer) in [(&output, &answer), (&answer, &output)] {
+                let (output, answer) = (output.as_bytes(), answer.as_bytes());
+                let whole = compare(output, answer, &flags);
+                prop_assert_eq!(windowed(output, answer, &flags, window), whole);
+            }
+        }
+
         #[test]
         fn windows_do_not_change_the_result(
             output in "[ab1.e \n\t-]{0,40}",

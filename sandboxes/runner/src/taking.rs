@@ -16,8 +16,8 @@ pub(crate) fn take(
     wanted: &[FileWanted],
 ) -> Step<Vec<(FileTaken, OwnedFd)>> {
     let flags = libc::O_RDONLY | libc::O_DIRECTORY;
-    let mut directory_fd =
-        sys::open_beneath(work.as_fd(), c".", flags, 0).step("open the work directory")?;
+    let opened = sys::open_beneath(work.as_fd(), c".", flags, 0);
+    let mut directory_fd = permitted(opened, "open the work directory")?;
     let parts = match directory {
         "" => Vec::new(),
         directory => components(directory)?,
@@ -45,7 +45,7 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
     let flags = libc::O_PATH | libc::O_NOFOLLOW;
     let probe = match sys::openat(directory.as_raw_fd(), name, flags, 0) {
         Err(error) if error.raw_os_error() == Some(libc::ENOENT) => return Ok(None),
-        opened => opened.step("stat a file")?,
+        opened => permitted(opened, "stat a file")?,
     };
     let kind = sys::fstat(probe.as_raw_fd()).step("stat a file")?.st_mode & libc::S_IFMT;
     if kind != libc::S_IFREG {
@@ -56,7 +56,8 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
         )));
     }
     let flags = libc::O_RDONLY | libc::O_NONBLOCK;
-    let file = sys::open_beneath(directory.as_fd(), name, flags, 0).step("open a file")?;
+    let opened = sys::open_beneath(directory.as_fd(), name, flags, 0);
+    let file = permitted(opened, "open a file")?;
     let len = sys::fstat(file.as_raw_fd())
         .step("stat a file")?
         .st_size
@@ -72,4 +73,15 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
         executable: false,
     };
     Ok(Some((taken, copy)))
+}
+
+/// A runner without privileges cannot open what a program has made unreadable. That is the
+/// program's fault, not a failure of the sandbox.
+fn permitted(opened: std::io::Result<OwnedFd>, step: &str) -> Step<OwnedFd> {
+    match opened {
+        Err(error) if error.raw_os_error() == Some(libc::EACCES) => {
+            Err(refused("an unreadable file or directory".to_owned()))
+        }
+        opened => opened.step(step),
+    }
 }

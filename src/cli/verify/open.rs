@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use actors::in_full;
 use judging::ids::ProblemId;
-use judging::packages::{self, Leniency, PackageError, ProblemPackage, archives};
+use judging::packages::{self, Leniency, ProblemPackage};
 
-use crate::cli::built_in;
+use crate::cli::plain::{Located, Opening, Refusal, only_for_plain_folders};
 use gavel_server::verify::outcome::Broken;
 
 /// A package ready to be verified.
@@ -18,25 +18,24 @@ pub(super) struct Opened {
     pub(super) package: Arc<ProblemPackage>,
     /// The id shown to the user.
     pub(super) shown: String,
-    /// Where its archive was unpacked.
+    /// Where it was unpacked or converted.
     pub(super) unpacked: Option<PathBuf>,
 }
 
 /// Opens packages.
 pub(super) struct Opener {
     scratch: PathBuf,
-    /// Options for loading directories. Archives must be self-contained.
-    leniency: Leniency,
+    opening: Opening,
     opened: Cell<usize>,
     taken: RefCell<HashSet<ProblemId>>,
 }
 
 impl Opener {
     /// Archives are unpacked below `scratch`.
-    pub(super) fn new(scratch: PathBuf, leniency: Leniency) -> Self {
+    pub(super) fn new(scratch: PathBuf, opening: Opening) -> Self {
         Self {
             scratch,
-            leniency,
+            opening,
             opened: Cell::default(),
             taken: RefCell::default(),
         }
@@ -47,8 +46,8 @@ impl Opener {
         let number = self.opened.get();
         self.opened.set(number + 1);
         let (given, into) = (path.to_owned(), self.scratch.join(number.to_string()));
-        let leniency = self.leniency.clone();
-        let read = tokio::task::spawn_blocking(move || read(&given, &into, &leniency)).await;
+        let opening = self.opening.clone();
+        let read = tokio::task::spawn_blocking(move || read(&given, &into, &opening)).await;
         let (mut package, unpacked) = match read {
             Ok(Ok(read)) => read,
             Ok(Err(why)) => return Err(why),
@@ -83,46 +82,41 @@ impl Opener {
 
 type Read = (ProblemPackage, Option<PathBuf>);
 
-fn read(path: &Path, into: &Path, leniency: &Leniency) -> Result<Read, Broken> {
-    if path.is_file() {
-        return read_archive(path, into);
-    }
-    let root = built_in::resolve(path, into)
-        .map_err(|error| broken(path, "package_unreadable", format!("{error:#}")))?;
-    if !packages::is_package(&root) {
-        let message = format!(
-            "{} is not a problem package: {}",
-            path.display(),
-            built_in::why_no_package(path)
-        );
-        return Err(broken(path, "package_not_found", message));
-    }
-    match packages::load_with(&root, leniency) {
-        Ok(package) => Ok((package, (root != path).then(|| into.to_owned()))),
-        Err(error) => Err(refused(path, &error)),
-    }
-}
-
-fn read_archive(path: &Path, into: &Path) -> Result<Read, Broken> {
-    if !archives::is_archive(path) {
-        let message = format!("{} is neither a directory nor an archive", path.display());
-        return Err(broken(path, "package_not_found", message));
-    }
-    let read = archives::unpack_file(path, into, archives::Bounds::default())
-        .map_err(|error| broken(path, error.code(), in_full(&error)))
-        .and_then(|root| packages::load(&root).map_err(|error| refused(path, &error)));
-    match read {
-        Ok(package) => Ok((package, Some(into.to_owned()))),
-        Err(why) => {
+fn read(path: &Path, into: &Path, opening: &Opening) -> Result<Read, Broken> {
+    match load(path, into, opening) {
+        Ok(package) => Ok((package, into.exists().then(|| into.to_owned()))),
+        Err(Refusal { code, message }) => {
             // Any leftovers are removed with the scratch directory.
             let _ = std::fs::remove_dir_all(into);
-            Err(why)
+            Err(broken(path, code, message))
         }
     }
 }
 
-fn refused(path: &Path, error: &PackageError) -> Broken {
-    broken(path, error.code(), in_full(error))
+fn load(path: &Path, into: &Path, opening: &Opening) -> Result<ProblemPackage, Refusal> {
+    let Located { root, was_plain } = opening.locate(path, into)?;
+    if !was_plain && opening.time_limit.is_some() {
+        return Err(only_for_plain_folders(path));
+    }
+    let mut leniency = Leniency::default();
+    // Archives must be self-contained.
+    if root == path {
+        leniency.linked.clone_from(&opening.linked);
+    }
+    let package = packages::load_with(&root, &leniency).map_err(|error| Refusal {
+        code: error.code(),
+        message: in_full(&error),
+    })?;
+    if was_plain && package.submissions.is_empty() {
+        return Err(Refusal {
+            code: "package_rule",
+            message: format!(
+                "{} has no solution to verify: pass --solution FILE",
+                path.display()
+            ),
+        });
+    }
+    Ok(package)
 }
 
 fn broken(path: &Path, code: &str, message: String) -> Broken {

@@ -117,7 +117,7 @@ impl SlotRuns<'_> {
         let no_program = || RunError::Backend(BackendError::Lost("there is no program".to_owned()));
         let mut run = self.prepared.run_of(turn).ok_or_else(no_program)?;
         run.limits.wall *= wall_factor;
-        self.prepared.furnish(sandbox, turn.testcase).await?;
+        self.prepared.furnish(sandbox, turn).await?;
         Ok(sandbox.run(run).await?)
     }
 
@@ -151,19 +151,24 @@ impl SlotRuns<'_> {
         &mut self,
         sandbox: &mut SandboxHandle,
         turn: &Turn<'_>,
-        outcome: Outcome,
+        mut outcome: Outcome,
     ) -> Result<Pass, RunError> {
+        let mut no_output = self.prepared.collect_output(sandbox, &mut outcome).await?;
         let (mut outcome, mut evidence, mut verdict) = self.verdict(outcome)?;
         if self.is_doubtful(&evidence, verdict.as_ref()) {
             // Cancel the queued runs, which would share the processor.
             self.clear(sandbox, 1).await?;
-            let again = self.run_alone(sandbox, turn, REPEATED_WALL_FACTOR).await?;
+            let mut again = self.run_alone(sandbox, turn, REPEATED_WALL_FACTOR).await?;
+            no_output = self.prepared.collect_output(sandbox, &mut again).await?;
             (outcome, evidence, verdict) = self.verdict(again)?;
         }
         let ending = match verdict {
             Some(failed) => PassEnding::Failed(failed),
             None => {
-                let ending = self.validated(turn, &outcome.stdout).await?;
+                let ending = match no_output {
+                    Some(rejected) => rejected,
+                    None => self.validated(turn, &outcome.stdout).await?,
+                };
                 self.prepared.explain_rejection(ending, &outcome)
             }
         };

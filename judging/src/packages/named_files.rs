@@ -1,0 +1,86 @@
+//! Reads `input_file` and `output_file` in `problem.yaml`, Gavel's extension for problems whose
+//! programs use files instead of the standard streams.
+
+use std::path::Path;
+
+use super::error::PackageError;
+use super::fields::Fields;
+use super::package::{ProblemKind, ProblemPackage};
+use super::tree::{Tree, is_name};
+
+/// The limit on the input file and the output file together. The smallest work directory of a
+/// sandbox backend holds 256 MiB, and a language's runtime needs some of it.
+const MAX_BYTES: u64 = 240 << 20;
+
+/// The valid names of input and output files, for error messages.
+pub const FILE_NAME_RULE: &str = "a file name of at most 255 letters, digits, dots, dashes and \
+    underscores that does not begin with a dot or dash";
+
+/// Returns whether an input or output file may have this name.
+#[must_use]
+pub fn is_file_name(name: &str) -> bool {
+    name.len() <= 255 && is_name(name)
+}
+
+/// The names of the files that replace the standard streams.
+#[derive(Debug)]
+pub(super) struct NamedFiles {
+    pub(super) input: Option<String>,
+    pub(super) output: Option<String>,
+}
+
+impl NamedFiles {
+    pub(super) fn read(fields: &Fields<'_>, kind: ProblemKind) -> Result<Self, PackageError> {
+        let name = |key| match fields.text(key)? {
+            Some(name) if !is_file_name(&name) => Err(fields.wrong(key, FILE_NAME_RULE)),
+            Some(_) if kind.interactive || kind.submit_answer => Err(fields.rule(format!(
+                "{key} cannot be used in an interactive or submit-answer problem"
+            ))),
+            name => Ok(name),
+        };
+        let (input, output) = (name("input_file")?, name("output_file")?);
+        if input.is_some() && input == output {
+            return Err(fields.rule("input_file and output_file must differ".to_owned()));
+        }
+        Ok(Self { input, output })
+    }
+}
+
+/// Checks that the named files fit into the working directory of each testcase.
+pub(super) fn check(tree: &Tree, package: &ProblemPackage) -> Result<(), PackageError> {
+    let (input, output) = (package.input_file.as_ref(), package.output_file.as_ref());
+    let broken = |rule| {
+        let path = tree.shown(Path::new("problem.yaml"));
+        Err(PackageError::Rule { path, rule })
+    };
+    for testcase in &package.testcases {
+        let name = &testcase.name;
+        let mut paths = testcase.files.iter().map(|(path, _)| path);
+        if let Some(path) = paths.find(|path| package.is_named_file(path)) {
+            return broken(format!(
+                "data/{name}.files/{path} has the name of input_file or output_file"
+            ));
+        }
+        let bytes = input.map_or(0, |_| testcase.input_bytes)
+            + output.map_or(0, |_| package.limits.output_bytes);
+        if bytes > MAX_BYTES {
+            return broken(format!(
+                "input_file and output_file may hold {} MiB together, but need {} MiB for \
+                 {name}; the output file counts with limits.output",
+                MAX_BYTES >> 20,
+                bytes.div_ceil(1 << 20),
+            ));
+        }
+    }
+    Ok(())
+}
+
+impl ProblemPackage {
+    /// Returns whether a path in a program's working directory is the input file or the output
+    /// file, or is below a directory with the name of one.
+    #[must_use]
+    pub fn is_named_file(&self, path: &str) -> bool {
+        let first = path.split('/').next();
+        first == self.input_file.as_deref() || first == self.output_file.as_deref()
+    }
+}

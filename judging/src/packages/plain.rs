@@ -1,0 +1,197 @@
+//! Converts a plain folder of testcases, such as `1.in` with `1.out`, into a 2025-09 package.
+//!
+//! **Invariants**: the package depends only on the names and contents of the files and on the
+//! [`Options`]. Its lexicographic order is the natural order of the original names. A file that is
+//! named like an input or an answer is either judged or reported as an error.
+
+mod copying;
+mod names;
+mod scanning;
+#[cfg(test)]
+mod tests;
+
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::json;
+
+use self::copying::Writer;
+use self::scanning::{Folder, Pair};
+use super::error::PackageError;
+use super::load::is_package;
+use super::tree::{Leniency, Tree};
+
+const MIB: u64 = 1 << 20;
+/// The format's default output limit.
+const MIN_OUTPUT_MIB: u64 = 8;
+/// The directory in which [`convert`] builds the package. Names with a leading dot are never read.
+const STAGING: &str = ".converting";
+
+/// The settings that a plain folder does not contain. They are checked when the package is loaded.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Options {
+    /// The problem's name. Without one, it is named after its directory.
+    pub name: Option<String>,
+    /// The CPU limit of a run.
+    pub time_limit: Duration,
+    /// The memory limit of a run. It is rounded up to whole MiB.
+    pub memory_bytes: Option<u64>,
+    /// The flags of the default output validator.
+    pub validator_flags: Vec<String>,
+    /// The file that programs read instead of standard input.
+    pub input_file: Option<String>,
+    /// The file that programs write instead of standard output.
+    pub output_file: Option<String>,
+}
+
+impl Options {
+    /// Returns the defaults: standard streams, and a case-sensitive comparison of tokens.
+    #[must_use]
+    pub fn new(time_limit: Duration) -> Self {
+        Self {
+            name: None,
+            time_limit,
+            memory_bytes: None,
+            validator_flags: vec!["case_sensitive".to_owned()],
+            input_file: None,
+            output_file: None,
+        }
+    }
+}
+
+/// Returns whether `dir` is a plain folder: it has files that are named like inputs or answers, and
+/// neither is nor contains a package. A folder that cannot be listed counts as plain, so that its
+/// conversion reports the cause.
+#[must_use]
+pub fn is_plain(dir: &Path) -> bool {
+    // A legacy package needs no `problem.yaml`.
+    let has_groups = ["data/secret", "data/sample"].map(|group| dir.join(group).is_dir());
+    if !dir.is_dir() || is_package(dir) || has_groups.contains(&true) {
+        return false;
+    }
+    let folder = Tree::open(dir, &Leniency::kept()).and_then(|tree| Folder::scan(&tree));
+    folder.map_or(true, |folder| folder.is_plain())
+}
+
+/// Replaces the contents of the plain folder `dir` by a package with the default [`Options`].
+/// Blocks while it copies every testcase.
+///
+/// # Errors
+/// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
+pub fn convert(dir: &Path, time_limit: Duration) -> Result<(), PackageError> {
+    convert_with(dir, &Options::new(time_limit))
+}
+
+/// Like [`convert`], with all settings.
+///
+/// # Errors
+/// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
+pub fn convert_with(dir: &Path, options: &Options) -> Result<(), PackageError> {
+    let staging = dir.join(STAGING);
+    if let Err(error) = write_package(dir, &[], &staging, options) {
+        // It does not exist if the folder was refused before anything was written.
+        let _ = fs::remove_dir_all(&staging);
+        return Err(error);
+    }
+    replace_contents(dir, &staging).map_err(|source| PackageError::Read {
+        step: "rearrange",
+        path: dir.file_name().unwrap_or_default().into(),
+        source,
+    })
+}
+
+/// Writes the package for the plain folder `dir` into the new directory `target`, and leaves `dir`
+/// unchanged. Links may point into the resolved directories `linked`.
+///
+/// # Errors
+/// [`PackageError`] naming the file. The caller must remove `target`.
+pub fn write_package(
+    dir: &Path,
+    linked: &[std::path::PathBuf],
+    target: &Path,
+    options: &Options,
+) -> Result<(), PackageError> {
+    let leniency = Leniency {
+        all_names: true,
+        linked: linked.to_vec(),
+    };
+    let tree = Tree::open(dir, &leniency)?;
+    let folder = Folder::scan(&tree)?;
+    let pairs = folder.pairs(&tree)?;
+    let mut writer = Writer::new(&tree, target);
+    let (samples, secret): (Vec<_>, Vec<_>) =
+        pairs.iter().partition(|pair| names::is_sample(&pair.key));
+    let mut largest_answer = 0;
+    for (group, pairs) in [("sample", samples), ("secret", secret)] {
+        let largest = write_group(&mut writer, group, &pairs, options)?;
+        largest_answer = largest_answer.max(largest);
+    }
+    for (path, file) in folder.kept() {
+        writer.copy(file, path)?;
+    }
+    writer.text("problem.yaml", &problem_yaml(options, largest_answer))
+}
+
+/// Writes `data/GROUP`, and returns the size of its largest answer.
+fn write_group(
+    writer: &mut Writer<'_>,
+    group: &str,
+    pairs: &[&Pair<'_>],
+    options: &Options,
+) -> Result<u64, PackageError> {
+    if pairs.is_empty() {
+        return Ok(0);
+    }
+    let settings = format!(
+        "output_validator_args: {}\n",
+        json!(options.validator_flags)
+    );
+    writer.text(&format!("data/{group}/test_group.yaml"), &settings)?;
+    let keys: Vec<&str> = pairs.iter().map(|pair| pair.key.as_str()).collect();
+    let mut largest = 0;
+    for (pair, name) in pairs.iter().zip(names::in_order(&keys)) {
+        writer.test_data(pair.input, &format!("data/{group}/{name}.in"))?;
+        let bytes = writer.test_data(pair.answer, &format!("data/{group}/{name}.ans"))?;
+        largest = largest.max(bytes);
+    }
+    Ok(largest)
+}
+
+fn problem_yaml(options: &Options, largest_answer: u64) -> String {
+    let mut yaml = "problem_format_version: 2025-09\n".to_owned();
+    for (key, text) in [
+        ("name", &options.name),
+        ("input_file", &options.input_file),
+        ("output_file", &options.output_file),
+    ] {
+        if let Some(text) = text {
+            yaml += &format!("{key}: {}\n", json!(text));
+        }
+    }
+    let seconds = options.time_limit.as_secs_f64();
+    // A correct output may have more white space or more digits than the answer.
+    let output = (2 * largest_answer).div_ceil(MIB).max(MIN_OUTPUT_MIB);
+    yaml += &format!("limits:\n  time_limit: {seconds}\n  output: {output}\n");
+    if let Some(bytes) = options.memory_bytes {
+        yaml += &format!("  memory: {}\n", bytes.div_ceil(MIB));
+    }
+    yaml
+}
+
+/// Replaces everything in `dir` by the contents of its subdirectory `staging`.
+fn replace_contents(dir: &Path, staging: &Path) -> io::Result<()> {
+    let entries = |dir| fs::read_dir(dir)?.collect::<io::Result<Vec<_>>>();
+    for entry in entries(dir)? {
+        if !entry.file_type()?.is_dir() {
+            fs::remove_file(entry.path())?;
+        } else if entry.file_name() != STAGING {
+            fs::remove_dir_all(entry.path())?;
+        }
+    }
+    for entry in entries(staging)? {
+        fs::rename(entry.path(), dir.join(entry.file_name()))?;
+    }
+    fs::remove_dir(staging)
+}

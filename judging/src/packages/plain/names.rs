@@ -1,0 +1,124 @@
+//! Recognises inputs and answers by their paths, and orders and names the testcases.
+//!
+//! The *key* of a file is its path without the parts that say whether it is an input or an answer.
+//! An input and an answer with the same key are one testcase.
+
+/// The number of characters of a key that are kept in the name of a testcase.
+const MAX_LABEL: usize = 100;
+
+/// The part that a file has in a testcase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    Input,
+    Answer,
+}
+
+/// Returns the role that a word in a file name, or the name of a directory, indicates.
+pub(super) fn role_of(word: &str) -> Option<Role> {
+    match word.to_ascii_lowercase().as_str() {
+        "in" | "input" | "inputs" => Some(Role::Input),
+        "out" | "output" | "outputs" | "ans" | "answer" | "answers" => Some(Role::Answer),
+        _ => None,
+    }
+}
+
+/// Returns the role and the key of a file, or `None` if it is not test data.
+pub(super) fn classify(path: &str) -> Option<(Role, String)> {
+    let mut parts: Vec<&str> = path.split('/').collect();
+    let name = without_text_extension(parts.pop()?);
+    let of_directory = parts.iter().rev().find_map(|part| role_of(part));
+    parts.retain(|part| role_of(part).is_none());
+    let (stem, extension) = name.rsplit_once('.').unwrap_or((name, ""));
+    let (role, rest) = match role_of(extension) {
+        Some(role) => (role, stem.to_owned()),
+        // Sources, images and the like.
+        None if !is_digits(extension) => return None,
+        None => match stem {
+            "I" | "i" if !extension.is_empty() => (Role::Input, extension.to_owned()),
+            "O" | "o" if !extension.is_empty() => (Role::Answer, extension.to_owned()),
+            _ => by_word(name).or_else(|| Some((of_directory?, name.to_owned())))?,
+        },
+    };
+    parts.push(&rest);
+    Some((role, parts.join("/")))
+}
+
+fn without_text_extension(name: &str) -> &str {
+    match name.rsplit_once('.') {
+        Some((stem, end)) if ["txt", "dat"].iter().any(|it| end.eq_ignore_ascii_case(it)) => stem,
+        _ => name,
+    }
+}
+
+/// Finds the first word that indicates a role, as in `input00` or `sample_output_1`, and returns
+/// the name without it.
+fn by_word(name: &str) -> Option<(Role, String)> {
+    let mut at = 0;
+    for piece in name.split_inclusive(|letter: char| !letter.is_alphabetic()) {
+        let word = piece.trim_end_matches(|letter: char| !letter.is_alphabetic());
+        if let Some(role) = role_of(word) {
+            let after = name[at + word.len()..].trim_start_matches(['.', '-', '_', ' ']);
+            return Some((role, format!("{}{after}", &name[..at])));
+        }
+        at += piece.len();
+    }
+    None
+}
+
+fn is_digits(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns whether the file's name or one of its directories begins with a word for a sample.
+/// Samples are public, so such a word elsewhere, as in `random_sample`, does not count.
+pub(super) fn is_sample(key: &str) -> bool {
+    key.split('/').any(|part| {
+        let word = part.split(|letter: char| !letter.is_alphabetic()).next();
+        let word = word.unwrap_or_default().to_ascii_lowercase();
+        ["sample", "samples", "example", "examples"].contains(&word.as_str())
+    })
+}
+
+/// A run of digits or of other characters. Numbers compare by their value.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Chunk {
+    /// The number of digits and the digits, without leading zeros.
+    Number(usize, Vec<u8>),
+    Text(Vec<u8>),
+}
+
+/// Returns a value that sorts keys in natural order: `2` before `10`, and `a` before `B`.
+pub(super) fn natural(key: &str) -> Vec<Chunk> {
+    let runs = key
+        .as_bytes()
+        .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
+    let chunk = |run: &[u8]| {
+        if !run[0].is_ascii_digit() {
+            return Chunk::Text(run.to_ascii_lowercase());
+        }
+        let zeros = run.iter().take_while(|digit| **digit == b'0').count();
+        Chunk::Number(run.len() - zeros, run[zeros..].to_vec())
+    };
+    runs.map(chunk).collect()
+}
+
+/// Returns valid, distinct names whose lexicographic order is the order of `keys`. Numbers are
+/// padded with zeros. Other keys get their position as a prefix.
+pub(super) fn in_order(keys: &[&str]) -> Vec<String> {
+    let width = keys.iter().map(|key| key.len()).max().unwrap_or(0);
+    if width <= MAX_LABEL && keys.iter().all(|key| !key.is_empty() && is_digits(key)) {
+        let padded: Vec<String> = keys.iter().map(|key| format!("{key:0>width$}")).collect();
+        if padded.is_sorted_by(|a, b| a < b) {
+            return padded;
+        }
+    }
+    let width = keys.len().to_string().len();
+    let name = |(position, key): (usize, &&str)| {
+        let words = key.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+        let mut label = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+        label.truncate(MAX_LABEL);
+        let name = format!("{position:0width$}-{label}");
+        name.trim_end_matches('-').to_owned()
+    };
+    (1..).zip(keys).map(name).collect()
+}

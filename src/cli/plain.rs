@@ -1,0 +1,189 @@
+//! Turns the PROBLEM argument of `gavel judge` and `gavel verify` into the directory of a package.
+//! Archives are unpacked, and plain folders of testcases are converted.
+//!
+//! **Invariant**: files are written only below the given temporary directory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use actors::in_full;
+use judging::packages::plain::{self, Options};
+use judging::packages::{FILE_NAME_RULE, archives, is_file_name, is_package};
+use judging::validation::Tolerance;
+
+use super::built_in;
+use gavel_config::units::{Size, parse_size};
+
+/// The time limit of a plain folder if none is given.
+const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(2);
+
+/// The settings that a plain folder does not contain.
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
+#[command(next_help_heading = "Plain folders of testcases")]
+pub(super) struct PlainArgs {
+    /// Memory limit per testcase: 256MiB [default: that of the pool]
+    #[arg(long, value_name = "SIZE", value_parser = memory_limit)]
+    memory_limit: Option<u64>,
+    /// How output is compared with the answer [default: tokens]
+    #[arg(long, value_enum, value_name = "MODE")]
+    compare: Option<Compare>,
+    /// Ignores letter case in the comparison
+    #[arg(long)]
+    ignore_case: bool,
+    /// Allows this absolute or relative error in numbers: 1e-6
+    #[arg(long, value_name = "E", value_parser = tolerance)]
+    tolerance: Option<String>,
+    /// The file that programs read instead of standard input
+    #[arg(long, value_name = "NAME", value_parser = file_name)]
+    input_file: Option<String>,
+    /// The file that programs write instead of standard output
+    #[arg(long, value_name = "NAME", value_parser = file_name)]
+    output_file: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Compare {
+    /// Word by word
+    Tokens,
+    /// Word by word within each line
+    Lines,
+    /// White space must match too
+    Exact,
+}
+
+/// The options for opening a problem.
+#[derive(Clone, Debug)]
+pub(super) struct Opening {
+    pub(super) args: PlainArgs,
+    /// The time limit of a plain folder.
+    pub(super) time_limit: Option<Duration>,
+    /// Source files that become the accepted submissions of a plain folder.
+    pub(super) solutions: Vec<PathBuf>,
+    /// The resolved directories that links may point to.
+    pub(super) linked: Vec<PathBuf>,
+}
+
+/// The reason why a problem cannot be opened.
+#[derive(Debug)]
+pub(super) struct Refusal {
+    pub(super) code: &'static str,
+    pub(super) message: String,
+}
+
+/// The directory of a package.
+pub(super) struct Located {
+    pub(super) root: PathBuf,
+    /// Whether it was converted from a plain folder.
+    pub(super) was_plain: bool,
+}
+
+impl Opening {
+    /// Returns the package for `problem`, which is written below `scratch` if necessary. Blocks.
+    pub(super) fn locate(&self, problem: &Path, scratch: &Path) -> Result<Located, Refusal> {
+        let is_packed = problem.is_file() && archives::is_archive(problem);
+        let (dir, linked) = if is_packed {
+            let into = scratch.join("unpacked");
+            let unpacked = archives::unpack_file(problem, &into, archives::Bounds::default());
+            let dir = unpacked.map_err(|error| refusal(error.code(), in_full(&error)))?;
+            (dir, &[][..])
+        } else {
+            let dir = built_in::resolve(problem, scratch)
+                .map_err(|error| refusal("package_unreadable", format!("{error:#}")))?;
+            (dir, &self.linked[..])
+        };
+        let was_plain = plain::is_plain(&dir);
+        let shown = problem.display();
+        let root = if was_plain {
+            self.convert(&dir, linked, scratch)?
+        } else if !is_packed && !is_package(&dir) {
+            let why = built_in::why_no_package(problem);
+            let message = format!("{shown} is not a problem package: {why}");
+            return Err(refusal("package_not_found", message));
+        } else if self.args != PlainArgs::default() || !self.solutions.is_empty() {
+            return Err(only_for_plain_folders(problem));
+        } else {
+            dir
+        };
+        Ok(Located { root, was_plain })
+    }
+
+    fn convert(&self, dir: &Path, linked: &[PathBuf], scratch: &Path) -> Result<PathBuf, Refusal> {
+        let real = dir.canonicalize().unwrap_or_default();
+        let name = dir.file_name().or(real.file_name());
+        let root = scratch.join("plain").join(name.unwrap_or("plain".as_ref()));
+        let options = Options {
+            memory_bytes: self.args.memory_limit,
+            validator_flags: self.args.validator_flags(),
+            input_file: self.args.input_file.clone(),
+            output_file: self.args.output_file.clone(),
+            ..Options::new(self.time_limit.unwrap_or(DEFAULT_TIME_LIMIT))
+        };
+        plain::write_package(dir, linked, &root, &options)
+            .map_err(|error| refusal(error.code(), in_full(&error)))?;
+        for solution in &self.solutions {
+            add_solution(&root, solution).map_err(|error| {
+                let message = format!("failed to add {}: {error}", solution.display());
+                refusal("package_unreadable", message)
+            })?;
+        }
+        Ok(root)
+    }
+}
+
+impl PlainArgs {
+    fn validator_flags(&self) -> Vec<String> {
+        let mut flags = Vec::new();
+        flags.extend((!self.ignore_case).then_some("case_sensitive"));
+        match self.compare {
+            None | Some(Compare::Tokens) => {}
+            Some(Compare::Lines) => flags.push("line_sensitive"),
+            Some(Compare::Exact) => flags.push("space_change_sensitive"),
+        }
+        if let Some(tolerance) = &self.tolerance {
+            flags.extend(["float_tolerance", tolerance.as_str()]);
+        }
+        flags.into_iter().map(str::to_owned).collect()
+    }
+}
+
+/// Refuses options for a package that has its own settings.
+pub(super) fn only_for_plain_folders(problem: &Path) -> Refusal {
+    let message = format!(
+        "{} is a package with its own settings: omit the options for plain folders",
+        problem.display()
+    );
+    refusal("package_rule", message)
+}
+
+fn add_solution(root: &Path, solution: &Path) -> std::io::Result<()> {
+    let name = solution.file_name().and_then(|name| name.to_str());
+    let name = name.filter(|name| is_file_name(name) && name.contains('.'));
+    let invalid = || format!("it needs an extension and {FILE_NAME_RULE}");
+    let name = name.ok_or_else(|| std::io::Error::other(invalid()))?;
+    let accepted = root.join("submissions/accepted");
+    fs::create_dir_all(&accepted)?;
+    let mut source = fs::File::open(solution)?;
+    std::io::copy(&mut source, &mut fs::File::create_new(accepted.join(name))?).map(drop)
+}
+
+fn refusal(code: &'static str, message: String) -> Refusal {
+    Refusal { code, message }
+}
+
+fn memory_limit(text: &str) -> Result<u64, String> {
+    let Size(bytes) = parse_size(text)?;
+    let is_valid = (1 << 20..=1 << 40).contains(&bytes);
+    let invalid = || "expected a size from 1MiB to 1024GiB, such as 256MiB".to_owned();
+    is_valid.then_some(bytes).ok_or_else(invalid)
+}
+
+fn tolerance(text: &str) -> Result<String, &'static str> {
+    let parsed = text.parse::<Tolerance>().map(|_| text.to_owned());
+    parsed.map_err(|()| "expected a number of at least 0, such as 1e-6")
+}
+
+fn file_name(text: &str) -> Result<String, String> {
+    let valid = is_file_name(text).then(|| text.to_owned());
+    valid.ok_or_else(|| format!("expected {FILE_NAME_RULE}"))
+}
