@@ -30,13 +30,14 @@ pub struct Contests {
 impl Contests {
     /// Returns warnings about the loaded contests. A missing problem is only a warning, because it
     /// may be uploaded later.
-    pub fn warnings(&self, is_here: impl Fn(&str, &ProblemId) -> bool) -> Vec<(ContestId, String)> {
+    pub fn warnings(&self, is_here: impl Fn(&ProblemId) -> bool) -> Vec<(ContestId, String)> {
         let mut warnings = self.remarks.clone();
         for contest in self.by_id.values() {
-            let missing = contest
-                .problems
-                .iter()
-                .filter(|problem| !is_here(&contest.tenant, &problem.id));
+            let exists = |id: &ProblemId| {
+                let (owner, name) = id.split().unwrap_or((&contest.tenant, id.as_str()));
+                is_here(id) || is_here(&ProblemId::of_tenant(owner, name))
+            };
+            let missing = contest.problems.iter().filter(|it| !exists(&it.id));
             warnings.extend(missing.map(|problem| {
                 let sentence = format!("there is no problem {:?}", problem.id.as_str());
                 (contest.id.clone(), sentence)

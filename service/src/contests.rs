@@ -23,14 +23,12 @@ impl Service {
         };
         if caller.is_operator() {
             let (contests, problems) = (&self.parts.contests, &self.parts.problems);
-            let is_here =
-                |tenant: &str, id: &_| problems.get(&self.resolve_for(tenant, id)).is_some();
             for (path, message) in &contests.broken {
                 let file = path.file_name().unwrap_or_default().display().to_string();
                 let message = message.clone();
                 list.broken.push(BrokenContest { file, message });
             }
-            for (contest, message) in contests.warnings(is_here) {
+            for (contest, message) in contests.warnings(|id| problems.get(id).is_some()) {
                 let contest = contest.to_string();
                 list.warnings.push(ContestWarning { contest, message });
             }

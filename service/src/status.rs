@@ -1,7 +1,6 @@
 //! Store and admission status for operators.
 
 use actors::admission::GateStatus;
-use judging::ids::{ContestId, ProblemId};
 use serde::Serialize;
 use utoipa::ToSchema;
 

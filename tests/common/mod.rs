@@ -6,6 +6,7 @@ pub(crate) mod feed;
 pub(crate) mod http;
 pub(crate) mod languages;
 pub(crate) mod left;
+pub(crate) mod owners;
 pub(crate) mod packages;
 pub(crate) mod people;
 pub(crate) mod random;

@@ -4,6 +4,7 @@ mod authentication;
 mod limits;
 mod managing;
 mod opening;
+mod problems;
 mod routes;
 mod runs;
 mod tenants;

@@ -143,7 +143,8 @@ pub(crate) async fn create_submissions(
             .await?
             .receipt)
     };
-    let unpacked_bytes = |draft: &Draft| system.service().unpacked_bytes(draft);
+    let unpacked_bytes =
+        |caller: &Caller, draft: &Draft| system.service().unpacked_bytes(caller, draft);
     take_all(
         &system,
         &request,
@@ -180,7 +181,7 @@ pub(crate) async fn create_runs(
         &request,
         payload,
         |json| runs::draft(system.service(), json),
-        |_| 0,
+        |_, _| 0,
         take,
     )
     .await
@@ -219,7 +220,7 @@ async fn take_all<D>(
     request: &HttpRequest,
     payload: web::Payload,
     read: impl Fn(Value) -> Result<(D, Vec<String>), ApiError>,
-    unpacked_bytes: impl Fn(&D) -> usize,
+    unpacked_bytes: impl Fn(&Caller, &D) -> usize,
     take: impl AsyncFn(&Caller, D, Option<String>) -> Result<Receipt, Refusal>,
 ) -> Result<HttpResponse, ApiError> {
     let (mut caller, body) =
@@ -229,9 +230,10 @@ async fn take_all<D>(
     }
     let (drafts, mut reservation) = body.parse(|it| judging::json::parse_batch(it, MOST, read))?;
     let drafts = bounded(drafts, "items")?;
-    let sizes = drafts
-        .iter()
-        .map(|it| it.as_ref().map_or(0, |(draft, _)| unpacked_bytes(draft)));
+    let sizes = drafts.iter().map(|it| {
+        it.as_ref()
+            .map_or(0, |(draft, _)| unpacked_bytes(&caller, draft))
+    });
     let groups = groups(sizes);
     reservation.grow(groups.iter().map(|(_, bytes)| *bytes).max().unwrap_or(0))?;
     let key = idempotency_key(request.headers())?;

@@ -1,8 +1,4 @@
 //! Lists and reads problems.
-#![expect(
-    unused_qualifications,
-    reason = "the path macro spells the type of the query out in full"
-)]
 
 use actix_web::web;
 use judging::ids::ProblemId;

@@ -36,7 +36,7 @@ async fn commands() -> Vec<String> {
         .filter(|line| line.contains("hello.py"))
         .map(ToOwned::to_owned)
         .collect();
-    assert_eq!(commands.len(), 4, "{lines}");
+    assert_eq!(commands.len(), 6, "{lines}");
     commands
 }
 

@@ -31,6 +31,8 @@ pub struct Definition {
     tolerance: Option<f64>,
     /// The files of the checker.
     checker_files: Vec<String>,
+    input_file: Option<String>,
+    output_file: Option<String>,
     /// The groups, if they have points.
     groups: Vec<Group>,
     /// In judging order.
@@ -96,6 +98,8 @@ impl Definition {
                     .map(Tolerance::value)
             }),
             checker_files: files.map(|it| it.name.clone()).collect(),
+            input_file: package.input_file.clone(),
+            output_file: package.output_file.clone(),
             groups: groups(package),
             testcases: (1..).zip(&package.testcases).map(summary).collect(),
             solutions: package
@@ -134,6 +138,8 @@ fn summary((number, testcase): (usize, &Testcase)) -> TestcaseSummary {
 fn comparison(flags: &Flags) -> Comparison {
     if flags.space_change_sensitive {
         Comparison::Exact
+    } else if flags.line_sensitive {
+        Comparison::Lines
     } else if flags.compares_numbers() {
         Comparison::Tolerance
     } else {

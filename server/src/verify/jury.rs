@@ -119,7 +119,11 @@ pub fn stand_in(system: &System, language: &str) -> Option<JuryLanguage> {
 pub fn off(system: &System, language: &str) -> Option<Skipped> {
     let refusal = match system.judging() {
         Some(judging) => off_here(&judging.pools, language)?,
-        None => system.service().check_available(&language.into()).err()?,
+        None => system
+            .service()
+            .check_available(&language.into())
+            .err()?
+            .into(),
     };
     Some(Skipped {
         reason: refusal.in_a_line(),

@@ -71,6 +71,12 @@ pub struct ProblemView {
     /// True if contestants submit answer files instead of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     submit_answer: bool,
+    /// The file that programs must read in place of standard input.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    input_file: Option<String>,
+    /// The file that programs must write in place of standard output.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    output_file: Option<String>,
     /// Content hash of the package.
     package: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
@@ -234,6 +240,8 @@ impl Service {
                 "pass-fail"
             },
             submit_answer: package.kind.submit_answer,
+            input_file: package.input_file.clone(),
+            output_file: package.output_file.clone(),
             package: package.hash.to_string(),
             format: package.format,
             uploaded: self.parts.problems.is_uploaded(&package.id),

@@ -2,16 +2,20 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use actors::problems::Incoming;
 use judging::definitions::{Edit, Editor, ProblemBody, Visibility};
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::{self, Leniency, ProblemPackage, archives};
+use judging::packages::{self, Leniency, ProblemPackage, archives, plain};
 use judging::tenants::OPERATOR;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::ProblemError;
 use crate::{Caller, Refusal, Scope, Service};
+
+/// The time limit of a plain folder, unless the request has one.
+const PLAIN_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 /// What a new version of a problem is made from.
 pub enum Source {
@@ -149,7 +153,12 @@ impl Service {
                 archive, settings, ..
             } => {
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
-                // PLAIN
+                if plain::is_plain(root) {
+                    plain::convert(root, PLAIN_TIME_LIMIT).map_err(broken)?;
+                    let note =
+                        "a plain folder has no time limit, so it is 1 s; set it with timeLimitMs";
+                    warnings.extend(settings.time_limit_ms.is_none().then(|| note.to_owned()));
+                }
                 if changes_files(&settings) {
                     // Editing a copy follows no link of the archive.
                     let package =

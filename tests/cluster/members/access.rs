@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::looks::system;
 use super::replies::{order, producer, wait_for_reply};
+use crate::common::owners::check_isolation;
 use crate::common::people::{Caller, admin, assert_disconnected, try_admin};
 use crate::fixture::member::Member;
 use crate::fixture::{Fixture, WAIT_TIMEOUT, until};
@@ -77,6 +78,22 @@ fn keys_and_sessions_hold_at_every_gateway() {
         assert!([401, 503].contains(&response.status), "{response:?}");
         response.status == 401
     });
+}
+
+#[test]
+fn two_tenants_keep_their_problems_apart_at_two_gateways() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let (_host, data) = (fixture.judgehost("j1"), &first.start.data);
+    let with_producer = format!("tenant add a --broker-user {}", producer(&fixture));
+    for line in ["init", &with_producer, "tenant add b"] {
+        admin(data, line);
+    }
+    check_isolation(data, [first.url(), second.url()]);
+    let wire = fixture.wire();
+    let body = json!({"problem": "twin", "language": "bash", "source": "echo 3"});
+    let reply = wait_for_reply(&wire, &order(&wire, &fixture, &body), "done");
+    assert_eq!([&reply["problem"], &reply["verdict"]], ["twin", "WA"]);
 }
 
 #[test]

@@ -34,21 +34,28 @@ GET /api/v1/webhooks/secret                          401  403  403  403  403  20
 GET /api/v1/webhooks/dead-letters                    401  403  403  403  200  200  200  200  200
 POST /api/v1/webhooks/dead-letters/{id}/resend       401  403  403  403  404  404  404  403  404
 DELETE /api/v1/webhooks/{id}                         401  403  403  403  403  404  404  403  404
-GET /api/v1/problems                                 200  200  200  200  200  200  200  200  200
-POST /api/v1/problems                                401  403  403  403  403  403  403  403  415
-GET /api/v1/problems/{id}                            404  404  404  200  200  200  404  200  200
-GET /api/v1/problems/{id}/statement                  404  404  404  200  200  200  404  200  200
-GET /api/v1/problems/{id}/statement/{file}           404  404  404  404  404  404  404  404  404
-DELETE /api/v1/problems/{id}                         401  403  403  403  403  403  403  403  409
-GET /api/v1/problems/{id}/versions                   401  403  403  403  403  403  403  200  200
-DELETE /api/v1/problems/{id}/versions/{hash}         401  403  403  403  403  403  403  403  409
-POST /api/v1/problems/{id}/verify                    401  403  403  403  403  403  403  403  404
 GET /api/v1/languages                                200  200  200  200  200  200  200  200  200
 GET /api/v1/contests                                 200  200  200  200  200  200  200  200  200
 GET /api/v1/contests/{id}                            404  200  200  200  200  200  404  200  200
 GET /api/v1/contests/{id}/scoreboard                 404  403  403  200  200  200  404  200  200
 GET /api/v1/system                                   401  403  403  403  403  403  403  200  200
 POST /api/v1/system/faults                           401  403  403  403  403  403  403  403  200
+GET /api/v1/problems                                 200  200  200  200  200  200  200  200  200
+POST /api/v1/problems                                401  403  403  403  403  415  415  403  415
+GET /api/v1/problems/{id}                            404  404  404  200  200  200  404  200  200
+GET /api/v1/problems/{id}/statement                  404  404  404  200  200  200  404  200  200
+GET /api/v1/problems/{id}/statement/{file}           404  404  404  404  404  404  404  404  404
+DELETE /api/v1/problems/{id}                         401  403  403  403  403  403  404  403  409
+GET /api/v1/problems/{id}/versions                   401  403  403  403  403  403  404  200  200
+DELETE /api/v1/problems/{id}/versions/{hash}         401  403  403  403  403  403  404  403  409
+POST /api/v1/problems/{id}/verify                    401  403  403  403  403  404  404  403  404
+GET /api/v1/problems/{id}/package                    401  403  403  403  403  403  404  403  404
+GET /api/v1/problems/{id}/definition                 401  403  403  403  403  403  404  403  200
+PATCH /api/v1/problems/{id}                          401  403  403  403  403  415  415  403  415
+POST /api/v1/problems/{id}/testcases                 401  403  403  403  403  415  415  403  415
+GET /api/v1/problems/{id}/testcases/{number}         401  403  403  403  403  403  404  403  404
+PATCH /api/v1/problems/{id}/testcases/{number}       401  403  403  403  403  415  415  403  415
+DELETE /api/v1/problems/{id}/testcases/{number}      401  403  403  403  403  403  404  403  404
 GET /api/v1/profiles                                 200  200  200  200  200  200  200  200  200
 GET /api/v1/workspaces                               200  200  200  200  200  200  200  200  200
 POST /api/v1/workspaces                              401  400  403  400  400  400  400  403  400
@@ -98,6 +105,7 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
     let at = |id: &str| {
         route
             .replace("{id}", id)
+            .replace("{number}", "9")
             .replace("{file}", "a.png")
             .replace("{hash}", &"0".repeat(64))
     };
@@ -117,6 +125,7 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
             json!({"problem": "sum", "language": "bash", "source": "", "contest": "private", "team": "otters"}),
         ),
         ["problems", _, "verify"] => (at("none"), Value::Null),
+        ["problems", _, "package"] => (at("unseen") + "?version=" + &"0".repeat(64), Value::Null),
         ["problems", ..] => (at("unseen"), Value::Null),
         ["contests", ..] => (at("private") + "?view=jury", Value::Null),
         ["system", ..] => (at(""), json!({"actor": "nobody", "place": "handler"})),
