@@ -1,10 +1,11 @@
-//! Live scoreboards. They are built from the store, updated from the event log, and sent as
-//! snapshots and deltas with the log's sequence numbers.
+//! Live scoreboards. They are built from the store, updated from the event log, and sent to
+//! subscribers as immutable [`Table`]s.
 //!
 //! The API layer holds [`Boards`], and [`ScoreboardActor`] updates it from the log. The scoring
 //! rules are in `judging::scoreboards`.
 
 mod boards;
+mod table;
 #[cfg(test)]
 mod tests;
 
@@ -15,7 +16,8 @@ use actix::prelude::*;
 use judging::contests::Contest;
 pub use judging::scoreboards::View;
 
-pub use boards::{BoardDelta, BoardSnapshot, Boards};
+pub use boards::{BoardSnapshot, Boards};
+pub use table::{Line, Table};
 
 use crate::event_log::{EventBatch, EventLog, follow};
 use crate::impl_supervision_handlers;

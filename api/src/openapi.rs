@@ -106,11 +106,12 @@ pub(crate) async fn document() -> impl Responder {
 }
 
 /// The default description of each status.
-const STATUSES: [(&str, &str); 17] = [
+const STATUSES: [(&str, &str); 18] = [
     ("200", "success"),
     ("201", "created"),
     ("202", "stored durably and queued for judging"),
     ("204", "success, without a response body"),
+    ("304", "the content still has the ETag in If-None-Match"),
     ("400", "the request is malformed"),
     ("401", "credentials are missing or invalid"),
     (
@@ -204,6 +205,9 @@ fn complete(path: &str, operation: &mut Value) {
             response["headers"][name] = json!({"description": text, "schema": {"type": "string"}});
         }
     }
+    if operation["responses"].get("304").is_some() {
+        conditional(path, operation);
+    }
     // A header is present or absent, but never null.
     let parameters = operation
         .get_mut("parameters")
@@ -217,6 +221,24 @@ fn complete(path: &str, operation: &mut Value) {
     }
     if is_probe {
         operation["security"] = json!([]);
+    }
+}
+
+/// Adds the headers of an operation that supports conditional requests.
+fn conditional(path: &str, operation: &mut Value) {
+    let header = |text: &str| json!({"description": text, "schema": {"type": "string"}});
+    for status in ["200", "304"] {
+        let headers = &mut operation["responses"][status]["headers"];
+        headers["ETag"] = header("identifies the content; send it as If-None-Match");
+        if path.ends_with("/scoreboard") {
+            headers["X-Gavel-Cursor"] = header("subscribe with it to receive only later changes");
+        }
+    }
+    let text = "the ETag of a copy that the client has";
+    let parameter = json!({"name": "If-None-Match", "in": "header", "description": text});
+    match &mut operation["parameters"] {
+        Value::Array(all) => all.push(parameter),
+        none => *none = json!([parameter]),
     }
 }
 

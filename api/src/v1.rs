@@ -2,6 +2,7 @@
 
 pub(crate) mod admin;
 pub(crate) mod batches;
+mod conditional;
 pub(crate) mod contests;
 pub(crate) mod create;
 pub(crate) mod editing;

@@ -1,6 +1,7 @@
 //! The WebSocket at `/ws`, and its description.
 
 pub(crate) mod asyncapi;
-pub(crate) mod requests;
+mod parameters;
+mod requests;
 pub(crate) mod session;
 pub(crate) mod websocket;

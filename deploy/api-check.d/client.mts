@@ -38,7 +38,8 @@ await once(socket, 'open');
 send({ type: 'ping' });
 send({ type: 'subscribe', payload: { contestId: 'demo' } });
 send({ type: 'subscribe', payload: { contestId: 'none' } });
-send({ type: 'subscribe', payload: { contestId: 'demo', submissions: true } });
+send({ type: 'subscribe', payload: { contestId: 'demo', submissions: true, since: 1 } });
+send({ type: 'subscribe', payload: { contestId: 'demo', view: 'jury', to: 2, team: 'otters', pieceBytes: 16384 } });
 
 async function until(type: string) {
   while (checked(JSON.parse((await messages.next()).value[0])).type !== type);

@@ -359,6 +359,12 @@ check_page-lints() {
   build_gavel
   GAVEL=$(realpath "${CARGO_TARGET_DIR:-target}/debug/gavel") npm --prefix web run types
   npm --prefix web run check
+  # The scoreboard client and its tests use the same tools.
+  local tools=web/node_modules/.bin scripts=(deploy/examples/scoreboard_client.mjs tests/program/scoreboards/*.mjs)
+  "$tools/prettier" --no-config --print-width 120 --check "${scripts[@]}"
+  "$tools/eslint" --config web/eslint.config.js "${scripts[@]}"
+  "$tools/tsc" --allowJs --checkJs --strict --noEmit --skipLibCheck --module nodenext --target es2022 \
+    --typeRoots web/node_modules/@types --types node "${scripts[@]}"
 }
 
 tests_page() {

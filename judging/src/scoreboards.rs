@@ -237,6 +237,15 @@ impl Scoreboard {
         }
     }
 
+    /// Returns the teams in the order of [`Scoreboard::rows`], as indices into the contest's teams.
+    #[must_use]
+    pub fn order(&self, view: View) -> &[usize] {
+        match view {
+            View::Jury => self.jury.order(),
+            View::Public => self.public.order(),
+        }
+    }
+
     /// Returns the notice that a frozen board must show (CCS Requirements, "Freezing the
     /// Scoreboard"), or `None` if it is not frozen.
     #[must_use]

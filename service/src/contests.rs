@@ -1,12 +1,12 @@
-//! Access to contests and their scoreboards.
+//! Access to contests.
 
-use actors::scoreboard::{BoardSnapshot, View};
+use std::sync::Arc;
+
+use actors::scoreboard::View;
 use judging::contests::Contest;
 use judging::ids::ContestId;
 
-use super::views::standings::{
-    BrokenContest, ContestList, ContestView, ContestWarning, StandingsView, standings,
-};
+use super::views::standings::{BrokenContest, ContestList, ContestView, ContestWarning};
 use super::{Caller, Refusal, Scope, Service};
 
 impl Service {
@@ -51,26 +51,13 @@ impl Service {
         view
     }
 
-    /// Returns the current scoreboard.
-    pub fn scoreboard(
-        &self,
-        caller: &Caller,
-        id: &ContestId,
-        view: View,
-    ) -> Result<StandingsView, Refusal> {
-        self.watched(caller, id, view)?;
-        let snapshot = self.parts.boards.snapshot(id, view);
-        let shown = snapshot.and_then(|snapshot| self.standings(&snapshot));
-        shown.ok_or(Refusal::NoContest)
-    }
-
     /// Returns a contest if the caller may see the given view of its scoreboard.
     pub(super) fn watched(
         &self,
         caller: &Caller,
         id: &ContestId,
         view: View,
-    ) -> Result<&Contest, Refusal> {
+    ) -> Result<&Arc<Contest>, Refusal> {
         caller.needs(Scope::Read)?;
         let contest = self.parts.contests.by_id.get(id);
         let contest = contest.filter(|contest| caller.watches(contest));
@@ -79,12 +66,5 @@ impl Service {
             return Err(caller.may_not("see the jury's scoreboard"));
         }
         Ok(contest)
-    }
-
-    pub(super) fn standings(&self, snapshot: &BoardSnapshot) -> Option<StandingsView> {
-        let contest = self.parts.contests.by_id.get(&snapshot.contest_id)?;
-        let notice = self.parts.boards.freeze_notice(&contest.id);
-        let notice = notice.filter(|_| snapshot.view == View::Public);
-        Some(standings(contest, snapshot, notice))
     }
 }

@@ -24,6 +24,7 @@ mod refusal;
 pub mod renewed;
 mod rights;
 mod running;
+pub mod scoreboards;
 mod statements;
 mod status;
 mod submitting;

@@ -9,12 +9,12 @@ use actors::store::State;
 use bytestring::ByteString;
 use judging::audiences::Audience;
 use judging::events::Event;
-use judging::ids::SubmissionId;
+use judging::ids::{ContestId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::scoreboards::View;
 
 use super::rights::Visibility;
-use super::views::standings::ScoreboardMessage;
+use super::scoreboards::{BoardFeed, BoardOptions};
 use super::views::{Seen, feed, lists, sees, times};
 use super::{Caller, Refusal, Scope, Service};
 
@@ -31,10 +31,11 @@ pub struct Watch {
     visibilities: HashMap<SubmissionId, Option<Visibility>>,
     /// The submissions whose queue position is followed, with the last position sent.
     positions: HashMap<SubmissionId, usize>,
+    boards: HashMap<(ContestId, View), BoardFeed>,
 }
 
 impl Service {
-    /// Opens a watch without subscriptions. Use [`Watch::text`] to encode the frames from its
+    /// Opens a watch without subscriptions. Use [`Watch::messages`] to encode the frames from its
     /// inbox.
     pub fn watch(self: &Arc<Self>, caller: Caller) -> (Watch, Inbox) {
         let (session, inbox) = self.parts.hub.open();
@@ -44,6 +45,7 @@ impl Service {
             session,
             visibilities: HashMap::new(),
             positions: HashMap::new(),
+            boards: HashMap::new(),
         };
         (watch, inbox)
     }
@@ -77,7 +79,7 @@ impl Service {
     }
 
     fn encode(&self, frame: &Frame, audience: Audience) -> Option<String> {
-        let message = match &frame.content {
+        match &frame.content {
             Content::Event(one) => {
                 let head = || {
                     self.parts
@@ -89,32 +91,15 @@ impl Service {
                         .snippet
                 };
                 let snippet = matches!(one.event, Event::Judged(_)).then(head).flatten();
-                return feed::event(one, audience, self.is_replica(), snippet);
+                feed::event(one, audience, self.is_replica(), snippet)
             }
             Content::Change(found) => {
                 let line = Seen::by(audience, lists::line(found.as_ref().clone()));
-                return Some(feed::envelope(
-                    "submission_changed",
-                    frame.seq,
-                    times::now(),
-                    line,
-                ));
+                let at = times::now();
+                Some(feed::envelope("submission_changed", frame.seq, at, line))
             }
-            Content::BoardSnapshot(snapshot) => ScoreboardMessage::Snapshot {
-                standings: self.standings(snapshot)?,
-            },
-            Content::BoardDelta(delta) => ScoreboardMessage::Delta {
-                contest_id: delta.contest_id.to_string(),
-                view: delta.view,
-                rows: delta.rows.clone(),
-            },
-        };
-        Some(feed::envelope(
-            "scoreboard",
-            frame.seq,
-            times::now(),
-            message,
-        ))
+            Content::Board { .. } => None,
+        }
     }
 }
 
@@ -124,7 +109,7 @@ impl Watch {
     }
 
     /// Subscribes to a topic. A submission is replayed from its start unless `since` is given, and
-    /// a scoreboard starts with a snapshot.
+    /// a scoreboard starts with a snapshot unless `board` has a cursor that is still valid.
     ///
     /// Returns the submission's id if it is unknown here but may just have been accepted by another
     /// gateway. See [`Watch::give_up`].
@@ -132,6 +117,7 @@ impl Watch {
         &mut self,
         topic: Topic,
         since: Option<u64>,
+        board: &BoardOptions,
     ) -> Result<Option<SubmissionId>, Refusal> {
         self.caller.needs(Scope::Read)?;
         let id = match &topic {
@@ -142,9 +128,10 @@ impl Watch {
                 return Ok(None);
             }
             Topic::Board(contest, view) => {
-                self.service.watched(&self.caller, contest, *view)?;
-                self.session
-                    .subscribe(topic, since.filter(|since| *since > 0))?;
+                let found = self.service.watched(&self.caller, contest, *view)?;
+                let feed = BoardFeed::new(board, &self.caller, Arc::clone(found))?;
+                self.session.subscribe(topic.clone(), None)?;
+                self.boards.insert((contest.clone(), *view), feed);
                 return Ok(None);
             }
         };
@@ -161,9 +148,13 @@ impl Watch {
     /// Unsubscribes from a topic.
     pub fn unsubscribe(&mut self, topic: &Topic) {
         self.session.unsubscribe(topic);
-        if let Topic::Submission(id) = topic {
-            self.visibilities.remove(id);
-            self.positions.remove(id);
+        match topic {
+            Topic::Submission(id) => {
+                self.visibilities.remove(id);
+                self.positions.remove(id);
+            }
+            Topic::Board(contest, view) => drop(self.boards.remove(&(contest.clone(), *view))),
+            Topic::Submissions(_) => {}
         }
     }
 
@@ -178,15 +169,26 @@ impl Watch {
         Ok(())
     }
 
-    /// Encodes a frame for this caller, or returns `None` if it is hidden. Each frame is encoded
-    /// once per audience.
-    pub fn text(&mut self, frame: &Frame) -> Option<ByteString> {
+    /// Encodes a frame for this caller. A hidden frame gives no message, and a scoreboard in pieces
+    /// gives several.
+    pub fn messages(&mut self, frame: &Frame) -> Vec<ByteString> {
         // A new replica may read the first account, and many later events, before this
         // unauthenticated connection is closed.
         let came_when_open = self.caller.is_operator() && self.caller.tenant.name().is_none();
         if came_when_open && !self.service.access().is_open().unwrap_or(true) {
-            return None;
+            return Vec::new();
         }
+        let Content::Board { table, after } = &frame.content else {
+            return Vec::from_iter(self.text(frame));
+        };
+        let notice = || self.service.parts.boards.freeze_notice(&table.contest_id);
+        let feed = self.boards.get_mut(&(table.contest_id.clone(), table.view));
+        feed.map(|feed| feed.shared_messages(frame, (table, *after), notice))
+            .unwrap_or_default()
+    }
+
+    /// Encodes a frame about a submission, once per audience.
+    fn text(&mut self, frame: &Frame) -> Option<ByteString> {
         let audience = match &frame.content {
             Content::Event(one) => {
                 let visibility = self.visibility(one.event.submission())?;
@@ -198,8 +200,7 @@ impl Watch {
                 let (_, visibility) = self.service.seen(&self.caller, found.as_ref().clone())?;
                 Some(visibility.audience).filter(|it| *it != Audience::Public)?
             }
-            // Each scoreboard view has its own frames.
-            Content::BoardSnapshot(_) | Content::BoardDelta(_) => Audience::Public,
+            Content::Board { .. } => return None,
         };
         frame.encoded(audience, |frame| {
             self.service.encode(frame, audience).map(ByteString::from)

@@ -45,7 +45,7 @@ impl Board {
             .context("failed to parse the server's scoreboard")?;
         self.changed.clear();
         let rows = match message {
-            ScoreboardMessage::Snapshot { standings } => {
+            ScoreboardMessage::Snapshot { standings, .. } => {
                 self.title = plain(&standings.name).into_owned();
                 self.notice = standings.freeze_notice;
                 self.labels = standings

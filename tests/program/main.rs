@@ -54,6 +54,8 @@ mod released;
 #[cfg(test)]
 mod runs;
 #[cfg(test)]
+mod scoreboards;
+#[cfg(test)]
 mod serving;
 #[cfg(test)]
 mod sessions;

@@ -1,30 +1,27 @@
 //! The scoreboards of all contests and their subscribers. Updates and subscriptions take the same
 //! lock.
 //!
-//! Sequence numbers are those of the event log. A board keeps its newest deltas, so a subscriber
-//! that reconnects soon gets those, and others get a snapshot. A change without an event, such as a
-//! thaw or a rebuild, sends snapshots.
+//! A subscriber gets the current [`Table`] and then newer ones, from which its session derives
+//! snapshots and deltas. A change without an event, such as a thaw or a rebuild, starts an epoch.
 //!
-//! One verdict can change the ranks of thousands of teams, and each is a row to send. Deltas are
-//! therefore only computed for views with subscribers, and changes are batched briefly after a
-//! large delta.
+//! One verdict can change the ranks of thousands of teams, and each is a row to send. Tables are
+//! therefore only computed for views that somebody reads, and changes are batched briefly after a
+//! large update.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use judging::contests::{Contest, Phase};
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContestId, SubmissionId, Timestamp};
-use judging::scoreboards::{Change, Row, Scoreboard, View};
+use judging::scoreboards::{Change, Scoreboard, View};
 use parking_lot::Mutex;
-use serde::Serialize;
 
+use super::table::Table;
 use crate::clock::Clock;
 use crate::sessions::{Content, Frame, Outbox};
 use crate::store::ContestEntry;
 
-/// Deltas kept per board and view. A subscriber that missed more gets a snapshot.
-const KEPT_DELTAS: usize = 64;
 /// The largest delta, in rows, that is not followed by a pause.
 const FREE_ROWS: usize = 64;
 /// The rate limit in rows per millisecond while changes keep arriving. Writing that many takes a
@@ -32,33 +29,12 @@ const FREE_ROWS: usize = 64;
 const ROWS_PER_MS: usize = 10;
 
 /// A whole board.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug, PartialEq)]
 pub struct BoardSnapshot {
-    /// The contest.
-    pub contest_id: ContestId,
-    /// The view: jury or public.
-    pub view: View,
     /// The sequence number of the last event that the snapshot includes.
     pub seq: u64,
-    /// Whether the public board hides the end of the contest.
-    pub frozen: bool,
-    /// All rows, best first.
-    pub rows: Vec<Row>,
-}
-
-/// Rows of a board that changed.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct BoardDelta {
-    /// The contest.
-    pub contest_id: ContestId,
-    /// The view: jury or public.
-    pub view: View,
-    /// The sequence number of the event that changed the rows.
-    pub seq: u64,
-    /// The rows that look different now, best first.
-    pub rows: Vec<Row>,
+    /// The rows.
+    pub table: Arc<Table>,
 }
 
 struct Watcher {
@@ -67,11 +43,10 @@ struct Watcher {
 }
 
 /// One view of one board.
-#[derive(Default)]
 struct Side {
-    deltas: VecDeque<Arc<Frame>>,
-    /// A subscriber whose last sequence number is below this gets a snapshot.
-    deltas_from: u64,
+    table: Arc<Table>,
+    /// The version of the table that was last sent to all subscribers.
+    sent: u64,
     /// Changes are batched until this time.
     gathers_until: Timestamp,
     watchers: Vec<Watcher>,
@@ -112,17 +87,12 @@ impl Boards {
     /// The board of a contest now; `None` when there is no such contest.
     #[must_use]
     pub fn snapshot(&self, contest: &ContestId, view: View) -> Option<BoardSnapshot> {
-        let state = self.state.lock();
-        Some(state.boards.get(contest)?.snapshot(view, self.clock.now()))
-    }
-
-    /// Sends pending changes, and returns the sequence number up to which subscribers are up to
-    /// date.
-    pub(crate) fn sent(&self, contest: &ContestId, view: View) -> Option<u64> {
         let mut state = self.state.lock();
         let board = state.boards.get_mut(contest)?;
-        board.send_changes(view, self.clock.now());
-        Some(board.seq)
+        Some(BoardSnapshot {
+            seq: board.seq,
+            table: board.table(view),
+        })
     }
 
     /// The sentence a frozen board must show; `None` when it is not frozen.
@@ -184,19 +154,19 @@ impl Boards {
         if contest.thaw.is_some_and(|thaw| thaw <= now) {
             scoreboard.apply(&Change::Thawed);
         }
-        let board = state
-            .boards
-            .entry(contest.id.clone())
-            .or_insert_with(|| Board {
-                scoreboard: Scoreboard::new(Arc::clone(contest)),
-                seq,
-                phase: contest.phase(now),
-                jury: Side::default(),
-                public: Side::default(),
-            });
-        board.scoreboard = scoreboard;
-        board.seq = board.seq.max(seq);
-        board.send_snapshots(now);
+        if let Some(board) = state.boards.get_mut(&contest.id) {
+            board.scoreboard = scoreboard;
+            board.seq = board.seq.max(seq);
+            return board.start_epoch();
+        }
+        let board = Board {
+            seq,
+            phase: contest.phase(now),
+            jury: Side::new(Table::first(&mut scoreboard, View::Jury)),
+            public: Side::new(Table::first(&mut scoreboard, View::Public)),
+            scoreboard,
+        };
+        state.boards.insert(contest.id.clone(), board);
     }
 
     /// Applies events of the log in order.
@@ -225,18 +195,18 @@ impl Boards {
             let phase = contest.phase(now);
             if thaws || phase != board.phase {
                 board.phase = phase;
-                board.send_snapshots(now);
+                board.start_epoch();
             } else {
                 board.send_changes_if_due(now);
             }
         }
     }
 
+    /// Sends the current table, and later ones. Returns false if there is no such contest.
     pub(crate) fn subscribe(
         &self,
         contest: &ContestId,
         view: View,
-        since: Option<u64>,
         session: u64,
         outbox: &Arc<Outbox>,
     ) -> bool {
@@ -244,23 +214,14 @@ impl Boards {
         let Some(board) = state.boards.get_mut(contest) else {
             return false;
         };
-        board.send_changes(view, self.clock.now());
-        let missed: Option<Vec<_>> = since
-            .filter(|since| *since >= board.side(view).deltas_from && *since <= board.seq)
-            .map(|since| {
-                board
-                    .side(view)
-                    .deltas
-                    .iter()
-                    .filter(|frame| frame.seq > since)
-                    .cloned()
-                    .collect()
-            });
-        match missed {
-            Some(deltas) => deltas.iter().for_each(|frame| outbox.push(frame)),
-            None => outbox.push(&board.snapshot_frame(view, self.clock.now())),
+        let table = board.table(view);
+        let after = table.version;
+        outbox.push(&Frame::new(board.seq, Content::Board { table, after }));
+        let side = board.side(view);
+        if side.watchers.is_empty() {
+            side.sent = after;
         }
-        board.side(view).watchers.push(Watcher {
+        side.watchers.push(Watcher {
             session,
             outbox: Arc::clone(outbox),
         });
@@ -316,21 +277,14 @@ impl Board {
         }
     }
 
-    fn snapshot(&self, view: View, now: Timestamp) -> BoardSnapshot {
-        BoardSnapshot {
-            contest_id: self.scoreboard.contest().id.clone(),
-            view,
-            seq: self.seq,
-            frozen: self.scoreboard.freeze_notice(now).is_some(),
-            rows: self.scoreboard.rows(view),
+    /// Returns the table with all changes so far.
+    fn table(&mut self, view: View) -> Arc<Table> {
+        let mut table = Arc::clone(&self.side(view).table);
+        if self.scoreboard.has_changed(view) {
+            table = Arc::new(table.next(&mut self.scoreboard));
+            self.side(view).table = Arc::clone(&table);
         }
-    }
-
-    fn snapshot_frame(&self, view: View, now: Timestamp) -> Arc<Frame> {
-        Frame::new(
-            self.seq,
-            Content::BoardSnapshot(Arc::new(self.snapshot(view, now))),
-        )
+        table
     }
 
     /// Sends changes unless the view has no subscribers or is batching.
@@ -343,54 +297,47 @@ impl Board {
         }
     }
 
-    /// Sends changes to subscribers, and keeps the delta for those that reconnect.
     fn send_changes(&mut self, view: View, now: Timestamp) {
-        if !self.scoreboard.has_changed(view) {
+        let (table, seq) = (self.table(view), self.seq);
+        let side = self.side(view);
+        if table.version == side.sent {
             return;
         }
-        let (rows, seq) = (self.scoreboard.changes(view), self.seq);
-        if rows.len() > FREE_ROWS {
-            let pause = (rows.len() / ROWS_PER_MS) as i64;
-            self.side(view).gathers_until = Timestamp(now.0.saturating_add(pause));
+        let changed = table.lines.iter().filter(|line| line.version > side.sent);
+        let rows = changed.count();
+        if rows > FREE_ROWS {
+            side.gathers_until = Timestamp(now.0.saturating_add((rows / ROWS_PER_MS) as i64));
         }
-        let delta = BoardDelta {
-            contest_id: self.scoreboard.contest().id.clone(),
-            view,
-            seq,
-            rows,
-        };
-        let frame = Frame::new(seq, Content::BoardDelta(Arc::new(delta)));
-        let teams = self.scoreboard.contest().teams.len();
-        let side = self.side(view);
-        side.watchers
-            .iter()
-            .for_each(|watcher| watcher.outbox.push(&frame));
-        side.deltas.push_back(frame);
-        let rows = |frame: &Arc<Frame>| match &frame.content {
-            Content::BoardDelta(delta) => delta.rows.len(),
-            Content::BoardSnapshot(_) | Content::Event(_) | Content::Change(_) => 0,
-        };
-        // More rows than the board has are no better than a snapshot.
-        while (side.deltas.len() > KEPT_DELTAS
-            || side.deltas.iter().map(rows).sum::<usize>() > teams.max(KEPT_DELTAS))
-            && let Some(dropped) = side.deltas.pop_front()
-        {
-            side.deltas_from = dropped.seq;
+        side.send(seq);
+    }
+
+    /// Starts a new epoch, so that all subscribers get a snapshot, including those that reconnect.
+    fn start_epoch(&mut self) {
+        for view in [View::Jury, View::Public] {
+            let (table, seq) = (Table::first(&mut self.scoreboard, view), self.seq);
+            let side = self.side(view);
+            (side.table, side.sent) = (Arc::new(table), 0);
+            side.send(seq);
+        }
+    }
+}
+
+impl Side {
+    fn new(table: Table) -> Self {
+        Self {
+            table: Arc::new(table),
+            sent: 0,
+            gathers_until: Timestamp::default(),
+            watchers: Vec::new(),
         }
     }
 
-    /// Sends a snapshot to all subscribers. Those that reconnect later also get one.
-    fn send_snapshots(&mut self, now: Timestamp) {
-        for view in [View::Jury, View::Public] {
-            let frame = self.snapshot_frame(view, now);
-            self.scoreboard.changes(view);
-            let next = self.seq + 1;
-            let side = self.side(view);
-            side.deltas.clear();
-            side.deltas_from = next;
-            side.watchers
-                .iter()
-                .for_each(|watcher| watcher.outbox.push(&frame));
+    fn send(&mut self, seq: u64) {
+        let table = Arc::clone(&self.table);
+        let after = std::mem::replace(&mut self.sent, table.version);
+        let frame = Frame::new(seq, Content::Board { table, after });
+        for watcher in &self.watchers {
+            watcher.outbox.push(&frame);
         }
     }
 }

@@ -12,9 +12,9 @@ use judging::verdicts::Verdict;
 
 use super::*;
 use crate::clock::ManualClock;
-use crate::sessions::{Content, Delivery, Hub, Inbox, Topic};
+use crate::sessions::{Content, Delivery, Hub, Inbox, SessionHub, Topic};
 use crate::store::StoreConfig;
-use crate::store::samples::{judged, submission};
+use crate::store::samples::{judged, started, submission};
 use crate::supervision::{Faults, PanicPlace, Ping, Supervision};
 
 const START: i64 = 1_700_000_000_000;
@@ -86,19 +86,21 @@ impl House {
 
     /// Solved problems and penalty of each team, best first.
     fn standings(&self, view: View) -> Vec<(String, u32, u64)> {
-        let rows = self.snapshot(view).rows.into_iter();
-        rows.map(|row| (row.team_id.0, row.num_solved, row.total_time))
+        let table = self.snapshot(view).table;
+        let rows = table.ranked().map(|line| &line.row);
+        rows.map(|it| row(&it.team_id.0, it.num_solved, it.total_time))
             .collect()
     }
 }
 
-/// Reads all queued deliveries, each as `s` (snapshot) or `d` (delta) and its sequence number.
+/// Reads all queued deliveries, each as `s` (the start of an epoch) or `d` (a later version) and
+/// its sequence number.
 fn drain(inbox: &mut Inbox) -> Vec<String> {
     let name = |delivery| match delivery {
         Delivery::Frame(frame) => match &frame.content {
-            Content::BoardSnapshot(board) => format!("s{}", board.seq),
-            Content::BoardDelta(delta) => format!("d{}", delta.seq),
-            Content::Event(_) | Content::Change(_) => "event".to_owned(),
+            Content::Board { table, .. } if table.version == 0 => format!("s{}", frame.seq),
+            Content::Board { .. } => format!("d{}", frame.seq),
+            Content::Event(_) | Content::Change(_) => format!("e{}", frame.seq),
         },
         Delivery::Resync { last_seq } => format!("resync {last_seq}"),
     };
@@ -134,7 +136,7 @@ async fn a_board_is_built_from_the_store_and_changed_by_the_log() {
 }
 
 #[actix::test]
-async fn a_watcher_gets_a_snapshot_then_deltas_and_resumes_by_since() {
+async fn a_watcher_gets_the_current_table_and_then_each_change() {
     let house = house(vec![by_team(1, "1", 10)]).await;
     let (mut session, mut inbox) = house.hub.open();
     session
@@ -145,20 +147,34 @@ async fn a_watcher_gets_a_snapshot_then_deltas_and_resumes_by_since() {
         .append(vec![judged(1, Verdict::Ac), by_team(2, "2", 11)])
         .await;
     assert_eq!(drain(&mut inbox), ["d2", "d3"]);
-    let (mut back, mut inbox) = house.hub.open();
-    back.subscribe(Topic::Board(id(), View::Public), Some(2))
-        .expect("it watches");
-    assert_eq!(drain(&mut inbox), ["d3"]);
-    back.subscribe(Topic::Board(id(), View::Public), Some(0))
-        .expect("it watches");
-    assert_eq!(
-        drain(&mut inbox),
-        ["s3"],
-        "what is not kept comes as a snapshot"
-    );
-    drop(back);
+    let table = house.snapshot(View::Public).table;
+    let versions: Vec<u64> = table.ranked().map(|line| line.version).collect();
+    assert_eq!(versions, [1, 2], "each row knows when it last changed");
+    drop(session);
     house.append(vec![judged(2, Verdict::Wa)]).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
+}
+
+#[actix::test]
+async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission() {
+    let house = house(vec![by_team(1, "1", 10)]).await;
+    let (mut session, mut inbox) = house.hub.open();
+    for topic in [
+        Topic::Board(id(), View::Public),
+        Topic::Submission(submission(1, "user").id),
+    ] {
+        session.subscribe(topic, None).expect("it watches");
+    }
+    assert_eq!(drain(&mut inbox), ["s1"]);
+    let events = vec![started(1, 1), judged(1, Verdict::Ac)];
+    house.append(events).await;
+    assert_eq!(drain(&mut inbox), [] as [&str; 0]);
+    let feeder = SessionHub::new(Arc::clone(&house.hub), Arc::new(house.store.log()));
+    let feeder = house.tree.supervise("sessions", 16, |_| feeder);
+    while house.hub.published() < 3 {
+        feeder.send(Ping).await.ok();
+    }
+    assert_eq!(drain(&mut inbox), ["e2", "e3", "d3"]);
 }
 
 #[actix::test]
@@ -177,7 +193,6 @@ async fn the_freeze_hides_from_the_public_until_the_thaw() {
     house.boards.keep_time();
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
     house.clock.advance(Duration::from_secs(250 * 60));
-    assert!(house.snapshot(View::Public).frozen);
     assert!(house.boards.freeze_notice(&id()).is_some());
     house.boards.keep_time();
     house.boards.keep_time();
@@ -185,16 +200,8 @@ async fn the_freeze_hides_from_the_public_until_the_thaw() {
     house.clock.advance(Duration::from_secs(24 * 3600));
     house.boards.keep_time();
     assert_eq!(house.standings(View::Public)[0], row("1", 1, 250));
-    assert!(!house.snapshot(View::Public).frozen);
+    assert!(house.boards.freeze_notice(&id()).is_none());
     assert_eq!(drain(&mut inbox), ["s2"]);
-    let (mut back, mut inbox) = house.hub.open();
-    back.subscribe(Topic::Board(id(), View::Public), Some(2))
-        .expect("it watches");
-    assert_eq!(
-        drain(&mut inbox),
-        ["s2"],
-        "who saw number 2 before the thaw has not seen this"
-    );
 }
 
 #[actix::test]

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use judging::audiences::Audience;
 use judging::events::Sequenced;
 
-use crate::scoreboard::{BoardDelta, BoardSnapshot};
+use crate::scoreboard::Table;
 
 /// The content of a frame.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,15 +16,18 @@ pub enum Content {
     Event(Arc<Sequenced>),
     /// The new state of a contest's submission.
     Change(Box<crate::store::SubmissionView>),
-    /// A whole scoreboard.
-    BoardSnapshot(Arc<BoardSnapshot>),
-    /// Rows of a scoreboard that changed.
-    BoardDelta(Arc<BoardDelta>),
+    /// A version of a scoreboard.
+    Board {
+        /// The rows.
+        table: Arc<Table>,
+        /// The version that most subscribers have. They can share the encoding of one delta.
+        after: u64,
+    },
 }
 
 /// One frame.
 pub struct Frame {
-    /// Its sequence number in the event log. To resume, pass the last one seen as `since`.
+    /// Its sequence number in the event log.
     pub seq: u64,
     /// The payload.
     pub content: Content,

@@ -17,7 +17,7 @@ use judging::ids::{ContestId, SubmissionId};
 use parking_lot::Mutex;
 
 use super::frame::{Content, Delivery, Frame};
-use super::outbox::{Outbox, Replay};
+use super::outbox::{Next, Outbox, Replay};
 use super::resuming::resume;
 use crate::event_log::EventLog;
 use crate::scoreboard::{Boards, View};
@@ -25,7 +25,7 @@ use crate::store::Store;
 
 /// The maximum number of topics per session. The web UI needs only a few for a contestant.
 pub const MAX_TOPICS: usize = 64;
-/// Events read from the log in one piece while catching up.
+/// Events read from the log in one piece while catching up. Concurrent replays share it.
 const PIECE: usize = 64;
 
 /// A topic that a session can subscribe to.
@@ -63,6 +63,8 @@ struct Routes {
     by_contest: HashMap<ContestId, Vec<Route>>,
     /// The newest number that was published.
     published: u64,
+    /// The sessions that hold back a frame until more is published.
+    waiting: HashMap<u64, Arc<Outbox>>,
 }
 
 /// Opens sessions and delivers the events that the [`super::SessionHub`] actor reads from the log.
@@ -82,6 +84,7 @@ impl Hub {
             by_submission: HashMap::new(),
             by_contest: HashMap::new(),
             published,
+            waiting: HashMap::new(),
         });
         Arc::new(Self {
             log,
@@ -102,7 +105,9 @@ impl Hub {
         metrics::gauge!("gavel_sessions").increment(1.0);
         let inbox = Inbox {
             hub: Arc::clone(self),
+            session: id,
             outbox: Arc::clone(&outbox),
+            published: 0,
         };
         (
             Session {
@@ -146,6 +151,7 @@ impl Hub {
             }
         }
         routes.published = routes.published.max(through);
+        routes.waiting.drain().for_each(|(_, it)| it.notify());
     }
 
     /// Sends a submission's state to the subscribers of its contest. The same state may be sent
@@ -175,21 +181,30 @@ impl Hub {
         let Some(listeners) = routes.by_submission.get(&event.submission()) else {
             return;
         };
-        let seq = routes.published;
-        let event = Arc::new(Sequenced { seq, at, event });
-        let frame = Frame::new(seq, Content::Event(event));
-        // A session that still catches up has to get the older events first.
-        let live = listeners.iter().filter(|route| route.carried != u64::MAX);
-        live.for_each(|route| route.outbox.push(&frame));
+        let frame = |seq| {
+            let event = event.clone();
+            Frame::new(seq, Content::Event(Arc::new(Sequenced { seq, at, event })))
+        };
+        let shared = frame(routes.published);
+        for route in listeners {
+            match route.carried {
+                // A session that still catches up has to get the older events first.
+                u64::MAX => {}
+                // Its replay has read further than the hub, and this event has to follow it.
+                seq if seq > shared.seq => route.outbox.push(&frame(seq)),
+                _ => route.outbox.push(&shared),
+            }
+        }
     }
 
     /// Reads the next piece for a subscription that catches up, and lets it go live when that was
     /// the last one.
     fn catch_up(&self, outbox: &Arc<Outbox>, replay: Replay) -> VecDeque<Delivery> {
         let durable = self.log.last_seq();
+        let piece = PIECE.div_ceil(outbox.replays.lock().len() + 1);
         let events = match self
             .store
-            .events_of(replay.submission, replay.cursor, PIECE)
+            .events_of(replay.submission, replay.cursor, piece)
         {
             Ok(events) => events,
             Err(error) => {
@@ -199,7 +214,7 @@ impl Hub {
             }
         };
         let last = events.last().map_or(replay.cursor, |event| event.seq);
-        if events.len() == PIECE {
+        if events.len() == piece {
             outbox.replay(replay.submission, last);
         } else {
             self.go_live(outbox, replay.submission, last.max(durable));
@@ -266,27 +281,40 @@ fn leave<K: Eq + std::hash::Hash>(routes: &mut HashMap<K, Vec<Route>>, key: &K, 
     }
 }
 
-/// What one session reads: the frames of each topic in order. It catches up with the log as fast as
-/// it is polled, and not faster.
+/// What one session reads: the waiting frames of all topics, lowest sequence number first. It
+/// catches up with the log as fast as it is polled, and not faster.
 pub struct Inbox {
     hub: Arc<Hub>,
+    session: u64,
     outbox: Arc<Outbox>,
+    /// How far the hub had published when this inbox last looked.
+    published: u64,
 }
 
 impl Stream for Inbox {
     type Item = Delivery;
 
     fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Delivery>> {
-        self.outbox.wake(cx.waker());
+        let inbox = self.get_mut();
+        inbox.outbox.wake(cx.waker());
         loop {
-            if let Some(delivery) = self.outbox.pop() {
-                return Poll::Ready(Some(delivery));
+            match inbox.outbox.next(inbox.published) {
+                Next::Deliver(delivery) => return Poll::Ready(Some(delivery)),
+                Next::Idle => return Poll::Pending,
+                Next::Read(replay) => {
+                    let caught_up = inbox.hub.catch_up(&inbox.outbox, replay);
+                    inbox.outbox.add_caught_up(caught_up);
+                }
+                Next::AwaitHub => {
+                    let mut routes = inbox.hub.routes.lock();
+                    let before = std::mem::replace(&mut inbox.published, routes.published);
+                    if routes.published == before {
+                        let outbox = Arc::clone(&inbox.outbox);
+                        routes.waiting.insert(inbox.session, outbox);
+                        return Poll::Pending;
+                    }
+                }
             }
-            let Some(replay) = self.outbox.replays.lock().pop_front() else {
-                return Poll::Pending;
-            };
-            let caught_up = self.hub.catch_up(&self.outbox, replay);
-            self.outbox.set_caught_up(caught_up);
         }
     }
 }
@@ -303,8 +331,8 @@ impl Session {
     /// Subscribes to a topic. With `since`, the events after that number are replayed first, always
     /// including a submission's verdict. Without it, only new events are delivered.
     ///
-    /// A scoreboard sends the deltas after `since` if it still has them, and otherwise a snapshot.
-    /// Subscribing again replaces the subscription.
+    /// A scoreboard ignores `since` and starts with its current table. Subscribing again replaces
+    /// the subscription.
     ///
     /// # Errors
     /// [`SubscribeError`].
@@ -332,7 +360,7 @@ impl Session {
                 if !self
                     .hub
                     .boards
-                    .subscribe(contest, *view, since, self.id, &self.outbox)
+                    .subscribe(contest, *view, self.id, &self.outbox)
                 {
                     return Err(SubscribeError::UnknownContest);
                 }
@@ -363,7 +391,14 @@ impl Session {
             }
         }
         self.topics.push(topic);
+        self.note_topics();
         Ok(())
+    }
+
+    fn note_topics(&self) {
+        let is_submission = |topic| matches!(topic, &Topic::Submission(_));
+        let is_shared = self.topics.len() > 1 && self.topics.iter().any(is_submission);
+        self.outbox.set_shared(is_shared);
     }
 
     /// Unsubscribes from a topic. Frames that are already queued are still delivered.
@@ -372,11 +407,9 @@ impl Session {
             self.topics.swap_remove(at);
             self.hub.close(self.id, topic);
             if let Topic::Submission(submission) = topic {
-                self.outbox
-                    .replays
-                    .lock()
-                    .retain(|replay| replay.submission != *submission);
+                self.outbox.forget(*submission);
             }
+            self.note_topics();
         }
     }
 
@@ -384,15 +417,8 @@ impl Session {
     /// read from the inbox.
     #[must_use]
     pub fn resumable(&self) -> u64 {
-        // A board may lag behind the log. The outbox is checked last, so it includes anything
-        // published in between.
-        let boards = self.topics.iter().filter_map(|topic| match topic {
-            Topic::Board(contest, view) => self.hub.boards.sent(contest, *view),
-            Topic::Submission(_) | Topic::Submissions(_) => None,
-        });
-        let boards = boards.min().unwrap_or(u64::MAX);
         let routes = self.hub.routes.lock();
-        self.outbox.unread().min(routes.published).min(boards)
+        self.outbox.unread().min(routes.published)
     }
 
     /// The subscribed topics.

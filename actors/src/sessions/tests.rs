@@ -151,6 +151,24 @@ async fn whenever_a_session_subscribes_it_sees_every_event_once() {
     }
 }
 
+/// Otherwise a client that resumes with the highest number would miss events.
+#[actix::test]
+async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
+    let house = house();
+    let mut events = vec![accepted(1), accepted(2), accepted(3)];
+    let pairs = runs(1, 100).into_iter().zip(runs(2, 100));
+    events.extend(pairs.flat_map(<[Event; 2]>::from));
+    house.append(events).await;
+    let (mut session, mut inbox) = house.hub.open();
+    for (n, since) in [(3, None), (2, Some(0)), (1, Some(0))] {
+        let topic = Topic::Submission(id(n));
+        session.subscribe(topic, since).expect("it listens");
+    }
+    house.append(vec![judged(3, Verdict::Ac)]).await;
+    let expected: Vec<i64> = (1..=204).filter(|seq| *seq != 3).collect();
+    assert_eq!(drain(&mut inbox), expected);
+}
+
 /// A client may come from a gateway that counts differently, as replicas of a repaired log do.
 #[actix::test]
 async fn who_comes_with_a_number_from_elsewhere_gets_his_verdict() {

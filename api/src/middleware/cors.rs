@@ -6,14 +6,14 @@ use actix_cors::Cors;
 use actix_web::Error;
 use actix_web::body::{BoxBody, EitherBody};
 use actix_web::dev::{Service, ServiceRequest, ServiceResponse, Transform, forward_ready};
-use actix_web::http::header::{LOCATION, ORIGIN, RETRY_AFTER};
+use actix_web::http::header::{ETAG, LOCATION, ORIGIN, RETRY_AFTER};
 use actix_web::web;
 use futures_util::TryFutureExt;
 use futures_util::future::{Either, LocalBoxFuture, MapOk};
 
 use super::{guard, origin, rate_limits};
 use crate::compat::Api;
-use crate::v1::create;
+use crate::v1::{contests, create};
 use gavel_server::system::System;
 
 type Response = ServiceResponse<EitherBody<BoxBody>>;
@@ -68,7 +68,7 @@ impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'st
         if request.headers().contains_key(ORIGIN) {
             return Either::Left(self.for_pages.call(request));
         }
-        // Responses are not cacheable, so they need no `Vary` header.
+        // The API routes whose responses are cacheable set `Vary` themselves.
         Either::Right(
             self.plain
                 .call(request)
@@ -96,8 +96,10 @@ fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
     .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
     .allow_any_header()
     .expose_headers([
+        ETAG,
         LOCATION,
         RETRY_AFTER,
+        contests::CURSOR,
         create::OFFSET,
         guard::REQUEST_ID,
         rate_limits::LEFT,

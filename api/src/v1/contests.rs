@@ -5,18 +5,24 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
-use actix_web::web;
+use actix_web::http::header::{HeaderName, HeaderValue};
+use actix_web::{HttpRequest, HttpResponse, web};
 use actors::scoreboard::View;
 use judging::ids::ContestId;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
+use super::conditional::{self, Caching};
 use crate::error::ApiError;
 use crate::middleware::identity::Authenticated;
 use gavel_service::Service;
+use gavel_service::scoreboards::Range;
 use gavel_service::views::standings::{ContestList, ContestView, StandingsView, public};
 
-/// Selects the scoreboard view.
+/// The header with the cursor from which a subscription continues a scoreboard.
+pub(crate) const CURSOR: HeaderName = HeaderName::from_static("x-gavel-cursor");
+
+/// Selects the scoreboard view and its rows.
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -25,6 +31,14 @@ pub(crate) struct BoardQuery {
     #[serde(default = "public")]
     #[param(inline)]
     view: View,
+    /// The position of the first row, counted from 1. Tied teams have consecutive positions.
+    #[param(minimum = 1, maximum = 1000000)]
+    from: Option<u64>,
+    /// The position of the last row. With `from` or `to`, the caller's own team is also included.
+    #[param(minimum = 1, maximum = 1000000)]
+    to: Option<u64>,
+    /// The id of a team to include in place of the caller's own.
+    team: Option<String>,
     /// Ignored. Browser clients add it to bypass caches.
     #[serde(rename = "_")]
     #[param(ignore)]
@@ -32,37 +46,57 @@ pub(crate) struct BoardQuery {
 }
 
 /// Lists the contests.
-#[utoipa::path(get, path = "/api/v1/contests", operation_id = "list_contests", tag = "contests", responses((status = 200, body = ContestList)))]
+#[utoipa::path(get, path = "/api/v1/contests", operation_id = "list_contests", tag = "contests", responses((status = 200, body = ContestList), (status = 304)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
-) -> Result<web::Json<ContestList>, ApiError> {
-    Ok(web::Json(service.contests(&caller)?))
+    request: HttpRequest,
+) -> Result<HttpResponse, ApiError> {
+    conditional::value(&request, &service.contests(&caller)?).await
 }
 
 /// Returns a contest.
 #[utoipa::path(get, path = "/api/v1/contests/{id}", operation_id = "read_contest", tag = "contests", params(("id" = String, Path, description = "a contest's id")),
-    responses((status = 200, body = ContestView), (status = 404, body = crate::error::ErrorBody)))]
+    responses((status = 200, body = ContestView), (status = 304), (status = 404, body = crate::error::ErrorBody)))]
 pub(crate) async fn read(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
-) -> Result<web::Json<ContestView>, ApiError> {
-    Ok(web::Json(
-        service.contest(&caller, &ContestId(id.into_inner()))?,
-    ))
+    request: HttpRequest,
+) -> Result<HttpResponse, ApiError> {
+    let contest = service.contest(&caller, &ContestId(id.into_inner()))?;
+    conditional::value(&request, &contest).await
 }
 
-/// Returns the scoreboard of a contest.
+/// Returns the scoreboard of a contest, or a range of its rows.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/scoreboard", tag = "contests",
     params(("id" = String, Path, description = "a contest's id"), BoardQuery),
-    responses((status = 200, body = StandingsView), (status = 404, body = crate::error::ErrorBody)))]
+    responses((status = 200, body = StandingsView), (status = 304), (status = 404, body = crate::error::ErrorBody),
+        (status = 422, body = crate::error::ErrorBody)))]
 pub(crate) async fn scoreboard(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
     query: web::Query<BoardQuery>,
-) -> Result<web::Json<StandingsView>, ApiError> {
-    let id = ContestId(id.into_inner());
-    Ok(web::Json(service.scoreboard(&caller, &id, query.view)?))
+    request: HttpRequest,
+) -> Result<HttpResponse, ApiError> {
+    let BoardQuery {
+        view,
+        from,
+        to,
+        team,
+        ..
+    } = query.into_inner();
+    let (id, range) = (ContestId(id.into_inner()), Range { from, to, team });
+    let board = service.scoreboard(&caller, &id, view, &range)?;
+    let caching = match view {
+        View::Public => Caching::Revalidate,
+        View::Jury => Caching::Never,
+    };
+    let cursor = HeaderValue::try_from(board.cursor());
+    let cursor = cursor.map_err(|error| ApiError::internal("encode a cursor", &error))?;
+    let mut response =
+        conditional::respond(&request, board.digest(), caching, || board.json()).await?;
+    response.headers_mut().insert(CURSOR, cursor);
+    Ok(response)
 }

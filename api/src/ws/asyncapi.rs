@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 use super::requests::{Payload, Typed};
-use super::session::{Complaint, Dropped, Nothing};
+use super::session::{Complaint, Dropped, Nothing, Warning};
 use gavel_service::views::feed::{Queued, Started, Verdict};
 use gavel_service::views::lists::SubmissionLine;
 use gavel_service::views::shapes::{CompileView, PlaceView, RunView};
@@ -67,6 +67,7 @@ fn whole() -> Value {
     all.add::<JobView>(Notice, "job_completed", "All builds of a race finished.");
     all.add::<Dropped>(Notice, "resync", "Events were dropped: subscribe again.");
     all.add::<Complaint<'_>>(Notice, "error", "A request failed.");
+    all.add::<Warning<'_>>(Notice, "warning", "Parameters of a request were ignored.");
     all.add::<Nothing>(Notice, "pong", "The response to a ping.");
     all.0
 }
@@ -112,7 +113,10 @@ impl Document {
             message["properties"]["payload"] = payload;
             "receive"
         } else {
-            require(&mut message, "seq", json!({"type": "integer"}));
+            let seq = "The position in the event log, or 0 for a message that has none. \
+                terminal_output counts the output of its terminal instead.";
+            let seq = json!({"type": "integer", "description": seq});
+            require(&mut message, "seq", seq);
             require(
                 &mut message,
                 "at",

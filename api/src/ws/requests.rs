@@ -6,10 +6,13 @@ use actors::scoreboard::View;
 use actors::sessions::Topic;
 use judging::ids::ContestId;
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use uuid::Uuid;
 use workspaces::link::Input;
 
+use super::parameters::{self, Kind, SubscriptionName};
 use crate::error::{ApiError, Code};
+use gavel_service::scoreboards::{BoardOptions, Range};
 use gavel_service::submission_id;
 use gavel_service::workspaces::following::Form;
 
@@ -21,6 +24,7 @@ pub(crate) enum Request {
         topic: Topic,
         since: Option<u64>,
         queue: bool,
+        board: BoardOptions,
     },
     /// Ends a subscription.
     Unsubscribe {
@@ -34,11 +38,22 @@ pub(crate) enum Request {
     Type(Typed, Input),
 }
 
+/// A client's message, with what the responses to it have to mention.
+pub(crate) struct Parsed {
+    /// The error is [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
+    pub(crate) request: Result<Request, ApiError>,
+    pub(crate) subscription: Option<SubscriptionName>,
+    /// The parameters that have no effect.
+    pub(crate) ignored: Vec<String>,
+}
+
 #[derive(Deserialize)]
 struct Message {
     r#type: String,
     #[serde(default)]
-    payload: serde_json::Map<String, serde_json::Value>,
+    payload: Map<String, Value>,
+    #[serde(flatten)]
+    others: Map<String, Value>,
 }
 
 /// Input or a new size for a terminal that the session is subscribed to.
@@ -64,9 +79,26 @@ pub(crate) struct Payload {
     job_id: Option<String>,
     /// The id of a run. Runs have the same events as submissions.
     run_id: Option<String>,
+    /// Replays a submission's events after this sequence number. A scoreboard accepts it, but
+    /// starts with a snapshot unless it has a `cursor`.
     since: Option<u64>,
     /// The scoreboard view: `public` (the default) or `jury`.
     view: Option<View>,
+    /// The last cursor that came with the scoreboard. The server sends only the later changes, or a
+    /// snapshot if it cannot.
+    cursor: Option<String>,
+    /// The position of the scoreboard's first row, counted from 1. Tied teams have consecutive
+    /// positions.
+    #[schema(minimum = 1, maximum = 1000000)]
+    from: Option<u64>,
+    /// The position of the last row. With `from` or `to`, the caller's own team is also included.
+    #[schema(minimum = 1, maximum = 1000000)]
+    to: Option<u64>,
+    /// The id of a team to include in place of the caller's own.
+    team: Option<String>,
+    /// Splits the scoreboard's snapshots and deltas into messages of at most this many bytes.
+    #[schema(minimum = 16384, maximum = 16777216)]
+    piece_bytes: Option<u64>,
     workspace_id: Option<String>,
     /// Whether terminal output is sent as binary messages.
     #[serde(default)]
@@ -83,15 +115,49 @@ pub(crate) struct Payload {
 }
 
 /// Reads a message.
-///
-/// # Errors
-/// [`Code::MalformedJson`], [`Code::InvalidRequest`] or `invalid_id`.
-pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Request, ApiError> {
-    let malformed = |error| ApiError::new(Code::MalformedJson, format!("invalid message: {error}"));
-    let json = judging::json::parse(text.as_bytes())
-        .map_err(|error| ApiError::new(Code::MalformedJson, format!("invalid message: {error}")))?;
-    let Message { r#type, payload } = judging::json::from_value(json).map_err(malformed)?;
-    if ["terminal_input", "terminal_resize"].contains(&&*r#type) {
+pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Parsed {
+    let json = judging::json::parse(text.as_bytes()).map_err(malformed);
+    let message = json.and_then(|it| judging::json::from_value::<Message>(it).map_err(malformed));
+    let message = match message {
+        Ok(message) => message,
+        Err(error) => {
+            return Parsed {
+                request: Err(error),
+                subscription: None,
+                ignored: Vec::new(),
+            };
+        }
+    };
+    let request = request(&message.r#type, &message.payload, is_race);
+    let kind = match &request {
+        Ok(Request::Subscribe { topic, .. }) => Some(match topic {
+            Topic::Submission(_) => Kind::Submission,
+            Topic::Board(..) => Kind::Board,
+            Topic::Submissions(_) => Kind::Submissions,
+        }),
+        Ok(Request::Follow(..)) => Some(Kind::Workspace),
+        _ => None,
+    };
+    let ignored = match message.r#type.as_str() {
+        "subscribe" | "unsubscribe" => {
+            let inside = parameters::ignored(&message.payload, kind);
+            parameters::listed(inside.iter().chain(message.others.keys()))
+        }
+        _ => Vec::new(),
+    };
+    Parsed {
+        request,
+        subscription: SubscriptionName::of(&message.payload),
+        ignored,
+    }
+}
+
+fn request(
+    r#type: &str,
+    payload: &Map<String, Value>,
+    is_race: impl Fn(Uuid) -> bool,
+) -> Result<Request, ApiError> {
+    if ["terminal_input", "terminal_resize"].contains(&r#type) {
         let mut to = Typed::deserialize(payload).map_err(malformed)?;
         let input = to.data.take().map(Input::Text).or(to
             .cols
@@ -114,7 +180,7 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Reques
         .workspace_id
         .as_ref()
         .map(|id| id.parse().unwrap_or_default());
-    match (r#type.as_str(), workspace.or(race)) {
+    match (r#type, workspace.or(race)) {
         ("subscribe", Some(id)) if payload.terminals == Some(false) => {
             Ok(Request::Follow(id, Form::None))
         }
@@ -130,6 +196,7 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Reques
         ("subscribe", None) => Ok(Request::Subscribe {
             since: payload.since,
             queue: payload.queue,
+            board: board_options(&payload),
             topic: topic(payload)?,
         }),
         ("unsubscribe", None) => Ok(Request::Unsubscribe {
@@ -139,6 +206,18 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Result<Reques
         _ => Err(invalid(
             "type must be one of subscribe, unsubscribe, ping, terminal_input, terminal_resize",
         )),
+    }
+}
+
+fn board_options(payload: &Payload) -> BoardOptions {
+    BoardOptions {
+        range: Range {
+            from: payload.from,
+            to: payload.to,
+            team: payload.team.clone(),
+        },
+        cursor: payload.cursor.clone(),
+        piece_bytes: payload.piece_bytes,
     }
 }
 
@@ -157,6 +236,10 @@ fn topic(payload: Payload) -> Result<Topic, ApiError> {
             "specify exactly one topic: submissionId, contestId or jobId",
         )),
     }
+}
+
+fn malformed(error: impl std::fmt::Display) -> ApiError {
+    ApiError::new(Code::MalformedJson, format!("invalid message: {error}"))
 }
 
 fn invalid(sentence: &str) -> ApiError {
@@ -209,7 +292,7 @@ mod tests {
 
     fn check(text: &str, expected: Result<Request, &str>) {
         assert_eq!(
-            parse(text, |_| false).map_err(|error| error.code()),
+            parse(text, |_| false).request.map_err(|error| error.code()),
             expected,
             "{text}"
         );
@@ -223,6 +306,7 @@ mod tests {
             &format!(r#"{{"type":"subscribe","payload":{{"submissionId":"{id}","since":7}}}}"#),
             Ok(Request::Subscribe {
                 queue: false,
+                board: BoardOptions::default(),
                 topic: submission.clone(),
                 since: Some(7),
             }),
@@ -235,6 +319,7 @@ mod tests {
             r#"{"type":"subscribe","payload":{"contestId":"demo"}}"#,
             Ok(Request::Subscribe {
                 queue: false,
+                board: BoardOptions::default(),
                 topic: Topic::Board("demo".into(), View::Public),
                 since: None,
             }),
@@ -251,6 +336,22 @@ mod tests {
             r#"{"type":"subscribe","payload":{"submissionId":"x"}}"#,
             Err("invalid_id"),
         );
+    }
+
+    #[test]
+    fn parameters_without_an_effect_are_listed() {
+        let check = |rest: &str, expected: &[&str]| {
+            let text = format!(r#"{{"type":"subscribe","payload":{rest}}}"#);
+            let text = text.replace("UUID", "019a9f5e-0000-7000-8000-000000000001");
+            assert_eq!(parse(&text, |_| false).ignored, expected, "{text}");
+        };
+        check(r#"{"contestId":"c","since":1,"to":5,"queue":false}"#, &[]);
+        check(r#"{"contestId":"c","queue":true,"runId":null}"#, &["queue"]);
+        check(r#"{"contestId":"c"},"since":4"#, &["since"]);
+        check(r#"{"contestID":"c","since":4}"#, &["contestID"]);
+        check(r#"{"runId":"UUID","since":1,"to":5}"#, &["to"]);
+        check(r#"{"runId":"UUID","submissionId":"UUID"}"#, &["runId"]);
+        check(r#"{"workspaceId":"UUID","since":1}"#, &["since"]);
     }
 
     #[test]

@@ -26,10 +26,12 @@ use futures_util::future::LocalBoxFuture;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::requests::{self, Allowance, Request};
+use super::parameters::SubscriptionName;
+use super::requests::{self, Allowance, Parsed, Request};
 use crate::error::{ApiError, Code};
 use gavel_server::system::System;
 use gavel_service::access::Grant;
+use gavel_service::scoreboards::BoardOptions;
 use gavel_service::views::{feed, times};
 use gavel_service::{Caller, Watch};
 
@@ -84,6 +86,21 @@ pub(crate) struct Session {
 pub(crate) struct Complaint<'a> {
     code: &'a str,
     message: &'a str,
+    /// The subscription that the error is about. Errors of the whole connection have none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subscription: Option<&'a SubscriptionName>,
+}
+
+/// The payload of a `warning` message. The request was handled without the listed parameters.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Warning<'a> {
+    /// Always `ignored_parameters`.
+    code: &'a str,
+    message: &'a str,
+    /// The names of at most 16 parameters.
+    parameters: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subscription: Option<&'a SubscriptionName>,
 }
 
 /// The payload of a `resync` message: events up to `lastSeq` were dropped because the client read
@@ -128,7 +145,11 @@ impl Session {
     }
 
     fn obey(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
-        let request = requests::parse(text, |id| {
+        let Parsed {
+            request,
+            subscription,
+            ignored,
+        } = requests::parse(text, |id| {
             self.system.service().is_job(self.watch.caller(), id)
         });
         let done = request.and_then(|request| match request {
@@ -146,8 +167,9 @@ impl Session {
                 topic,
                 since,
                 queue,
+                board,
             } => {
-                self.subscribe(topic.clone(), since, ctx)?;
+                self.subscribe(topic.clone(), since, &board, subscription.clone(), ctx)?;
                 if let (true, Topic::Submission(id)) = (queue, topic) {
                     self.watch.follow_position(id);
                     self.report_positions_after(MOVES / 10, ctx);
@@ -160,7 +182,10 @@ impl Session {
             }
         });
         if let Err(error) = done {
-            complain(&error, ctx);
+            complain(&error, subscription.as_ref(), ctx);
+        }
+        if !ignored.is_empty() {
+            warn(&ignored, subscription.as_ref(), ctx);
         }
     }
 
@@ -168,12 +193,14 @@ impl Session {
         &mut self,
         topic: Topic,
         since: Option<u64>,
+        board: &BoardOptions,
+        name: Option<SubscriptionName>,
         ctx: &mut WebsocketContext<Self>,
     ) -> Result<(), ApiError> {
-        if let Some(awaited) = self.watch.subscribe(topic, since)? {
+        if let Some(awaited) = self.watch.subscribe(topic, since, board)? {
             ctx.run_later(ARRIVAL, move |session, ctx| {
                 if let Err(refusal) = session.watch.give_up(awaited) {
-                    complain(&refusal.into(), ctx);
+                    complain(&refusal.into(), name.as_ref(), ctx);
                 }
             });
         }
@@ -222,12 +249,32 @@ impl Session {
     }
 }
 
-fn complain(error: &ApiError, ctx: &mut WebsocketContext<Session>) {
+fn complain(
+    error: &ApiError,
+    subscription: Option<&SubscriptionName>,
+    ctx: &mut WebsocketContext<Session>,
+) {
     let complaint = Complaint {
         code: error.code(),
         message: error.message(),
+        subscription,
     };
     ctx.text(feed::envelope("error", 0, times::now(), complaint));
+}
+
+fn warn(
+    parameters: &[String],
+    subscription: Option<&SubscriptionName>,
+    ctx: &mut WebsocketContext<Session>,
+) {
+    let names = parameters.join(", ");
+    let warning = Warning {
+        code: "ignored_parameters",
+        message: &format!("ignored as unknown, or as not applicable to this topic: {names}"),
+        parameters,
+        subscription,
+    };
+    ctx.text(feed::envelope("warning", 0, times::now(), warning));
 }
 
 impl Actor for Session {
@@ -247,7 +294,7 @@ impl Actor for Session {
         if let Some(lapsed) = self.lapsed.take() {
             ctx.spawn(wrap_future::<_, Self>(lapsed).map(|(), _, ctx| {
                 let reason = "the credentials of this connection are no longer valid";
-                complain(&ApiError::new(Code::Unauthorized, reason), ctx);
+                complain(&ApiError::new(Code::Unauthorized, reason), None, ctx);
                 Self::end(ctx, CloseCode::Policy, reason);
             }));
         }
@@ -292,7 +339,7 @@ impl StreamHandler<Result<Message, ProtocolError>> for Session {
                 Code::TooManyMessages,
                 "too many messages; closing the connection",
             );
-            complain(&refusal, ctx);
+            complain(&refusal, None, ctx);
             return Self::end(ctx, CloseCode::Policy, "too many messages");
         }
         match message {
@@ -318,7 +365,7 @@ impl StreamHandler<Delivery> for Session {
     fn handle(&mut self, delivery: Delivery, ctx: &mut Self::Context) {
         match delivery {
             Delivery::Frame(frame) => {
-                if let Some(text) = self.watch.text(&frame) {
+                for text in self.watch.messages(&frame) {
                     ctx.text(text);
                 }
             }

@@ -254,6 +254,10 @@ impl Board {
         rows.collect()
     }
 
+    pub(super) fn order(&self) -> &[usize] {
+        &self.order
+    }
+
     pub(super) fn has_changed(&self) -> bool {
         !self.changed.is_empty()
     }

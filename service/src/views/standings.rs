@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use actors::scoreboard::BoardSnapshot;
 use judging::contests::{Contest, ContestProblem, Phase};
 use judging::scoreboards::{Row, View};
 use serde::{Deserialize, Serialize};
@@ -10,7 +9,7 @@ use utoipa::ToSchema;
 
 use super::times;
 
-/// A whole scoreboard.
+/// A scoreboard, or a range of its rows.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StandingsView {
@@ -19,7 +18,7 @@ pub struct StandingsView {
     #[serde(default = "public")]
     pub view: View,
     pub name: String,
-    /// The number of changes so far. Subscribe with it as `since` to receive all later changes.
+    /// The sequence number of the last event that the scoreboard includes.
     pub seq: u64,
     /// `before`, `running`, `frozen` or `over`.
     pub phase: Phase,
@@ -29,26 +28,55 @@ pub struct StandingsView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub freeze_notice: Option<String>,
     pub problems: Vec<ContestProblem>,
+    /// Present if the request had `from` or `to`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub range: Option<RangeView>,
     /// The rows, sorted by rank and then by name.
     pub rows: Vec<Row>,
+}
+
+/// Describes a scoreboard of which only a range is shown.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RangeView {
+    /// The number of teams on the whole scoreboard.
+    pub team_count: usize,
+    /// The team whose row is included even if it is outside the range.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub team_id: Option<String>,
 }
 
 /// The payload of a `scoreboard` event.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "kind", rename_all = "camelCase")]
 pub enum ScoreboardMessage {
-    /// The complete scoreboard.
+    /// Replaces all rows that the client has.
     Snapshot {
-        /// The whole board.
+        /// The scoreboard, or its first piece.
         standings: StandingsView,
+        /// Whether the next message continues this update. Requires `pieceBytes`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        more: bool,
+        /// Subscribe with it to resume after this update. Only the last piece has it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
     },
-    /// The rows that changed, including their ranks.
+    /// The rows that changed or entered the range, including their ranks.
     #[serde(rename_all = "camelCase")]
     Delta {
         contest_id: String,
         #[serde(default = "public")]
         view: View,
         rows: Vec<Row>,
+        /// The ids of the teams that left the range.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        removed: Vec<String>,
+        /// Whether the next message continues this update. Requires `pieceBytes`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        more: bool,
+        /// Subscribe with it to resume after this update. Only the last piece has it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
     },
 }
 
@@ -102,23 +130,26 @@ pub fn public() -> View {
     View::Public
 }
 
-/// Combines a scoreboard snapshot with the contest's details.
+/// Returns the view of a contest's scoreboard, without rows.
 pub(crate) fn standings(
     contest: &Contest,
-    snapshot: &BoardSnapshot,
+    view: View,
+    seq: u64,
     freeze_notice: Option<String>,
+    range: Option<RangeView>,
 ) -> StandingsView {
     StandingsView {
         contest_id: contest.id.to_string(),
-        view: snapshot.view,
+        view,
         name: contest.name.clone(),
-        seq: snapshot.seq,
+        seq,
         phase: contest.phase(times::now()),
         start_time: times::iso(contest.start),
         end_time: times::iso(contest.end()),
         freeze_notice,
         problems: contest.problems.clone(),
-        rows: snapshot.rows.clone(),
+        range,
+        rows: Vec::new(),
     }
 }
 

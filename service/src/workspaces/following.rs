@@ -69,6 +69,8 @@ pub struct Build<'a> {
 struct MessageEncoder {
     service: Arc<Service>,
     id: Uuid,
+    /// The id that the client subscribed to: that of this workspace or of its race.
+    followed: Uuid,
     source: Source,
     form: Form,
     has_rung: bool,
@@ -89,7 +91,7 @@ impl Service {
     ) -> Result<Following, Refusal> {
         caller.needs(Scope::Read)?;
         let all = Some(self.contenders(caller, id)).filter(|it| !it.is_empty());
-        let (mut streams, mut keyboards) = (Vec::new(), Vec::new());
+        let (mut streams, mut keyboards, followed) = (Vec::new(), Vec::new(), id);
         for one in all.map_or_else(|| self.own(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
             let Head {
                 id, job, profile, ..
@@ -109,6 +111,7 @@ impl Service {
             let mut encoder = MessageEncoder {
                 service: Arc::clone(self),
                 id,
+                followed,
                 source,
                 form,
                 has_rung: false,
@@ -194,11 +197,15 @@ impl MessageEncoder {
     }
 
     fn error(&self, code: &str, message: &str) -> WsMessage {
-        text_message(
-            "error",
-            0,
-            json!({"code": code, "message": message, "workspaceId": self.id, "jobId": self.source.job_id}),
-        )
+        let subscription = match self.followed == self.id {
+            true => json!({"workspaceId": self.id}),
+            false => json!({"jobId": self.followed}),
+        };
+        let error = json!({
+            "code": code, "message": message, "subscription": subscription,
+            "workspaceId": self.id, "jobId": self.source.job_id,
+        });
+        text_message("error", 0, error)
     }
 }
 

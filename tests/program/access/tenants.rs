@@ -48,7 +48,15 @@ fn feed_messages(site: &Site, who: &Caller, submission: &str, contest: &str) -> 
     let mut feed = who.feed(url).unwrap();
     feed.follow_submission(submission, 0);
     feed.follow_contest(contest, 0);
-    feed_messages.extend([(); 2].map(|()| feed.next().unwrap()["payload"].take()));
+    for name in [
+        json!({"submissionId": submission}),
+        json!({"contestId": contest}),
+    ] {
+        let mut error = feed.next().unwrap()["payload"].take();
+        // An error repeats the id that the client sent.
+        assert_eq!(error["subscription"].take(), name);
+        feed_messages.push(error);
+    }
     feed_messages
 }
 
