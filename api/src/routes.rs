@@ -72,6 +72,18 @@ fn of_problems(all: &mut Routes) {
         "GET /api/v1/problems/{id}/statement/{file}",
         statements::file,
     );
+    all.add(
+        "GET /api/v1/problems/{id}/attachments/{file}",
+        statements::attachment,
+    );
+    all.add(
+        "GET /api/v1/problems/{id}/samples/{file}",
+        statements::sample,
+    );
+    all.add(
+        "GET /api/v1/problems/{id}/samples.zip",
+        statements::samples_zip,
+    );
     all.add("DELETE /api/v1/problems/{id}", versions::delete);
     all.add("GET /api/v1/problems/{id}/versions", versions::versions);
     all.add(

@@ -44,15 +44,15 @@ pub struct Parts {
 /// The service layer.
 pub struct Service {
     pub(crate) parts: Parts,
-    pub(crate) converted: statements::Converted,
+    pub(crate) conversions: statements::Conversions,
     pub(crate) uploading: problems::Uploading,
 }
 
 impl Service {
     pub fn new(parts: Parts) -> Arc<Self> {
-        Arc::new(Self {
+        Arc::new_cyclic(|service| Self {
             parts,
-            converted: statements::Converted::default(),
+            conversions: statements::Conversions::new(service),
             uploading: problems::Uploading::default(),
         })
     }

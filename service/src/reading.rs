@@ -197,6 +197,10 @@ impl Service {
     }
 
     pub(super) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
+        let tenant = &found.submission.tenant;
+        if crate::statements::is_internal(tenant) && caller.tenant != *tenant {
+            return None;
+        }
         let contest = found.submission.contest.as_ref();
         let contest = contest.and_then(|id| self.parts.contests.by_id.get(id));
         let mut visibility =

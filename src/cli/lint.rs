@@ -7,6 +7,7 @@ use anyhow::Context;
 use judging::packages::archives::{Bounds, is_archive, unpack_file};
 use judging::packages::{Deviation, Leniency, lint, load_with};
 use serde::Serialize;
+use statements::{ConverterError, Job, Statements};
 
 use super::built_in;
 use gavel_server::system::linking_to;
@@ -70,12 +71,15 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 }
 
 /// Prints notes about issues that are not format deviations: a statement that does not convert
-/// fully to HTML, or a testlib that is not installed.
+/// fully to HTML, or a testlib that is not installed. This command has no sandbox, so it runs no
+/// converter.
 fn say_what_is_missing_here(problem: &Path, leniency: &Leniency) {
     let Ok(package) = load_with(problem, leniency) else {
         return;
     };
-    match statements::Statements::of(&package, "") {
+    let why = "it needs a sandbox; gavel verify checks this part";
+    let mut convert = |_: Job| Err(ConverterError::Unavailable(why.to_owned()));
+    match Statements::of(&package, "", &mut convert) {
         Ok(all) => all
             .warnings()
             .for_each(|it| anstream::eprintln!("note: {}: {it}", package.id)),

@@ -11,11 +11,13 @@ mod show;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use actors::language_tester::prepare_used;
 use anyhow::{Context, bail};
 use futures_util::stream::{self, StreamExt};
 use judging::expectations::Glob;
+use judging::packages::ProblemPackage;
 use tempfile::TempDir;
 use tokio::sync::Semaphore;
 
@@ -271,6 +273,9 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
     let done = PackageVerifier::new(bench, package.clone(), shown, &notify)
         .verify()
         .await;
+    if bench.wishes.submissions.is_empty() {
+        note_statements(bench.system, &package).await;
+    }
     bench.system.problems.remove(&package.id);
     if let Some(dir) = unpacked {
         // The scratch directory is removed at the end anyway, but this frees the space of large
@@ -278,6 +283,19 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
         let _ = tokio::task::spawn_blocking(move || std::fs::remove_dir_all(dir)).await;
     }
     done
+}
+
+/// Converts the statements in sandboxes, as a server would, and prints what contestants would miss.
+async fn note_statements(system: &System, package: &Arc<ProblemPackage>) {
+    // Conversions share the slots with the submissions of other packages.
+    let wait = std::time::Duration::from_secs(600);
+    let notes = match system.service().statements_within(package, wait).await {
+        Ok(all) => all.warnings().collect(),
+        Err(refusal) => vec![refusal.in_a_line()],
+    };
+    for note in notes {
+        anstream::eprintln!("note: {}: {note}", package.id);
+    }
 }
 
 fn wishes(system: &System, args: &Args) -> anyhow::Result<Wishes> {

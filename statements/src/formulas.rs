@@ -51,7 +51,7 @@ const SPELLINGS: [(&str, &str); 15] = [
     (r"\second", "s"),
 ];
 
-pub(crate) fn convert(html: &str, directory: &mut Directory<'_>) -> String {
+pub(crate) fn convert(html: &str, directory: &mut Directory<'_, '_>) -> String {
     let macros = MACROS
         .map(|(name, body)| (name.to_owned(), body.to_owned()))
         .into();

@@ -27,9 +27,35 @@ const CLASSES: [&str; 12] = [
 /// The prefix of every id, so that ids cannot collide with those of the web UI.
 const PREFIX: &str = "statement-";
 
+/// The maximum size of a converter's HTML.
+const MAX_BYTES: usize = 2 << 20;
+/// The sanitiser's work for a tag grows with the number of open elements, so both are limited.
+const MAX_TAGS: usize = 100_000;
+const MAX_DEPTH: usize = 200;
+
 type Attributes = BTreeMap<String, String>;
 
-pub(crate) fn finish(html: &str, directory: &mut Directory<'_>) -> String {
+/// Checks that a converter's HTML is cheap enough to sanitise.
+pub(crate) fn check_size(html: &str) -> Result<(), String> {
+    let (mut tags, mut depth, mut deepest) = (0, 0_usize, 0);
+    for tag in html.split('<').skip(1) {
+        let is_void = tag.split('>').next().is_some_and(|it| it.ends_with('/'));
+        depth = match tag.starts_with('/') {
+            true => depth.saturating_sub(1),
+            false => depth + usize::from(!is_void),
+        };
+        (tags, deepest) = (tags + 1, deepest.max(depth));
+    }
+    if html.len() > MAX_BYTES || tags > MAX_TAGS || deepest > MAX_DEPTH {
+        let mib = MAX_BYTES >> 20;
+        return Err(format!(
+            "the HTML exceeds {mib} MiB, {MAX_TAGS} tags or {MAX_DEPTH} levels of nesting"
+        ));
+    }
+    Ok(())
+}
+
+pub(crate) fn finish(html: &str, directory: &mut Directory<'_, '_>) -> String {
     // pandoc uses `<embed>` for PDF images.
     let html = formulas::convert(&clean(&html.replace("<embed ", "<img ")), directory);
     let levels: BTreeSet<&str> = pattern!("<h[1-6]")
@@ -95,7 +121,7 @@ fn element_of(class: Option<&String>) -> &'static str {
     }
 }
 
-fn picture(attributes: &mut Attributes, directory: &mut Directory<'_>) -> Option<()> {
+fn picture(attributes: &mut Attributes, directory: &mut Directory<'_, '_>) -> Option<()> {
     let source = attributes.entry("src".to_owned()).or_default();
     *source = directory.picture(&unescape(source))?;
     attributes

@@ -1,13 +1,17 @@
 //! Converts problem statements to sanitised HTML with MathML, which browsers display without
-//! scripts, and collects their samples.
+//! scripts, and collects their samples and attachments.
 //!
-//! **Invariants**: Only the statement's directory and the samples are read. The HTML contains no
-//! scripts, no `style` and no external images. Everything that could not be converted is reported.
+//! **Invariants**: Only the statement's directory, the samples and the attachments are read. No
+//! program is started. The HTML contains no scripts, no `style`, no external images and no comments
+//! of the source. Everything that could not be converted is reported.
 
 #![forbid(unsafe_code)]
 
+mod budget;
+mod comments;
 mod converters;
 mod directory;
+mod downloads;
 mod figures;
 mod formulas;
 mod html;
@@ -18,6 +22,9 @@ mod samples;
 mod tex;
 mod words;
 
-pub use directory::{Attachment, Content};
+pub use comments::without_comments;
+pub use converters::{Convert, Converted, Converter, ConverterError, Job};
+pub use directory::{Content, LinkedFile};
+pub use downloads::{Downloads, PackageFile};
 pub use rendering::{Rendered, Statements};
 pub use samples::Sample;

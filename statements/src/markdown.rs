@@ -5,15 +5,17 @@ use regex_lite::Captures;
 
 use crate::patterns::pattern;
 
+pub(crate) const OPTIONS: Options = Options::ENABLE_TABLES
+    .union(Options::ENABLE_FOOTNOTES)
+    .union(Options::ENABLE_STRIKETHROUGH)
+    .union(Options::ENABLE_MATH)
+    .union(Options::ENABLE_SMART_PUNCTUATION);
+
+/// Converts a source that has no comments.
 pub(crate) fn to_html(source: &str) -> String {
     let source = tighten(source);
-    let options = Options::ENABLE_TABLES
-        | Options::ENABLE_FOOTNOTES
-        | Options::ENABLE_STRIKETHROUGH
-        | Options::ENABLE_MATH
-        | Options::ENABLE_SMART_PUNCTUATION;
     let (mut text, mut notes, mut in_note) = (Vec::new(), Vec::new(), false);
-    for event in Parser::new_ext(&source, options) {
+    for event in Parser::new_ext(&source, OPTIONS) {
         in_note |= matches!(event, Event::Start(Tag::FootnoteDefinition(_)));
         let to = if in_note { &mut notes } else { &mut text };
         in_note &= event != Event::End(TagEnd::FootnoteDefinition);
@@ -38,18 +40,14 @@ fn raw(html: CowStr<'_>) -> Event<'_> {
     }
 }
 
-/// Outside code, removes comments, which may reveal the solution, and trims `$ x $` so that it is
-/// parsed as a formula.
+/// Outside code, trims `$ x $` so that it is parsed as a formula.
 fn tighten(source: &str) -> String {
     let pieces = pattern!(
-        r"(?s:```.*?```|~~~.*?~~~|\$\$.*?\$\$)|`[^`\n]*`|\\\$|(?s:(<!--.*?-->))|\$((?:[^$\n]|\n[^$\n])+)\$(\d?)"
+        r"(?s:```.*?```|~~~.*?~~~|\$\$.*?\$\$)|`[^`\n]*`|\\\$|\$((?:[^$\n]|\n[^$\n])+)\$(\d?)"
     );
-    let replace = |it: &Captures<'_>| match (it.get(1), it.get(2)) {
-        (Some(_), _) => String::new(),
+    let replace = |it: &Captures<'_>| match it.get(1).map(|formula| formula.as_str().trim()) {
         // If a digit follows, the two dollar signs belong to prices.
-        (_, Some(formula)) if it[3].is_empty() && !formula.as_str().trim().is_empty() => {
-            format!("${}$", formula.as_str().trim())
-        }
+        Some(formula) if it[2].is_empty() && !formula.is_empty() => format!("${formula}$"),
         _ => it[0].to_owned(),
     };
     pieces.replace_all(source, replace).into_owned()

@@ -2,15 +2,15 @@
 //! module inlines the included ones.
 
 use std::collections::BTreeMap;
-use std::process::Command;
 
 use regex_lite::Captures;
-use serde_json::Value;
+use serde::Deserialize;
 
-use crate::converters::{ConverterError, convert};
+use crate::comments::{self, Lines};
+use crate::converters::Converter;
 use crate::directory::{self, Directory, MOST_SOURCE};
 use crate::patterns::{in_tex, pattern};
-use crate::{figures, words};
+use crate::{budget, figures, words};
 
 /// Commands that only affect page layout, and can be dropped without a warning.
 const LAYOUT: &str = "bgroup egroup begingroup endgroup noindent indent vspace hspace vskip hskip vfill hfill centering raggedright raggedleft smallskip medskip bigskip newpage clearpage \
@@ -18,36 +18,21 @@ const LAYOUT: &str = "bgroup egroup begingroup endgroup noindent indent vspace h
     protect sloppy tiny scriptsize footnotesize small normalsize large Large LARGE huge Huge quad qquad phantom hphantom vphantom strut rule hrule \
     captionsetup lstset usepackage usetikzlibrary definecolor color cellcolor rowcolor label selectlanguage hyphenation textwidth linewidth xspace leavevmode";
 
+/// Converts a source, or returns why it cannot be converted.
 pub(crate) fn to_html(
     source: &str,
     language: &str,
     constants: &BTreeMap<String, String>,
-    directory: &mut Directory<'_>,
-) -> Result<String, ConverterError> {
-    let source = include(
-        source,
-        directory,
-        &mut (MOST_SOURCE - source.len().min(MOST_SOURCE)),
-    );
-    let source = judging::packages::constants::substitute(source.as_bytes(), constants);
-    let constant = |it: &Captures<'_>| {
-        constants
-            .get(&it[1])
-            .map_or(&it[0], |value| value)
-            .to_owned()
-    };
-    let source = pattern!(r"\\constant\{([\w.]+)\}")
-        .replace_all(&String::from_utf8_lossy(&source), constant)
-        .into_owned();
-    // The statement's own definitions override ours. The plasTeX branch is the one meant for the
-    // web.
-    let source =
-        in_tex!(r"\\new(command|environment)\b").replace_all(&source, |it: &Captures<'_>| {
-            it.get(1)
-                .map_or(it[0].to_owned(), |what| format!("\\renew{}", what.as_str()))
-        });
-    let source =
-        pattern!(r"(?s)\\ifplastex\b(.*?)(?:\\else\b.*?)?\\fi\b").replace_all(&source, "$1");
+    directory: &mut Directory<'_, '_>,
+) -> Result<String, String> {
+    let mut room = MOST_SOURCE.saturating_sub(source.len());
+    let source = include(source, directory, &mut room);
+    // An included file may define a switch or a macro that hides text in another file.
+    let source = directory.uncommented(comments::of_tex(&source, Lines::Kept));
+    let source = simplify(&substitute(&source, constants)?);
+    if pattern!(r"^[\s%]*(?:\\problemname\{[^{}]*\})?[\s%]*$").is_match(&source) {
+        return Ok(String::new());
+    }
 
     let [input, output, interaction, figure] = words::of(language);
     // Put the macros on one line, so that pandoc's line numbers match the statement's.
@@ -61,27 +46,76 @@ pub(crate) fn to_html(
     }
     whole += &figures::number(&source, figure);
 
-    let log = tempfile::NamedTempFile::new().map_err(ConverterError::Run)?;
-    let arguments = "+RTS -M512m -RTS --sandbox --quiet -f latex -t html --katex --wrap=none --log";
-    let html = convert(
-        Command::new("pandoc")
-            .args(arguments.split(' '))
-            .arg(log.path()),
-        whole.as_bytes(),
-    )?;
-    let log = std::fs::read(log.path()).map_err(ConverterError::Run)?;
-    for line in serde_json::from_slice::<Vec<Value>>(&log).unwrap_or_default() {
-        match (line["type"].as_str(), line["contents"].as_str()) {
-            (Some("SkippedContent"), Some(skipped)) if !is_layout(skipped) => {
+    if budget::is_spent() {
+        return Ok(String::new());
+    }
+    let converted = directory.jobs.run(Converter::Pandoc, whole.into_bytes());
+    let converted = converted.map_err(|error| format!("pandoc {error}"))?;
+    read_log(&converted.log, directory);
+    Ok(converted.output)
+}
+
+fn substitute(source: &str, constants: &BTreeMap<String, String>) -> Result<String, String> {
+    let source = judging::packages::constants::substitute(source.as_bytes(), constants);
+    directory::check_expanded(&source)?;
+    let constant = |it: &Captures<'_>| {
+        constants
+            .get(&it[1])
+            .map_or(&it[0], |value| value)
+            .to_owned()
+    };
+    let source = pattern!(r"\\constant\{([\w.]+)\}")
+        .replace_all(&String::from_utf8_lossy(&source), constant)
+        .into_owned();
+    directory::check_expanded(source.as_bytes())?;
+    Ok(source)
+}
+
+/// Rewrites the constructs that pandoc rejects or misreads.
+fn simplify(source: &str) -> String {
+    let source = match source.contains(r"\begin{document}") {
+        true => source,
+        false => source.strip_suffix(r"\end{document}").unwrap_or(source),
+    };
+    // The statement's own definitions override ours. Layout environments are removed because pandoc
+    // rejects them around list items, and TeX's parameters because it shows their values as text.
+    let commands = in_tex!(
+        r"\\new(?<defined>command|environment)\b|(?<layout>\\(?:begin|end)\{(?:samepage|sloppypar|small|footnotesize)\}|\\begin\{multicols\*?\}\{\d\}|\\end\{multicols\*?\}|\\(?:looseness|(?:pre)?tolerance|[hv]badness|[a-z]*penalty) *=? *-?\d+|\\(?:par(?:skip|indent|sep)|itemsep|topsep|tabcolsep|baselineskip|emergencystretch|[hv]fuzz) *=? *-?[\d.]+ *(?:pt|em|ex|mm|cm|in))"
+    );
+    let source = commands.replace_all(source, |it: &Captures<'_>| match it.name("defined") {
+        Some(what) => format!("\\renew{}", what.as_str()),
+        // A line that became empty would end the paragraph.
+        None if it.name("layout").is_some() => r"\relax ".to_owned(),
+        None => it[0].to_owned(),
+    });
+    // The plasTeX branch is the one meant for the web.
+    pattern!(r"(?s)\\ifplastex\b(.*?)(?:\\else\b.*?)?\\fi\b")
+        .replace_all(&source, "$1")
+        .into_owned()
+}
+
+/// Records the content that pandoc left out.
+fn read_log(log: &str, directory: &mut Directory<'_, '_>) {
+    #[derive(Deserialize)]
+    struct Line {
+        r#type: String,
+        contents: Option<String>,
+        path: Option<String>,
+    }
+    let Ok(lines) = serde_json::from_str::<Vec<Line>>(log) else {
+        return directory.record_missing("pandoc's log cannot be read, so content may be missing");
+    };
+    for line in lines {
+        match (line.r#type.as_str(), line.contents, line.path) {
+            ("SkippedContent", Some(skipped), _) if !is_layout(&skipped) => {
                 directory.record_missing(&format!("{skipped:.40} is left out"))
             }
-            (Some("CouldNotLoadIncludeFile"), _) if !line["path"].to_string().contains(".sty") => {
-                directory.record_missing(&format!("{} is not included", line["path"]))
+            ("CouldNotLoadIncludeFile", _, Some(path)) if !path.contains(".sty") => {
+                directory.record_missing(&format!("{path:?} is not included"))
             }
             _ => {}
         }
     }
-    Ok(html)
 }
 
 /// Returns whether skipped content affects only layout. For an unknown environment, pandoc skips
@@ -97,8 +131,10 @@ fn is_layout(skipped: &str) -> bool {
         || pattern!(r"^\\(begin|end)\{[^}]*\}(\[[^\]]*\])?\s*$").is_match(skipped)
 }
 
-/// Inlines the files that `source` includes, while they fit into `room` bytes.
-fn include(source: &str, directory: &mut Directory<'_>, room: &mut usize) -> String {
+/// Removes the comments of `source` and inlines the files that it includes, while they fit into
+/// `room` bytes.
+fn include(source: &str, directory: &mut Directory<'_, '_>, room: &mut usize) -> String {
+    let source = directory.uncommented(comments::of_tex(source, Lines::Kept));
     let commands = in_tex!(
         r"\\(input|include|lstinputlisting|[vV]erbatim[iI]nput)\s*(?:\[[^\]]*\])?\{([^}]*)\}"
     );
@@ -128,5 +164,5 @@ fn include(source: &str, directory: &mut Directory<'_>, room: &mut usize) -> Str
             ),
         }
     };
-    commands.replace_all(source, replace).into_owned()
+    commands.replace_all(&source, replace).into_owned()
 }

@@ -1,11 +1,13 @@
-//! Converts statements with the real converters. The HTML is saved under `statements/` in cargo's
-//! temporary directory.
+//! Converts statements with the real converters, which run without a sandbox here. The HTML is
+//! saved under `statements/` in cargo's temporary directory.
 #![cfg(test)]
 
 use std::fs;
+use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use statements::{Rendered, Statements};
+use statements::{Content, Converted, ConverterError, Job, Rendered, Statements};
 
 fn files(directory: &str) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(directory)
@@ -13,34 +15,70 @@ fn files(directory: &str) -> impl Iterator<Item = PathBuf> {
         .map(|it| it.unwrap().path())
 }
 
-/// Converts a statement in a package that also contains all of `tests/written` and secret test
-/// data.
+/// A package with all of `tests/written` in its statement directory, and secret test data.
+struct Package(tempfile::TempDir);
+
+impl Package {
+    fn new() -> Self {
+        let package = Self(tempfile::tempdir().unwrap());
+        let yaml = "problem_format_version: 2025-09\nname: Kites\nlimits: {time_limit: 1}\n";
+        let long = "a".repeat(100_000);
+        let constants = format!("constants: {{limit: 42, long: {long}}}\n");
+        package.write("problem.yaml", [yaml, &constants].concat());
+        for name in ["1.in", "1.ans", "1.svg"] {
+            package.write(&format!("data/secret/{name}"), "SECRET\n");
+        }
+        for path in files("tests/written") {
+            let name = format!("statement/{}", path.file_name().unwrap().display());
+            package.write(&name, fs::read(&path).unwrap());
+        }
+        package
+    }
+
+    fn root(&self) -> PathBuf {
+        self.0.path().join("kites")
+    }
+
+    fn place(&self, name: &str) -> PathBuf {
+        let path = self.root().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        path
+    }
+
+    fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
+        fs::write(self.place(name), bytes).unwrap();
+    }
+
+    fn link(&self, name: &str, target: &str) {
+        std::os::unix::fs::symlink(target, self.place(name)).unwrap();
+    }
+}
+
 fn convert(extension: &str, source: impl AsRef<[u8]>) -> Rendered {
-    let scratch = tempfile::tempdir().unwrap();
-    let root = scratch.path().join("kites");
-    let write = |name: &str, bytes: &[u8]| {
-        fs::create_dir_all(root.join(name).parent().unwrap()).unwrap();
-        fs::write(root.join(name), bytes).unwrap();
-    };
-    write("problem.yaml", b"problem_format_version: 2025-09\nname: Kites\nlimits: {time_limit: 1}\nconstants: {limit: 42}\n");
-    for name in ["1.in", "1.ans", "1.svg"] {
-        write(&format!("data/secret/{name}"), b"SECRET\n");
-    }
-    for path in files("tests/written") {
-        write(
-            &format!("statement/{}", path.file_name().unwrap().display()),
-            &fs::read(&path).unwrap(),
-        );
-    }
-    write(
-        &format!("statement/problem.en.{extension}"),
-        source.as_ref(),
-    );
-    of(&root).by_language["en"].clone()
+    let package = Package::new();
+    package.write(&format!("statement/problem.en.{extension}"), source);
+    of(&package.root()).by_language["en"].clone()
 }
 
 fn of(root: &Path) -> Statements {
-    Statements::of(&judging::packages::load(root).unwrap(), "/files").unwrap()
+    Statements::of(&judging::packages::load(root).unwrap(), "/files", &mut run).unwrap()
+}
+
+fn run(job: Job) -> Result<Converted, ConverterError> {
+    let directory = tempfile::tempdir().unwrap();
+    let input = directory.path().join("input");
+    fs::write(&input, job.input).unwrap();
+    let ended = Command::new("sh")
+        .args(["-c", job.converter.script(), "sh", job.converter.name()])
+        .current_dir(directory.path())
+        .stdin(fs::File::open(input).unwrap())
+        .output()
+        .unwrap();
+    let [output, log] = [ended.stdout, ended.stderr].map(|it| String::from_utf8(it).unwrap());
+    match ended.status.success() {
+        true => Ok(Converted { output, log }),
+        false => Err(ConverterError::Failed(log)),
+    }
 }
 
 /// Returns the defects of a statement that should have been converted completely.
@@ -84,7 +122,7 @@ fn every_construct_comes_out_whole() {
             ));
         }
     }
-    assert_eq!(found.len(), 20);
+    assert_eq!(found.len(), 21);
     assert_eq!(String::from_iter(found.into_iter().flatten()), "");
 }
 
@@ -129,6 +167,17 @@ fn what_is_lost_is_named_and_nothing_leaks() {
         ),
         ("md", &deep(3000).replace('x', &"}".repeat(3000)), "formula"),
         ("md", &"a".repeat(300_000), "longer"),
+        ("md", &"{{long}}".repeat(10), "with its constants"),
+        ("tex", &r"\constant{long}".repeat(10), "with its constants"),
+        ("md", &">".repeat(300), "nesting"),
+        ("tex", r"a\iffalse SECRET", "never closed"),
+        ("md", "a\n\n<!-- SECRET", "never closed"),
+        ("tex", r"\input{/etc/passwd}", "directory"),
+        (
+            "tex",
+            r"\input{../data/secret/../../kites/statement/../data/secret/1.in}",
+            "directory",
+        ),
     ] {
         let made = convert(extension, source);
         assert!(
@@ -166,4 +215,116 @@ fn other_forms_and_encodings_are_read() {
     }
     let sample = &of(Path::new("../testdata/problems/coins")).samples[0];
     assert!(sample.interaction.is_some() && sample.input.is_none() && sample.output.is_none());
+}
+
+#[test]
+fn comments_reach_neither_the_html_nor_the_text_nor_a_figure() {
+    let package = Package::new();
+    let hidden = "A % SECRET\n\\iffalse SECRET\\fi\n\\begin{comment}\nSECRET\n\\end{comment}\nB\n";
+    let main = format!("{hidden}\\input{{part}}\\ifnotes SECRET\\fi C\n\\end{{document}}\nSECRET");
+    package.write("statement/problem.en.tex", main);
+    package.write(
+        "statement/part.tex",
+        "\\newif\\ifnotes D\n\\endinput\nSECRET",
+    );
+    package.write("statement/problem.de.tex", format!("{hidden}\\end{{a}}"));
+    package.write(
+        "statement/problem.sv.md",
+        "![](noted.svg) $5 <!-- SECRET --> $6",
+    );
+    package.write("statement/noted.svg", "<svg><!-- SECRET --></svg>");
+    let all = of(&package.root());
+    assert!(
+        !format!("{:?}", all.by_language).contains("SECRET"),
+        "{all:?}"
+    );
+    let html = all.by_language["en"].html.as_ref().unwrap();
+    assert_eq!(html.replace(char::is_whitespace, ""), "<p>ABDC</p>");
+    assert_eq!(
+        all.by_language["de"].text.as_ref().unwrap(),
+        "A %\nB\n\\end{a}"
+    );
+    let figure = &all.linked.values().next().unwrap().content;
+    assert!(matches!(figure, Content::Made(svg) if **svg == *b"<svg></svg>"));
+}
+
+#[test]
+fn a_statement_that_is_a_link_cannot_include_test_data() {
+    let package = Package::new();
+    package.write("text.tex", r"\input{data/secret/1.ans}");
+    package.link("statement/problem.en.tex", "../text.tex");
+    let made = &of(&package.root()).by_language["en"];
+    assert!(made.missing.concat().contains("directory"), "{made:?}");
+    assert!(!format!("{made:?}").contains("SECRET"));
+}
+
+#[test]
+fn a_result_without_a_converter_is_not_final() {
+    let package = Package::new();
+    package.write("statement/problem.en.tex", "Text % SECRET");
+    package.write("statement/problem.de.md", "Text");
+    let package = judging::packages::load(&package.root()).unwrap();
+    for (error, is_final, is_pending) in [
+        (ConverterError::Pending(String::new()), false, true),
+        (ConverterError::Unavailable(String::new()), false, false),
+        (ConverterError::Failed(String::new()), true, false),
+    ] {
+        let all = Statements::of(&package, "", &mut |_| Err(error.clone())).unwrap();
+        let (tex, markdown) = (&all.by_language["en"], &all.by_language["de"]);
+        assert_eq!((all.is_final, tex.is_pending), (is_final, is_pending));
+        assert_eq!(tex.text.as_deref(), Some("Text "));
+        assert!(markdown.html.is_some() && !markdown.is_pending);
+    }
+}
+
+#[test]
+fn only_public_files_are_offered() {
+    let package = Package::new();
+    for (name, content) in [
+        ("attachments/tool.py", "tool"),
+        ("attachments/more/table.txt", "table"),
+        ("data/sample/1.in", "in"),
+        ("data/sample/1.ans", "SECRET"),
+        ("data/sample/1.out", "out"),
+        ("data/sample/1.files/map.txt", "map"),
+        ("data/sample/2.in", "SECRET"),
+        ("data/sample/2.ans", "SECRET"),
+        ("data/sample/2.interaction", "log"),
+        ("data/sample/2.in.download", "download"),
+    ] {
+        package.write(name, content);
+    }
+    package.link("attachments/alias.py", "tool.py");
+    package.link("attachments/first.in", "../data/sample/1.in");
+    package.link("attachments/second.in", "../data/sample/2.in");
+    package.link("attachments/secret", "../data/secret");
+    package.link("attachments/source.tex", "../statement/faces.tex");
+    package.link("data/sample/1.files/answer", "../../secret/1.ans");
+    package.link("data/sample/2.ans.statement", "../../problem.yaml");
+    let large = fs::File::create(package.place("attachments/large")).unwrap();
+    large.set_len((64 << 20) + 1).unwrap();
+    let all = of(&package.root());
+    assert_eq!(
+        Vec::from_iter(all.downloads.attachments.keys()),
+        ["alias.py", "first.in", "more/table.txt", "tool.py"]
+    );
+    let warnings = String::from_iter(all.warnings());
+    for part in [
+        "attachments/secret/1.ans is not offered: it links",
+        "attachments/large is not offered: it is larger than 64 MiB",
+    ] {
+        assert!(warnings.contains(part), "{warnings}");
+    }
+    let archive = all.downloads.archive().unwrap().unwrap();
+    let mut archive = zip::ZipArchive::new(Cursor::new(archive)).unwrap();
+    let entries = (0..archive.len()).map(|index| {
+        let mut entry = archive.by_index(index).unwrap();
+        let mut line = format!("{}=", entry.name().unwrap());
+        entry.read_to_string(&mut line).unwrap();
+        line
+    });
+    assert_eq!(
+        Vec::from_iter(entries).join(" "),
+        "1.ans=out 1.files/map.txt=map 1.in=in 2.in=download 2.interaction=log"
+    );
 }

@@ -62,6 +62,8 @@ mod sessions;
 #[cfg(test)]
 mod starting;
 #[cfg(test)]
+mod statements;
+#[cfg(test)]
 mod uploads;
 #[cfg(test)]
 mod verify;

@@ -38,6 +38,7 @@ test("a statement has formulas, pictures and samples, in the language that is ch
       .map((name) => read(`${name}.tex`))
       .join("\n") + "\\unknown",
   );
+  server.write("testdata/problems/kites/attachments/tool.py", "print(1)\n");
   await server.start();
   await page.goto(`${server.url}/problems/kites`);
   await named(page, "Language of the statement").selectOption("de");
@@ -48,4 +49,14 @@ test("a statement has formulas, pictures and samples, in the language that is ch
     .poll(() => page.evaluate(() => [...document.images].filter((one) => one.src).map((one) => one.naturalWidth > 0)))
     .toEqual([true, true, true]);
   await look(page, "statement");
+  for (const [link, saved] of [
+    ["tool.py", "tool.py"],
+    ["All samples as zip", "kites-samples.zip"],
+  ]) {
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      page.getByRole("link", { name: link }).click(),
+    ]);
+    expect([download.suggestedFilename(), await download.failure()]).toEqual([saved, null]);
+  }
 });

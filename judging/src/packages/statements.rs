@@ -74,10 +74,11 @@ fn title_in(text: &str) -> Option<String> {
             .trim()
             .strip_prefix("plainproblemname:")
     });
+    let code = Vec::from_iter(text.lines().map(before_comment)).join("\n");
     let name = match plain {
         Some(name) => name,
         None => {
-            let (_, rest) = text.split_once("\\problemname{")?;
+            let (_, rest) = code.split_once("\\problemname{")?;
             let mut depth = 1;
             let end = rest.find(|letter| {
                 depth += match letter {
@@ -94,6 +95,17 @@ fn title_in(text: &str) -> Option<String> {
     (!name.is_empty()).then_some(name)
 }
 
+/// Returns a line of TeX without its comment, which is secret.
+fn before_comment(line: &str) -> &str {
+    let mut is_escaped = false;
+    let comment = line.find(|letter| {
+        let starts = letter == '%' && !is_escaped;
+        is_escaped = letter == '\\' && !is_escaped;
+        starts
+    });
+    &line[..comment.unwrap_or(line.len())]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -106,6 +118,10 @@ mod tests {
             (
                 "%% plainproblemname: x^2\n\\problemname{$x^2$}",
                 Some("x^2"),
+            ),
+            (
+                "% \\problemname{Greedy}\n\\problemname{5\\% % greedy\noff}",
+                Some("5\\% off"),
             ),
             ("\\problemname{open", None),
             ("\\problemname{}", None),

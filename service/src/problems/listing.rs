@@ -290,10 +290,14 @@ fn statement_view(statement: &Statement, has_comments: bool) -> StatementView {
         .and_then(|it| it.to_str())
         .unwrap_or_default();
     let text = matches!(format, "tex" | "md" | "txt" | "html").then(|| text(&statement.path));
+    let shown = |text: String| match has_comments {
+        true => text,
+        false => statements::without_comments(format, &text),
+    };
     StatementView {
         language: statement.language.clone(),
         format: format.to_owned(),
-        text: text.flatten().filter(|_| has_comments), // COMMENTS
+        text: text.flatten().map(shown),
     }
 }
 

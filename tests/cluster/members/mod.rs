@@ -21,6 +21,7 @@ mod replies;
 mod runs;
 mod secrets;
 mod socket;
+mod statements;
 mod streams;
 mod unlike;
 mod uploads;

@@ -45,6 +45,9 @@ POST /api/v1/problems                                401  403  403  403  403  41
 GET /api/v1/problems/{id}                            404  404  404  200  200  200  404  200  200
 GET /api/v1/problems/{id}/statement                  404  404  404  200  200  200  404  200  200
 GET /api/v1/problems/{id}/statement/{file}           404  404  404  404  404  404  404  404  404
+GET /api/v1/problems/{id}/attachments/{file}         404  404  404  404  404  404  404  404  404
+GET /api/v1/problems/{id}/samples/{file}             404  404  404  404  404  404  404  404  404
+GET /api/v1/problems/{id}/samples.zip                404  404  404  404  404  404  404  404  404
 DELETE /api/v1/problems/{id}                         401  403  403  403  403  403  404  403  409
 GET /api/v1/problems/{id}/versions                   401  403  403  403  403  403  404  200  200
 DELETE /api/v1/problems/{id}/versions/{hash}         401  403  403  403  403  403  404  403  409

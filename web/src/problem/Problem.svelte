@@ -22,6 +22,12 @@
     ),
   );
 
+  $effect(() => {
+    if (!statement.value?.pending) return;
+    const timer = setTimeout(() => statement.again(), 3000);
+    return () => clearTimeout(timer);
+  });
+
   function nameOf(code: string) {
     try {
       return new Intl.DisplayNames(code, { type: "language" }).of(code);

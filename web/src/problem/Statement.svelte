@@ -5,6 +5,7 @@
 <script lang="ts">
   import { mount, unmount } from "svelte";
   import type { Schemas } from "../server/api";
+  import Files from "./Files.svelte";
   import Sample from "./Sample.svelte";
   import "./statement.css";
 
@@ -21,7 +22,10 @@
   }
 </script>
 
-{#if !statement.complete}<div class="note warn">
+{#if statement.pending}<div class="note" role="status">
+    This statement is still being typeset.{#each statement.missing as why (why)}<p>{why}</p>{/each}
+  </div>
+{:else if !statement.complete}<div class="note warn">
     {statement.html
       ? "A part of this statement cannot be shown here."
       : "This statement could not be typeset."}{#each statement.missing as why (why)}<p>{why}</p>{/each}
@@ -30,3 +34,4 @@
 {#if statement.text}<pre>{statement.text}</pre>{/if}
 {#if !statement.language}<p class="muted">This problem has no statement.</p>{/if}
 <div class="statement" lang={statement.language} dir="auto" {@attach fill}></div>
+<Files {statement} />

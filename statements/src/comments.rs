@@ -1,0 +1,94 @@
+//! Removes the comments from statement sources. Juries discuss solutions there, because no typeset
+//! statement shows them.
+//!
+//! **Invariants**: The work is linear in the length of the source. A comment that is never closed
+//! extends to the end of the source.
+
+mod markdown;
+mod tex;
+
+pub(crate) use self::markdown::strip as of_markdown;
+pub(crate) use self::tex::{Lines, strip as of_tex};
+
+/// A source without its comments.
+pub(crate) struct Stripped {
+    pub(crate) text: String,
+    /// Whether a comment was never closed, so that the rest of the source is gone.
+    pub(crate) is_cut: bool,
+}
+
+/// Returns a source without its comments. `format` is the file's extension: `tex`, `md`, `html` or
+/// `svg`. Other formats have no comments, and their text is returned unchanged.
+#[must_use]
+pub fn without_comments(format: &str, text: &str) -> String {
+    match format {
+        "tex" => of_tex(text, Lines::Dropped).text,
+        "md" => of_markdown(text).text,
+        "html" | "svg" => String::from_utf8_lossy(&of_markup(text.as_bytes())).into_owned(),
+        _ => text.to_owned(),
+    }
+}
+
+/// Removes the comments from an SVG file and keeps its encoding.
+pub(crate) fn of_svg(bytes: &[u8]) -> Vec<u8> {
+    let (decode, encode): (fn([u8; 2]) -> u16, fn(u16) -> [u8; 2]) = match bytes {
+        [0xff, 0xfe, ..] | [b'<', 0, ..] => (u16::from_le_bytes, u16::to_le_bytes),
+        [0xfe, 0xff, ..] | [0, b'<', ..] => (u16::from_be_bytes, u16::to_be_bytes),
+        _ => return of_markup(bytes),
+    };
+    let units = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(decode));
+    let text = without_comments("svg", &String::from_utf16_lossy(&units));
+    text.encode_utf16().flat_map(encode).collect()
+}
+
+/// Removes the comments from HTML or XML in an encoding that extends ASCII.
+fn of_markup(mut rest: &[u8]) -> Vec<u8> {
+    let through = |bytes: &[u8], end: &[u8]| {
+        let found = bytes.windows(end.len()).position(|it| it == end);
+        found.map(|at| at + end.len())
+    };
+    let (mut kept, mut has_sections) = (Vec::with_capacity(rest.len()), true);
+    while !rest.is_empty() {
+        if let Some(comment) = rest.strip_prefix(b"<!--") {
+            rest = &comment[through(comment, b"-->").unwrap_or(comment.len())..];
+            continue;
+        }
+        let mut length = 1 + rest[1..].iter().take_while(|it| **it != b'<').count();
+        if has_sections && rest.starts_with(b"<![CDATA[") {
+            let section = through(rest, b"]]>");
+            (has_sections, length) = (section.is_some(), section.unwrap_or(length));
+        }
+        kept.extend_from_slice(&rest[..length]);
+        rest = &rest[length..];
+    }
+    kept
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_loses_only_its_comments() {
+        for (text, expected) in [
+            ("<p>ä<!-- x\n-->b<!-- y --></p>", "<p>äb</p>"),
+            ("a<!-- never closed", "a"),
+            ("<![CDATA[<!-- a -->]]><!-- x -->", "<![CDATA[<!-- a -->]]>"),
+            ("<![CDATA[ <!-- x -->", "<![CDATA[ "),
+        ] {
+            assert_eq!(without_comments("html", text), expected);
+        }
+        assert_eq!(without_comments("txt", "5% <!--"), "5% <!--");
+    }
+
+    #[test]
+    fn an_svg_in_utf_16_keeps_its_encoding() {
+        for encode in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(encode));
+            assert_eq!(
+                of_svg(&bytes("\u{feff}<svg><!-- x -->ä</svg>")),
+                bytes("\u{feff}<svg>ä</svg>")
+            );
+        }
+    }
+}
