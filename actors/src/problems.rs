@@ -5,6 +5,7 @@
 //! affects another package. Testcase data stays on disk, except for a bounded number of open files
 //! and small answers.
 
+mod changes;
 mod inventory;
 mod limits;
 mod lookup;
@@ -14,13 +15,15 @@ mod uploads;
 mod versions;
 mod wanted;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use judging::ids::ProblemId;
-use judging::packages::{self, Leniency, MeasuredLimits, PackageError, ProblemPackage, TimeLimit};
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::{
+    self, Leniency, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
+};
 use parking_lot::RwLock;
 use sandboxes::sandbox::in_full;
 
@@ -59,6 +62,7 @@ pub struct ProblemLibrary {
 
 struct Shared {
     packages: RwLock<Contents>,
+    cache: PackageCache,
     limits: RememberedLimits,
     testcases: OpenTestcases,
     imposed: OnceLock<Duration>,
@@ -76,11 +80,20 @@ struct Contents {
     /// The problems whose package was uploaded.
     uploaded: BTreeSet<ProblemId>,
     broken: Vec<BrokenPackage>,
+    /// Built on first use, and reset by every change to `by_id` or `covered`.
+    index: OnceLock<Index>,
+}
+
+/// What requests need to know about all packages.
+struct Index {
+    by_hash: HashMap<ContentHash, Arc<ProblemPackage>>,
+    max_submission_bytes: u64,
 }
 
 impl ProblemLibrary {
     /// Loads every package below `directories`; a directory that is itself a package counts as one.
-    /// Inferred time limits are remembered in `data_dir`. Blocks: reads and hashes all packages.
+    /// Inferred time limits and loaded packages are remembered in `data_dir`. Blocks: reads and
+    /// hashes the packages that have changed.
     #[must_use]
     pub fn load(directories: Vec<PathBuf>, data_dir: &Path) -> Self {
         Self::load_with(directories, Leniency::default(), data_dir)
@@ -90,10 +103,12 @@ impl ProblemLibrary {
     /// allows.
     #[must_use]
     pub fn load_with(directories: Vec<PathBuf>, leniency: Leniency, data_dir: &Path) -> Self {
-        let contents = read_all(&directories, &leniency);
+        let cache = PackageCache::new(data_dir.join("package-cache"));
+        let contents = read_all(&cache, &directories, &leniency);
         Self {
             shared: Arc::new(Shared {
                 packages: RwLock::new(contents),
+                cache,
                 limits: RememberedLimits::open(&data_dir.join("time-limits.json")),
                 testcases: OpenTestcases::default(),
                 imposed: OnceLock::new(),
@@ -106,7 +121,8 @@ impl ProblemLibrary {
     /// Replaces the configured packages, for a test that writes them after it has started.
     #[cfg(test)]
     pub(crate) fn read_again(&self, directory: PathBuf) {
-        *self.shared.packages.write() = read_all(&[directory], &Leniency::default());
+        let contents = read_all(&self.shared.cache, &[directory], &Leniency::default());
+        *self.shared.packages.write() = contents;
     }
 
     /// What the last load found.
@@ -175,12 +191,15 @@ impl ProblemLibrary {
     /// Adds a package from outside the configured directories, replacing one with the same id.
     pub fn insert(&self, package: Arc<ProblemPackage>) {
         let mut contents = self.shared.packages.write();
+        contents.index.take();
         contents.by_id.insert(package.id.clone(), package);
     }
 
     /// Removes a problem. Judgements under way keep its package.
     pub fn remove(&self, id: &ProblemId) {
-        self.shared.packages.write().by_id.remove(id);
+        let mut contents = self.shared.packages.write();
+        contents.index.take();
+        contents.by_id.remove(id);
     }
 
     /// Whether the problem's package was uploaded instead of coming from a configured directory.
@@ -192,12 +211,7 @@ impl ProblemLibrary {
     /// The largest submission size that any package allows, in bytes.
     #[must_use]
     pub fn max_submission_bytes(&self) -> u64 {
-        let packages = self.shared.packages.read();
-        let asked = packages.by_id.values();
-        asked
-            .filter_map(|package| package.max_submission_bytes())
-            .max()
-            .unwrap_or(0)
+        self.shared.packages.read().index().max_submission_bytes
     }
 
     /// The time limits measured so far.
@@ -214,8 +228,24 @@ impl ProblemLibrary {
 }
 
 impl Contents {
+    fn index(&self) -> &Index {
+        self.index.get_or_init(|| {
+            // Among packages with the same hash, the last one stays: the first active one.
+            let all = self.by_id.values().chain(self.covered.values()).rev();
+            let asked = self
+                .by_id
+                .values()
+                .filter_map(|it| it.max_submission_bytes());
+            Index {
+                by_hash: all.map(|it| (it.hash, Arc::clone(it))).collect(),
+                max_submission_bytes: asked.max().unwrap_or(0),
+            }
+        })
+    }
+
     /// Makes an uploaded package the active one.
     fn set_uploaded(&mut self, package: &Arc<ProblemPackage>) {
+        self.index.take();
         let id = package.id.clone();
         let before = self.by_id.insert(id.clone(), Arc::clone(package));
         if self.uploaded.insert(id.clone())
@@ -230,6 +260,7 @@ impl Contents {
         if !self.uploaded.remove(id) {
             return;
         }
+        self.index.take();
         self.by_id.remove(id);
         if let Some(covered) = self.covered.remove(id) {
             self.by_id.insert(id.clone(), covered);
@@ -237,14 +268,14 @@ impl Contents {
     }
 }
 
-fn read_all(directories: &[PathBuf], leniency: &Leniency) -> Contents {
+fn read_all(cache: &PackageCache, directories: &[PathBuf], leniency: &Leniency) -> Contents {
     let mut contents = Contents::default();
     for root in directories
         .iter()
         .flat_map(|dir| package_roots(dir, &mut contents.broken))
         .collect::<BTreeSet<_>>()
     {
-        match packages::load_with(&root, leniency) {
+        match cache.load(&root, leniency) {
             Ok(package) => add(&mut contents, package),
             Err(error) => contents.broken.push(broken(&root, &error)),
         }
@@ -292,9 +323,10 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     };
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.sort();
-    for path in &paths {
-        if let Some((code, message)) = skip_reason(path) {
-            let root = path.clone();
+    let (paths, skipped): (Vec<_>, Vec<_>) =
+        paths.into_iter().partition(|it| packages::is_package(it));
+    for root in skipped {
+        if let Some((code, message)) = skip_reason(&root) {
             broken.push(BrokenPackage {
                 root,
                 code,
@@ -302,7 +334,6 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
             });
         }
     }
-    paths.retain(|path| packages::is_package(path));
     paths
 }
 
@@ -313,9 +344,6 @@ fn skip_reason(path: &Path) -> Option<(&'static str, String)> {
         let packed = packages::archives::is_archive(path);
         let message = format!("{shown} is not read: unpack it there, or upload it");
         return packed.then_some(("package_packed", message));
-    }
-    if packages::is_package(path) {
-        return None;
     }
     let inside = || std::fs::read_dir(path).ok().into_iter().flatten().flatten();
     let misspelt = inside().find(|entry| {

@@ -30,6 +30,7 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("workspaces", crate::workspaces::run),
     ("backup", crate::backup::run),
     ("idle", idle::run),
+    ("restart", crate::restart::run),
     ("compare", compare::run),
     ("cluster", cluster::run),
 ];

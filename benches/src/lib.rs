@@ -25,6 +25,7 @@ mod interactive;
 mod judge;
 mod overload;
 mod problems;
+mod restart;
 mod runs;
 mod sandbox;
 mod sessions;

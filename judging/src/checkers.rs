@@ -7,11 +7,13 @@
 mod cms;
 mod testlib;
 
+use bincode::{Decode, Encode};
+
 use crate::evidence::{Evidence, Exit};
 use crate::validators::{self, Decision};
 
 /// The calling convention of a program in a package: its arguments and how its result is read.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum Convention {
     /// The package format's convention: the output is on standard input, exit code 42 accepts and
     /// 43 rejects.
@@ -31,7 +33,7 @@ pub enum Convention {
 }
 
 /// The role of a program written with testlib.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum TestlibRole {
     /// Judges output: calls `registerTestlibCmd`.
     Checker,

@@ -24,12 +24,14 @@ mod glob;
 #[cfg(test)]
 mod tests;
 
+use bincode::{Decode, Encode};
+
 pub use glob::Glob;
 
 use crate::verdicts::Verdict;
 
 /// The expected result of a jury submission.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub struct Expectation {
     /// The acceptable final verdicts. Empty if only testcases count.
     pub final_verdicts: Vec<Verdict>,
@@ -40,7 +42,7 @@ pub struct Expectation {
 }
 
 /// The expected total score.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Encode, Decode)]
 pub enum ExpectedScore {
     /// Any score is acceptable.
     #[default]
@@ -53,7 +55,7 @@ pub enum ExpectedScore {
 }
 
 /// One set of rules for the testcases of a submission, such as an entry of `submissions.yaml`.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub struct Requirement {
     /// The origin of the rules for use in messages, such as `accepted` or `mixed/*.py`.
     pub from: String,
@@ -111,7 +113,7 @@ impl Requirement {
 }
 
 /// How a requirement is used to infer the time limit (2025-09, "Timelimit inference").
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum TimeLimitUse {
     /// Derived from its verdicts: a lower bound if TLE is not permitted, and an upper bound if only
     /// TLE is required.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -93,6 +94,7 @@ macro_rules! text_id {
 
 text_id!(
     /// Identifies a problem by the base name of its package directory.
+    #[derive(Encode, Decode)]
     ProblemId
 );
 text_id!(
@@ -118,7 +120,7 @@ text_id!(
 );
 
 /// Content hash (BLAKE3) of a problem package, a source file or an artifact.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
 pub struct ContentHash(pub [u8; 32]);
 
 impl ContentHash {
@@ -131,7 +133,7 @@ impl ContentHash {
 
 impl fmt::Display for ContentHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&blake3::Hash::from_bytes(self.0).to_hex())
     }
 }
 

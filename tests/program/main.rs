@@ -52,6 +52,8 @@ mod pools;
 #[cfg(test)]
 mod released;
 #[cfg(test)]
+mod restarting;
+#[cfg(test)]
 mod runs;
 #[cfg(test)]
 mod scoreboards;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 
-use super::uploads::load;
 use super::{ProblemLibrary, UploadError};
 
 impl ProblemLibrary {
@@ -44,12 +43,14 @@ impl ProblemLibrary {
         id: Option<&ProblemId>,
         hash: ContentHash,
     ) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
-        let is_it = |package: &ProblemPackage| {
-            package.hash == hash && id.is_none_or(|id| package.id == *id)
-        };
         let contents = self.shared.packages.read();
-        let mut known = contents.by_id.values().chain(contents.covered.values());
-        if let Some(package) = known.find(|package| is_it(package)) {
+        let known = match id {
+            None => contents.index().by_hash.get(&hash),
+            Some(id) => [&contents.by_id, &contents.covered]
+                .into_iter()
+                .find_map(|packages| packages.get(id).filter(|it| it.hash == hash)),
+        };
+        if let Some(package) = known {
             return Ok(Some(Arc::clone(package)));
         }
         drop(contents);
@@ -65,7 +66,7 @@ impl ProblemLibrary {
             return Ok(None);
         };
         // Not under the lock: reading hundreds of megabytes would keep uploads waiting.
-        let package = load(&uploads.versions.package_dir(&problem, hash))?;
+        let package = self.load_stored(&uploads.versions.package_dir(&problem, hash))?;
         let mut changes = uploads.changes.lock();
         if let Some(package) = changes.held(id, hash) {
             return Ok(Some(package));

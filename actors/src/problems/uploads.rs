@@ -4,9 +4,9 @@
 //! package with the same id in the configured directories. Changes are serialised. A running
 //! judgement keeps its package and files, even if that version is deleted.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::{fs, io};
 
 use judging::ids::{ContentHash, ProblemId, Timestamp};
@@ -16,6 +16,7 @@ use judging::packages::{
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::changes::Changes;
 use super::inventory::{Entry, Inventory, MAX_DELETIONS, Mark, VersionState};
 use super::versions::{Incoming, Version, Versions};
 use super::wanted::Wanted;
@@ -30,16 +31,6 @@ pub(super) struct Uploads {
     pub(super) inventory: watch::Sender<Arc<Inventory>>,
     /// The versions to fetch from other gateways.
     pub(super) wanted: Mutex<Wanted>,
-}
-
-#[derive(Debug, Default)]
-pub(super) struct Changes {
-    /// Packages that were loaded once: a judgement may hold one of them.
-    loaded: HashMap<(ProblemId, ContentHash), Weak<ProblemPackage>>,
-    /// Deleted versions whose files are still there.
-    deleted: Vec<(ProblemId, ContentHash)>,
-    /// No files are removed while this has other owners.
-    pause: Arc<()>,
 }
 
 /// An uploaded package that has been read and is not served yet.
@@ -117,6 +108,7 @@ impl ProblemLibrary {
             // Try only the newest version, because other gateways do not judge with an older one.
             self.activate(uploads, &mut changes, problem, &inventory, 1);
         }
+        self.shared.cache.prune();
         Ok(())
     }
 
@@ -167,28 +159,33 @@ impl ProblemLibrary {
         add().map_err(UploadError::Disk)?;
         // Its paths have changed.
         let dir = uploads.versions.package_dir(id, hash);
-        let package = match load(&dir) {
+        let reload = || {
+            let loaded = self.shared.cache.reload(&dir, &Leniency::kept());
+            loaded.map_err(|error| UploadError::Package(broken(&dir, &error)))
+        };
+        let package = match reload() {
             Ok(package) if package.hash == hash => package,
             _ => {
                 // Its files were there already, and damaged.
                 uploads.versions.remove(id, hash);
                 add().map_err(UploadError::Disk)?;
-                load(&dir)?
+                reload()?
             }
         };
         let package = changes.keep(package);
         changes
             .deleted
             .retain(|(problem, deleted)| problem != id || *deleted != hash);
-        let mut inventory = uploads.inventory();
-        let is_new = !inventory.has(id, hash);
-        Arc::make_mut(&mut inventory).note(&entry(id, hash, mark));
-        if inventory.versions(id).first() == Some(&hash) {
-            self.shared.packages.write().set_uploaded(&package);
-        }
-        uploads.wanted.lock().arrived(id, hash);
-        uploads.inventory.send_replace(inventory);
-        uploads.reap(changes);
+        let is_new = !uploads.inventory().has(id, hash);
+        // In place, so that the inventory is copied only while somebody else holds it.
+        uploads.inventory.send_modify(|inventory| {
+            Arc::make_mut(inventory).note(&entry(id, hash, mark));
+            if inventory.versions(id).first() == Some(&hash) {
+                self.shared.packages.write().set_uploaded(&package);
+            }
+            uploads.wanted.lock().arrived(id, hash);
+        });
+        self.reap(uploads, changes);
         Ok(Uploaded {
             package,
             is_new,
@@ -205,9 +202,13 @@ impl ProblemLibrary {
             return Ok(Vec::new());
         };
         let inventory = uploads.inventory();
-        let mut all = uploads.versions.list().map_err(UploadError::Disk)?;
+        if inventory.latest(id).is_none() {
+            // The id may come from a client, and must not be used as a path unless it is known.
+            return Ok(Vec::new());
+        }
+        let mut all = uploads.versions.of(id).map_err(UploadError::Disk)?;
         // Files of a deleted one may still be there.
-        all.retain(|version| version.problem == *id && inventory.has(id, version.hash));
+        all.retain(|version| inventory.has(id, version.hash));
         Ok(all)
     }
 
@@ -280,7 +281,7 @@ impl ProblemLibrary {
             }
         }
         uploads.inventory.send_replace(Arc::new(inventory));
-        uploads.reap(changes);
+        self.reap(uploads, changes);
         Ok(())
     }
 
@@ -305,7 +306,7 @@ impl ProblemLibrary {
         most: usize,
     ) {
         for hash in inventory.versions(id).into_iter().take(most) {
-            match load(&uploads.versions.package_dir(id, hash)) {
+            match self.load_stored(&uploads.versions.package_dir(id, hash)) {
                 Ok(package) if package.hash == hash => {
                     let package = changes.keep(package);
                     return self.shared.packages.write().set_uploaded(&package);
@@ -323,6 +324,21 @@ impl ProblemLibrary {
             }
         }
         self.shared.packages.write().forget_uploaded(id);
+    }
+
+    /// Loads a stored package with all the files it was stored with.
+    pub(super) fn load_stored(&self, root: &Path) -> Result<ProblemPackage, UploadError> {
+        let loaded = self.shared.cache.load(root, &Leniency::kept());
+        loaded.map_err(|error| UploadError::Package(broken(root, &error)))
+    }
+
+    /// Removes the files of deleted versions that are no longer in use.
+    fn reap(&self, uploads: &Uploads, changes: &mut Changes) {
+        for (problem, hash) in changes.take_unused() {
+            uploads.versions.remove(&problem, hash);
+            let root = uploads.versions.package_dir(&problem, hash);
+            self.shared.cache.forget(&root);
+        }
     }
 
     fn report_broken(&self, broken: BrokenPackage) {
@@ -347,53 +363,6 @@ impl Uploads {
             number: 0,
             fate,
         }
-    }
-
-    /// Removes the files of deleted versions that are no longer in use.
-    fn reap(&self, changes: &mut Changes) {
-        if Arc::strong_count(&changes.pause) > 1 {
-            return;
-        }
-        let Changes {
-            loaded, deleted, ..
-        } = changes;
-        deleted.retain(|version| {
-            let held = loaded.get(version);
-            let held = held.is_some_and(|held| held.strong_count() > 0);
-            if !held {
-                self.versions.remove(&version.0, version.1);
-            }
-            held
-        });
-        loaded.retain(|_, held| held.strong_count() > 0);
-    }
-}
-
-impl Changes {
-    /// Returns a version that is still in use, even if it was deleted.
-    pub(super) fn held(
-        &self,
-        id: Option<&ProblemId>,
-        hash: ContentHash,
-    ) -> Option<Arc<ProblemPackage>> {
-        let is_it = |(problem, version): &(ProblemId, ContentHash)| {
-            *version == hash && id.is_none_or(|id| id == problem)
-        };
-        self.loaded
-            .iter()
-            .find_map(|(key, held)| held.upgrade().filter(|_| is_it(key)))
-    }
-
-    /// Returns the instance that all users of a version share. Its files are kept until the last of
-    /// them drops it.
-    pub(super) fn keep(&mut self, package: ProblemPackage) -> Arc<ProblemPackage> {
-        let key = (package.id.clone(), package.hash);
-        if let Some(held) = self.loaded.get(&key).and_then(Weak::upgrade) {
-            return held;
-        }
-        let package = Arc::new(package);
-        self.loaded.insert(key, Arc::downgrade(&package));
-        package
     }
 }
 
@@ -424,11 +393,6 @@ fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
             package.id
         ),
     }))
-}
-
-/// Loads a stored package with all the files it was stored with.
-pub(super) fn load(root: &Path) -> Result<ProblemPackage, UploadError> {
-    load_with(root, &Leniency::kept())
 }
 
 fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, UploadError> {

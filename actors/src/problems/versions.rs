@@ -110,15 +110,19 @@ impl Versions {
         }
         fs::create_dir_all(&incoming)?;
         let versions = Self { root };
+        let mut stored = Vec::new();
         for (problem, hash) in versions.on_disk()? {
-            if versions.dir(&problem, hash).join(DELETED).exists() {
+            let dir = versions.dir(&problem, hash);
+            if dir.join(DELETED).exists() {
                 versions.remove(&problem, hash);
+                continue;
             }
-            checksummed::verify(&versions.dir(&problem, hash).join(DESCRIPTION));
+            checksummed::verify(&dir.join(DESCRIPTION));
+            stored.extend(describe(&dir, problem, hash));
         }
         checksummed::verify(&versions.root.join(DELETIONS));
         let mut inventory = versions.deletions();
-        for version in versions.list()? {
+        for version in stored {
             inventory.note(&version.entry());
         }
         for gone in inventory.deletions() {
@@ -162,31 +166,13 @@ impl Versions {
         self.dir(problem, hash).join(problem.as_str())
     }
 
-    /// Lists all stored versions by problem, newest first. A version with an unreadable description
-    /// is logged and skipped.
-    pub(super) fn list(&self) -> io::Result<Vec<Version>> {
-        let mut found = Vec::new();
-        for (problem, hash) in self.on_disk()? {
-            let dir = self.dir(&problem, hash);
-            match read::<Description>(&dir.join(DESCRIPTION)) {
-                Ok(stored) => found.push(Version {
-                    problem,
-                    hash,
-                    uploaded_at: stored.uploaded_at,
-                    name: stored.name,
-                    format: stored.format,
-                    testcases: stored.testcases,
-                    number: stored.number,
-                }),
-                Err(error) => {
-                    tracing::error!(dir = %dir.display(), %error, "a version of a problem cannot be read");
-                }
-            }
-        }
-        found.sort_by_cached_key(|version| {
-            let age = Reverse((version.entry().mark, version.hash));
-            (version.problem.clone(), age)
-        });
+    /// Lists the stored versions of a problem, newest first.
+    pub(super) fn of(&self, problem: &ProblemId) -> io::Result<Vec<Version>> {
+        let names = names(&self.root.join(problem.as_str()))?;
+        let hashes = names.iter().filter_map(|name| name.parse().ok());
+        let version = |hash| describe(&self.dir(problem, hash), problem.clone(), hash);
+        let mut found: Vec<Version> = hashes.filter_map(version).collect();
+        found.sort_by_cached_key(|version| Reverse((version.entry().mark, version.hash)));
         Ok(found)
     }
 
@@ -311,6 +297,23 @@ impl StoredPackages {
         stored.paths.retain(|path| path.exists());
         Ok(stored)
     }
+}
+
+/// Reads the description of the version in `dir`. An unreadable one is logged.
+fn describe(dir: &Path, problem: ProblemId, hash: ContentHash) -> Option<Version> {
+    let stored = read::<Description>(&dir.join(DESCRIPTION)).inspect_err(|error| {
+        tracing::error!(dir = %dir.display(), %error, "a version of a problem cannot be read");
+    });
+    let stored = stored.ok()?;
+    Some(Version {
+        problem,
+        hash,
+        uploaded_at: stored.uploaded_at,
+        name: stored.name,
+        format: stored.format,
+        testcases: stored.testcases,
+        number: stored.number,
+    })
 }
 
 /// Returns the serialised name of a format.

@@ -1,12 +1,14 @@
 //! Glob patterns of `submissions.yaml` (2025-09, "Glob patterns"). Only `*` within a name and
 //! `{a,b}` for alternatives are supported.
 
+use bincode::{Decode, Encode};
+
 /// The maximum number of alternatives that a pattern may expand to. No handwritten pattern has
 /// more.
 const MAX_ALTERNATIVES: usize = 256;
 
 /// A pattern for paths. It matches a path itself and everything below a directory it matches.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Glob {
     text: String,
     alternatives: Vec<String>,

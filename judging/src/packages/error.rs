@@ -4,6 +4,8 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bincode::{Decode, Encode};
+
 use super::lint_rules::rule_of;
 
 /// An error that makes a problem package unusable. Paths start with the package name, as in
@@ -183,7 +185,7 @@ fn misnamed_note(misnamed: Option<&Path>) -> String {
 }
 
 /// A deviation from the package format that does not prevent judging.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PackageWarning {
     /// The file or directory, beginning with the name of the package.
     pub path: PathBuf,

@@ -1,9 +1,10 @@
 //! The tree of test groups, and how each group combines the results of its items.
 
+use bincode::{Decode, Encode};
 use serde::Serialize;
 
 /// A group of testcases and groups: a directory below `data/`.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct TestGroup {
     /// Path below `data/`: empty for the root, `secret/group1`.
     pub name: String,
@@ -16,7 +17,7 @@ pub struct TestGroup {
 }
 
 /// A member of a group, by index into the package.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum GroupItem {
     /// A testcase.
     Testcase(usize),
@@ -25,7 +26,7 @@ pub enum GroupItem {
 }
 
 /// How a group is judged.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct GroupConfig {
     /// What happens after the first item that is not accepted.
     pub on_reject: OnReject,
@@ -65,7 +66,7 @@ impl Default for GroupConfig {
 }
 
 /// The static validation settings of a group (2025-09, "Static validation test cases").
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct StaticValidation {
     /// The maximum score, or `None` for `pass-fail`.
     pub max_score: Option<f64>,
@@ -74,7 +75,7 @@ pub struct StaticValidation {
 }
 
 /// What happens after the first item of a group that is not accepted (legacy `on_reject`).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Encode, Decode)]
 #[serde(rename_all = "camelCase")]
 pub enum OnReject {
     /// The rest of the group is skipped.
@@ -85,7 +86,7 @@ pub enum OnReject {
 }
 
 /// The grader that combines the results of a group.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Grader {
     /// The default grader of the legacy format.
     Default(DefaultGrader),
@@ -97,7 +98,7 @@ pub enum Grader {
 }
 
 /// Settings of the default grader (legacy, "Default Grader Specification").
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct DefaultGrader {
     /// How the verdict is found.
     pub verdict: VerdictMode,
@@ -110,7 +111,7 @@ pub struct DefaultGrader {
 }
 
 /// How the default grader finds the verdict of a group.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum VerdictMode {
     /// The first of JE, RTE, MLE, TLE, OLE, WA that occurs.
     #[default]
@@ -122,7 +123,7 @@ pub enum VerdictMode {
 }
 
 /// How the default grader finds the score of a group.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum ScoreMode {
     /// The sum.
     #[default]
@@ -136,7 +137,7 @@ pub enum ScoreMode {
 }
 
 /// How the scores of a group add up in 2025-09.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ScoreAggregation {
     /// The full `max_score` if everything is accepted, and 0 otherwise.
     PassFail,

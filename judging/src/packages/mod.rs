@@ -7,6 +7,7 @@
 
 mod about;
 pub mod archives;
+mod cache;
 pub mod constants;
 mod context;
 mod conventions;
@@ -15,6 +16,7 @@ mod error;
 mod expectations;
 mod fields;
 mod files;
+mod fingerprint;
 mod group_settings;
 mod groups;
 mod hash;
@@ -42,6 +44,7 @@ mod tests;
 pub mod time_limits;
 mod tree;
 
+pub use cache::PackageCache;
 pub use error::{PackageError, PackageWarning};
 pub use files::{Member, MemberKind, content_hash, members};
 pub use groups::{

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bincode::{Decode, Encode};
 use serde::Serialize;
 
 use super::error::PackageWarning;
@@ -21,7 +22,7 @@ use crate::validation::Flags;
 pub const MAX_SUBMISSION_BYTES: u64 = 12 << 20;
 
 /// A problem package read from a directory.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct ProblemPackage {
     /// The base name of its directory.
     pub id: ProblemId,
@@ -169,7 +170,7 @@ impl fmt::Display for Unsupported {
 }
 
 /// A version of the problem package format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, utoipa::ToSchema, Encode, Decode)]
 pub enum Format {
     /// `legacy`, which is the default if no version is given.
     #[serde(rename = "legacy")]
@@ -192,7 +193,7 @@ impl Format {
 
 /// The problem type. If all fields are false, it is a pass-fail problem whose submissions read
 /// input and write output.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Encode, Decode)]
 #[serde(rename_all = "camelCase")]
 pub struct ProblemKind {
     /// Accepted submissions get a score; otherwise pass-fail.
@@ -210,7 +211,7 @@ pub struct ProblemKind {
 }
 
 /// Limits of a package with the typical system defaults filled in (legacy and 2025-09, "Limits").
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct PackageLimits {
     /// Memory of a run, bytes. Default 2048 MiB.
     pub memory_bytes: u64,
@@ -237,7 +238,7 @@ pub struct PackageLimits {
 }
 
 /// One testcase: an input and its answer.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct Testcase {
     /// Path below `data/` without extension: `secret/group1/03`.
     pub name: String,
@@ -278,7 +279,7 @@ pub struct Testcase {
 }
 
 /// Arguments of the input validators of a testcase.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum InputValidatorArgs {
     /// The same arguments for every validator.
     Each(Vec<String>),
@@ -311,7 +312,7 @@ impl Default for InputValidatorArgs {
 }
 
 /// Descriptive metadata that does not affect judging.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct About {
     /// `uuid`.
     pub uuid: Option<String>,
@@ -332,7 +333,7 @@ pub struct About {
 }
 
 /// How output is judged.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub enum Validation {
     /// By the default output validator. These are the package's flags; each testcase has its own in
     /// [`Testcase::flags`].
@@ -348,7 +349,7 @@ pub enum Validation {
 
 /// Files compiled together with each submission in one language; they replace files of the
 /// submission with the same name.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct IncludedFiles {
     /// A language code of the format, or `default` for languages without their own files.
     pub language: String,
@@ -357,7 +358,7 @@ pub struct IncludedFiles {
 }
 
 /// A statement in one language.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Statement {
     /// Language code; `en` where the file names none.
     pub language: String,
@@ -366,7 +367,7 @@ pub struct Statement {
 }
 
 /// A jury submission with its expected result.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct JurySubmission {
     /// Path below `submissions/`: `accepted/joe.cpp`.
     pub name: String,
@@ -388,7 +389,7 @@ pub struct JurySubmission {
 }
 
 /// A program in a package, which is either one file or a directory of files.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Encode, Decode)]
 pub struct ProgramSource {
     /// Base name of the file or directory.
     pub name: String,
@@ -410,7 +411,7 @@ pub struct ProgramSource {
 }
 
 /// One file of a program.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ProgramFile {
     /// Path relative to the program's directory, `/` between parts.
     pub name: String,

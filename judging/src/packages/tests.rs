@@ -430,6 +430,7 @@ fn validation_may_be_a_map() {
 
 mod answers;
 mod archives;
+mod cache;
 mod dirt;
 mod errors;
 mod named_files;

@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 /// The CPU limit of one run.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub enum TimeLimit {
     /// The package sets the limit.
     Given {
@@ -22,7 +23,7 @@ pub enum TimeLimit {
 }
 
 /// The file that sets a time limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum TimeLimitSource {
     /// The file `.timelimit`: one number, seconds.
     DotTimelimit,
@@ -45,7 +46,7 @@ impl TimeLimitSource {
 }
 
 /// How a time limit follows from the slowest accepted run.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
 pub enum Inference {
     /// Legacy: `multiplier` times the slowest, rounded up to whole seconds, at least one second.
     Legacy {

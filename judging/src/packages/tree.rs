@@ -11,20 +11,22 @@ use std::io::{self, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 
+use bincode::{Decode, Encode};
+
 use super::error::{PackageError, PackageWarning};
 use crate::text::{self, Encoding};
 
 /// The maximum number of files and directories. A link counts each time it is followed.
-const MAX_ENTRIES: u64 = 1_000_000;
+pub(super) const MAX_ENTRIES: u64 = 1_000_000;
 /// The maximum directory depth.
-const MAX_DEPTH: usize = 32;
+pub(super) const MAX_DEPTH: usize = 32;
 /// The maximum size of a text file that is read into memory.
 const MAX_TEXT: u64 = 4 << 20;
 /// Linux's `ELOOP`, the error for a loop of symbolic links.
 const ELOOP: i32 = 40;
 
 /// The deviations from the format that are allowed when a package is read.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Leniency {
     /// Whether files with forbidden names are included. This is for packages that were imported
     /// before names were checked.

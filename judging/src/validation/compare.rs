@@ -118,10 +118,14 @@ pub fn compare(output: &[u8], answer: &[u8], flags: &Flags) -> Comparison {
         return Comparison::Accepted;
     }
     // Skip the common prefix, up to the end of its last complete token.
-    let start = output[..same]
+    let mut start = output[..same]
         .iter()
         .rposition(|&byte| is_space(byte))
         .unwrap_or(0);
+    // A difference reports all line breaks between two tokens.
+    while flags.line_sensitive && start > 0 && is_space(output[start - 1]) {
+        start -= 1;
+    }
     let (mut mine, mut theirs) = (Cursor::at(output, start), Cursor::at(answer, start));
     loop {
         let (space, expected_space) = (mine.space(), theirs.space());

@@ -2,10 +2,12 @@
 
 use std::str::FromStr;
 
+use bincode::{Decode, Encode};
+
 use super::floats::parse_float;
 
 /// How tokens are compared.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub struct Flags {
     /// Letters must match in case too.
     pub case_sensitive: bool,
@@ -22,7 +24,7 @@ pub struct Flags {
 }
 
 /// A tolerance, both as its original text and as a number.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Tolerance {
     pub(super) spelling: String,
     pub(super) value: f64,

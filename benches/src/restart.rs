@@ -1,0 +1,64 @@
+//! `restart`: the CPU time of a restart with 3,000 unchanged problems. The baseline is a restart
+//! with a tenth of them.
+
+use std::path::Path;
+
+use actors::clock::wall_now;
+use actors::problems::{ProblemLibrary, Staged};
+
+use super::children::Server;
+use super::figures::{Figure, Output, median};
+use super::idle::cpu_ms;
+use super::problems;
+
+const PROBLEMS: u32 = 3_000;
+const ROUNDS: usize = 5;
+
+/// Stores a number of problems for the server whose files are below a directory.
+type Fill = fn(&Path, u32) -> anyhow::Result<()>;
+
+/// Measures problems in a configured directory, and uploaded ones.
+pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
+    let count = PROBLEMS / output.divisor.pow(2);
+    let kinds: [(&str, Fill); 2] = [("configured", configure), ("uploaded", upload)];
+    for (kind, fill) in kinds {
+        let (few, many) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        for (dir, count) in [(&few, count / 10), (&many, count)] {
+            fill(dir.path(), count)?;
+            start(dir.path())?;
+        }
+        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+        for _ in 0..ROUNDS.div_ceil(output.divisor as usize) {
+            baselines.push(start(few.path())?);
+            figures.push(start(many.path())?);
+        }
+        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        let case = format!("{count} {kind} problems");
+        output.show(&Figure::new("restart", case, "ms", baseline, figure))?;
+    }
+    Ok(())
+}
+
+/// Returns the CPU time that a server uses until it is ready.
+fn start(dir: &Path) -> anyhow::Result<f64> {
+    let server = Server::gavel(dir, &[])?;
+    cpu_ms(server.pid())
+}
+
+fn configure(dir: &Path, count: u32) -> anyhow::Result<()> {
+    let dir = dir.join("problems");
+    (0..count).try_for_each(|it| problems::write(&dir, &format!("p{it}"), problems::SUM_TESTCASES))
+}
+
+fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
+    let data = dir.join("data");
+    let library = ProblemLibrary::load(Vec::new(), &data);
+    library.open_uploads(&data.join("packages"))?;
+    for number in 0..count {
+        let (id, incoming) = (format!("p{number}"), library.incoming()?);
+        problems::write(incoming.path(), &id, problems::SUM_TESTCASES)?;
+        let staged = Staged::read(&incoming, &id.as_str().into())?;
+        library.upload(&incoming, staged, wall_now())?;
+    }
+    Ok(())
+}
