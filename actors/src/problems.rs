@@ -365,6 +365,12 @@ fn skip_reason(path: &Path) -> Option<(&'static str, String)> {
     Some(("package_too_deep", message))
 }
 
+/// Checks the testcases of a function problem against its signature. Blocks.
+fn check_function_data(package: &ProblemPackage) -> Result<(), BrokenPackage> {
+    let checked = package.check_function_data();
+    checked.map_err(|error| broken(&package.root, &error))
+}
+
 fn broken(root: &Path, error: &PackageError) -> BrokenPackage {
     BrokenPackage {
         root: root.to_owned(),

@@ -16,6 +16,7 @@ pub mod drafts;
 pub mod events;
 pub mod evidence;
 pub mod expectations;
+pub mod functions;
 pub mod grading;
 pub mod ids;
 pub mod invisible;

@@ -7,6 +7,8 @@ use crate::judgements::{Attachment, RunReport};
 pub const STDOUT: &str = "stdout";
 /// The name of standard error.
 pub const STDERR: &str = "stderr";
+/// The name of the value that a submitted function returned.
+pub const RETURN_VALUE: &str = "return-value";
 
 /// Returns the output name of a file that the program created.
 #[must_use]

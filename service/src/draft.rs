@@ -43,6 +43,7 @@ impl Service {
     ) -> Result<Box<Submission>, Refusal> {
         caller.needs(Scope::Submit)?;
         let language = self.resolve_language(&draft, package)?;
+        self.check_function_language(package, &language.id)?;
         let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
         let mut submission = draft.into_submission(caller, language);
         submission.extras.webhook = webhook;

@@ -16,6 +16,7 @@ mod cancelling;
 pub mod contest_files;
 mod contests;
 mod draft;
+mod functions;
 mod languages;
 mod parts;
 pub mod problems;

@@ -5,6 +5,7 @@ pub mod feed;
 mod fields;
 pub mod lists;
 pub mod messages;
+mod return_value;
 pub mod shapes;
 pub mod snippets;
 pub mod standings;

@@ -3,6 +3,7 @@
 pub(crate) mod backends;
 pub(crate) mod disk;
 pub(crate) mod feed;
+pub(crate) mod functions;
 pub(crate) mod http;
 pub(crate) mod languages;
 pub(crate) mod left;

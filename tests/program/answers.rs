@@ -35,10 +35,15 @@ fn server(dir: &Path) -> Server {
 
 /// Submits and waits for the verdict.
 pub(crate) fn judged(server: &Server, body: &Value) -> Value {
+    judged_within(server, body, Duration::from_secs(60))
+}
+
+/// Like [`judged`], with another timeout.
+pub(crate) fn judged_within(server: &Server, body: &Value, timeout: Duration) -> Value {
     let made = post(server.url(), SUBMISSIONS, body, &[]);
     assert_eq!(made.status, 202, "{made:?}");
     let path = format!("{SUBMISSIONS}/{}", made.json()["id"].as_str().unwrap());
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let deadline = Instant::now() + timeout;
     loop {
         let read = get(server.url(), &path).json();
         if !read["verdict"].is_null() {

@@ -36,6 +36,8 @@ mod every_backend;
 #[cfg(test)]
 mod full_disk;
 #[cfg(test)]
+mod functions;
+#[cfg(test)]
 mod guides;
 #[cfg(test)]
 mod languages;

@@ -20,6 +20,7 @@ use super::compile::{self, Compiled};
 use super::environment::Environment;
 use super::errors::JudgingFailure;
 use super::evidence::{enforced_limits, limits_of};
+use super::function::Call;
 use super::judgement_runs::JudgementRuns;
 use super::jury;
 use super::options::JudgingOptions;
@@ -140,6 +141,7 @@ impl<'a> Attempt<'a> {
         let limits = limits_of(package, time_limit, toolchain, lease.pool());
         let program = Program::new(toolchain, artifact, limits.memory_bytes);
         let program = program.among(compile::data_files(env, package, toolchain)?);
+        let program = program.calling(Call::of(package));
         let sources_check = match &package.static_validator {
             None => None,
             Some(source) => {

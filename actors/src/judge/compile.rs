@@ -16,6 +16,7 @@ use sandboxes::sandbox::{Content, PlacedFile};
 use super::build::build;
 use super::environment::Environment;
 use super::errors::{AttemptError, JudgingFailure};
+use super::function::with_driver;
 use super::jury;
 use super::refused::is_also;
 use crate::compile_cache::Build;
@@ -42,7 +43,8 @@ pub(super) async fn compile(
     toolchain: Arc<Toolchain>,
     lease: &SlotLease,
 ) -> Result<Compiled, JudgingFailure> {
-    let sources = included(env, package, sources_of(submission), &toolchain)?;
+    let sources = with_driver(package, toolchain.language(), sources_of(submission))?;
+    let sources = included(env, package, sources, &toolchain)?;
     let bounds = compile_bounds(package, lease.pool().bounds());
     match build(env, &toolchain, &sources, &bounds, lease).await? {
         Build::Failed(report) => Ok(Compiled::Failed(report)),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use judging::checkers::TestlibRole;
 use judging::evidence::{Evidence, Exit};
-use judging::packages::{ProblemPackage, Testcase};
+use judging::packages::{FUNCTION_FILE, ProblemPackage, Testcase};
 use judging::validators::ACCEPT_CODE;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{BackendError, Sandbox, in_full};
@@ -13,6 +13,7 @@ use sandboxes::sandbox::{BackendError, Sandbox, in_full};
 use super::environment::Environment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::evidence;
+use super::function::sized;
 use super::jury::{self, JuryProgram};
 use super::prepared::input_files;
 use crate::pool::{SlotLease, Urgency};
@@ -60,6 +61,7 @@ pub async fn check_inputs(
     package: &ProblemPackage,
 ) -> Result<InputReport, String> {
     let mut report = InputReport::default();
+    check_signature(package, &mut report.rejected).await?;
     for name in &package.unsupported_input_validators {
         report.not_run.push(NotRun {
             validator: name.clone(),
@@ -84,6 +86,28 @@ pub async fn check_inputs(
         }
     }
     Ok(report)
+}
+
+/// Checks the testcases of a function problem against its signature.
+async fn check_signature(
+    package: &ProblemPackage,
+    found: &mut Vec<BadInput>,
+) -> Result<(), String> {
+    for testcase in &package.testcases {
+        let Some(check) = package.function_check(testcase) else {
+            continue;
+        };
+        let bytes = testcase.input_bytes + testcase.answer_bytes;
+        let checked = sized(bytes, move || check.run()).await;
+        if let Err(error) = checked.map_err(|error| error.to_string())? {
+            found.push(BadInput {
+                testcase: testcase.name.clone(),
+                validator: FUNCTION_FILE.to_owned(),
+                reason: format!("rejects {}", in_full(&error)),
+            });
+        }
+    }
+    Ok(())
 }
 
 async fn check_with(

@@ -14,6 +14,7 @@ use sandboxes::sandbox::{Content, Limits, PlacedFile, Run, Sandbox};
 
 use super::answers::Answers;
 use super::errors::{AttemptError, RunError};
+use super::function::Call;
 use super::jury::JuryProgram;
 use super::options::{JudgingOptions, Transcripts};
 use super::pass::{PassEnding, Turn};
@@ -103,6 +104,14 @@ impl Prepared<'_> {
             starts_in_box: !self.package.allow_file_writing,
             ..program.run(&turn.testcase.args, stdin, limits, keep_work)
         })
+    }
+
+    /// How the submission reports its returned value, in a function problem.
+    pub(super) fn call(&self) -> Option<&Call> {
+        match &self.submitted {
+            Submitted::Program(program) => program.call(),
+            Submitted::Answers(_) => None,
+        }
     }
 
     /// The files in the submission's working directory, in addition to those of a testcase.

@@ -7,9 +7,11 @@ use std::sync::Arc;
 use judging::evidence::Evidence;
 use judging::rules::{Cause, RunLimits, RunVerdict, run_verdict};
 use judging::verdicts::Verdict;
-use sandboxes::languages::{Artifact, ArtifactRule, RunPlan, Shortage, Toolchain};
+use sandboxes::languages::{Artifact, ArtifactRule, MARKER_VARIABLE, RunPlan, Shortage, Toolchain};
 use sandboxes::outcome::{Exit, Outcome};
 use sandboxes::sandbox::{Limits, PlacedFile, Run};
+
+use super::function::Call;
 
 /// A compiled program of a submission or of a package, under one memory limit.
 #[derive(Clone, Debug)]
@@ -18,6 +20,8 @@ pub(super) struct Program {
     toolchain: Toolchain,
     /// Files of the package that it may read by relative paths.
     data: Vec<PlacedFile>,
+    /// Set if the program is the driver of a submitted function.
+    call: Option<Call>,
 }
 
 impl Program {
@@ -31,12 +35,27 @@ impl Program {
             plan,
             toolchain: toolchain.clone(),
             data: Vec::new(),
+            call: None,
         }
     }
 
     /// Adds data files for the program's working directory.
     pub(super) fn among(self, data: Vec<PlacedFile>) -> Self {
         Self { data, ..self }
+    }
+
+    /// Tells a driver how to report the returned value.
+    pub(super) fn calling(mut self, call: Option<Call>) -> Self {
+        let marker = call
+            .iter()
+            .map(|it| format!("{MARKER_VARIABLE}={}", it.marker));
+        self.plan.env.extend(marker);
+        Self { call, ..self }
+    }
+
+    /// How it reports the returned value, if it is a driver.
+    pub(super) fn call(&self) -> Option<&Call> {
+        self.call.as_ref()
     }
 
     /// Returns the verdict of a failed run. `processes` is its limit on processes and threads.

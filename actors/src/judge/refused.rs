@@ -1,5 +1,5 @@
 //! Submissions that are refused before anything is compiled: in a language that the package does
-//! not allow, or with too much code.
+//! not allow, with too much code, or unsuitable for a function problem.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +10,7 @@ use judging::submissions::Submission;
 use sandboxes::languages::{Catalogue, Language};
 
 use super::environment::Environment;
+use super::function::lacks_templates;
 
 /// Returns why a submission is refused, as a compile report. A jury submission may use any
 /// language, and any length unless the package sets a code limit.
@@ -26,6 +27,7 @@ pub(super) fn refused(
     if !is_jurys {
         message = message.or_else(|| wrong_language(env.pools.catalogue(), package, submission));
     }
+    let message = message.or_else(|| not_a_function(env.pools.catalogue(), package, submission));
     message.map(|message| CompileReport {
         success: false,
         message,
@@ -33,6 +35,25 @@ pub(super) fn refused(
         wall: Duration::ZERO,
         cached: false,
     })
+}
+
+/// A submission to a function problem is one file in a language with function templates.
+fn not_a_function(
+    catalogue: &Catalogue,
+    package: &ProblemPackage,
+    submission: &Submission,
+) -> Option<String> {
+    package.function.as_ref()?;
+    match submission.files.len() {
+        1 => lacks_templates(
+            catalogue,
+            package,
+            catalogue.get(submission.language.as_str())?,
+        ),
+        count => Some(format!(
+            "a function problem takes one source file, not {count}"
+        )),
+    }
 }
 
 /// Included files do not count (2025-09, "Limits").

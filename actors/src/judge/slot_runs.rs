@@ -3,6 +3,7 @@
 //!
 //! **Invariant**: every testcase that a slot takes is either recorded or requeued.
 
+mod calls;
 mod graders;
 mod judged;
 mod passes;

@@ -49,6 +49,7 @@ impl Staged {
     pub fn read(incoming: &Incoming, id: &ProblemId) -> Result<Self, UploadError> {
         let mut package = staged(incoming, id, &Leniency::default())?;
         check_limits(&package)?;
+        super::check_function_data(&package).map_err(UploadError::Package)?;
         let warnings = std::mem::take(&mut package.warnings);
         if !package.misnamed.is_empty() {
             // Remove the misnamed files, so that every program that reads the package later sees

@@ -15,7 +15,7 @@ use super::programs::{self};
 use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
 use super::tree::{Dir, Entry, Leniency, Tree};
-use super::{hash, jury, named_files, score_rules, statements};
+use super::{function, hash, jury, named_files, score_rules, statements};
 use crate::ids::ProblemId;
 
 /// Loads the problem package in the directory `root`. Test data stays on disk, so memory use does
@@ -73,6 +73,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         root: tree.root().to_owned(),
         format: metadata.format,
         kind: metadata.kind,
+        function: function::read(&tree, metadata.kind)?,
         limits: metadata.limits,
         time_limit,
         testcases,

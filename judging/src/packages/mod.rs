@@ -17,6 +17,7 @@ mod expectations;
 mod fields;
 mod files;
 mod fingerprint;
+mod function;
 mod group_settings;
 mod groups;
 mod hash;
@@ -47,6 +48,7 @@ mod tree;
 pub use cache::PackageCache;
 pub use error::{PackageError, PackageWarning};
 pub use files::{Member, MemberKind, content_hash, members};
+pub use function::{FUNCTION_FILE, FunctionCheck};
 pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,
     StaticValidation, TestGroup, VerdictMode,

@@ -14,6 +14,7 @@ use super::time_limits::TimeLimit;
 use super::tree::Leniency;
 use crate::checkers::Convention;
 use crate::expectations::Expectation;
+use crate::functions::Signature;
 use crate::ids::{ContentHash, ProblemId};
 use crate::validation::Flags;
 
@@ -38,6 +39,8 @@ pub struct ProblemPackage {
     pub format: Format,
     /// The problem type.
     pub kind: ProblemKind,
+    /// The function that submissions implement, if this is a function problem.
+    pub function: Option<Signature>,
     /// Limits, defaults filled in.
     pub limits: PackageLimits,
     /// The CPU limit of one run, or how to infer it.

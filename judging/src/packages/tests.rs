@@ -433,5 +433,6 @@ mod archives;
 mod cache;
 mod dirt;
 mod errors;
+mod function;
 mod named_files;
 mod names;

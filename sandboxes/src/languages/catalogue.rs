@@ -100,6 +100,7 @@ impl Catalogue {
                 Err(found) => errors.extend(found),
             }
         }
+        share_function_templates(&mut files);
         let names = collect_names(&files, &mut errors);
         check_extensions(&files, &mut errors);
         if !errors.is_empty() {
@@ -171,6 +172,27 @@ impl Catalogue {
     #[must_use]
     pub fn scripts(&self) -> Option<&Arc<Language>> {
         self.get("scripts")
+    }
+}
+
+/// Resolves `function_like`. It is not an error if the other language has no templates, because an
+/// operator may have replaced that language with a definition that has none.
+fn share_function_templates(files: &mut [(String, Language)]) {
+    let own = files
+        .iter()
+        .map(|(_, it)| (it.id.clone(), it.function.clone()));
+    let own = BTreeMap::from_iter(own);
+    for (file, language) in files {
+        if let (None, Some(other)) = (&language.function, &language.function_like) {
+            language.function = own.get(other).cloned().flatten();
+            if language.function.is_none() {
+                tracing::info!(
+                    file,
+                    other,
+                    "function_like names a language without function templates"
+                );
+            }
+        }
     }
 }
 

@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::content_rule::{ContentRule, Pattern};
 use super::dialects::Dialect;
+use super::function::FunctionTemplates;
 use super::shortage::{OutOfMemory, one_or_many};
 
 /// A language definition: how its programs are named, compiled, run and self-tested.
@@ -79,6 +80,10 @@ pub struct Language {
     pub variants: Vec<Variant>,
     /// A program that must work before the language is offered.
     pub self_test: SelfTest,
+    /// The templates for function problems, if the language supports those.
+    pub function: Option<FunctionTemplates>,
+    /// The id of a language whose function templates are used if this one has none.
+    pub function_like: Option<String>,
     /// The BLAKE3 hash of the definition's text. It is part of every compile cache key.
     pub digest: String,
 }

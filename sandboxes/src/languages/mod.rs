@@ -18,6 +18,7 @@ mod definition;
 mod detection;
 mod dialects;
 mod entry;
+mod function;
 mod malloc_wrappers;
 mod normalize;
 mod plans;
@@ -41,6 +42,7 @@ pub use definition::{
     Language, Mount, Packages, Preparation, RunRule, SelfTest, SourceRules, Variant, VersionRule,
 };
 pub use dialects::Dialect;
+pub use function::{FunctionTemplates, MARKER_VARIABLE, Prototype, TemplateError, TypeNames};
 pub use normalize::Renamed;
 pub use plans::{CompileBounds, CompilePlan, RunPlan};
 pub use prepared::{PrecompileError, Prepared};

@@ -8,7 +8,9 @@ use runner::markers::MAX_MARKERS;
 use serde::de::DeserializeOwned;
 
 use super::content_rule::ContentRule;
-use super::definition::{Amount, ArtifactRule, EntryKind, Language, Variant};
+use super::definition::{
+    Amount, ArtifactRule, CompileNeeds, EntryKind, HostNeeds, Language, Packages, Variant,
+};
 use super::dialects::{Dialect, Older};
 use super::shortage::OutOfMemory;
 use super::template;
@@ -124,26 +126,23 @@ impl Reader<'_> {
         let stand_in = self.optional("stand_in", None);
         let prefer_over = self.optional("prefer_over", Vec::new());
         let programs = self.required("programs");
-        let packages = self.optional("packages", super::definition::Packages::default());
-        let host = self.optional("host", super::definition::HostNeeds::default());
+        let packages = self.optional("packages", Packages::default());
+        let host = self.optional("host", HostNeeds::default());
         let source = self.required("source");
         let entry = self.required("entry");
         let compile = self.optional("compile", Vec::new());
-        let compile_needs =
-            self.optional("compile_needs", super::definition::CompileNeeds::default());
+        let compile_needs = self.optional("compile_needs", CompileNeeds::default());
         let dialects = self.dialects();
         let hints = self.optional("hints", Vec::new());
         let artifact = self.required("artifact");
         let run = self.required("run");
         let version = self.required("version");
         let amounts = self.optional("amounts", BTreeMap::new());
-        let only = Variant {
-            name: "only".to_owned(),
-            lists: BTreeMap::new(),
-        };
         let prepare = self.optional("prepare", Vec::new());
-        let variants = self.optional("variant", vec![only]);
+        let variants = self.optional("variant", vec![only_variant()]);
         let self_test = self.required("self_test");
+        let function = self.optional("function", None);
+        let function_like = self.optional("function_like", None);
         Some(Language {
             id: id?,
             name: name?,
@@ -173,6 +172,8 @@ impl Reader<'_> {
             prepare: prepare?,
             variants: variants?,
             self_test: self_test?,
+            function: function?,
+            function_like: function_like?,
             digest: blake3::hash(text.as_bytes()).to_hex().to_string(),
         })
     }
@@ -190,6 +191,9 @@ impl Reader<'_> {
         self.check_names(language);
         self.check_numbers(language);
         self.check_templates(language);
+        if let Some(Err(problem)) = language.function.as_ref().map(|it| it.check()) {
+            self.invalid("function", &problem);
+        }
     }
 
     fn check_names(&mut self, language: &Language) {
@@ -413,6 +417,14 @@ impl Reader<'_> {
                 }
             }
         }
+    }
+}
+
+/// The variant of a definition that lists none.
+fn only_variant() -> Variant {
+    Variant {
+        name: "only".to_owned(),
+        lists: BTreeMap::new(),
     }
 }
 

@@ -62,6 +62,8 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("runs.stderr", Owner),
     ("runs.stderrBase64", Owner),
     ("runs.stderrTruncated", Owner),
+    ("runs.returnValue", Owner),
+    ("runs.returnValueTruncated", Owner),
     ("runs.outputExpired", Owner),
     ("runs.evidence", Owner),
     ("runs.evidence.exitCode", Owner),

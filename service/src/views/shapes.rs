@@ -11,6 +11,7 @@ use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::return_value::ReturnValue;
 use super::snippets::{Outputs, text_or_base64};
 use super::times;
 
@@ -174,12 +175,15 @@ pub struct RunView {
     /// The program's output, for sample testcases.
     #[serde(flatten)]
     outputs: Outputs,
+    #[serde(flatten)]
+    returned: ReturnValue,
 }
 
 impl RunView {
     pub(crate) fn without_outputs(self) -> Self {
         Self {
             outputs: Outputs::default(),
+            returned: ReturnValue::default(),
             ..self
         }
     }
@@ -330,6 +334,7 @@ impl From<&RunReport> for RunView {
             judge_message: report.judge_message.clone(),
             evidence: EvidenceView::from(&report.evidence),
             outputs: Outputs::from(report),
+            returned: ReturnValue::from(report),
             attachments: report
                 .attachments
                 .iter()

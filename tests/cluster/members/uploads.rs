@@ -9,6 +9,7 @@ use lapin::BasicProperties;
 use serde_json::json;
 
 use super::looks::get;
+use crate::common::functions::identity;
 use crate::common::http::{delete, post_bytes};
 use crate::common::packages::{Package, zipped};
 use crate::fixture::client::{self, Program};
@@ -106,6 +107,28 @@ fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
     // A deleted version can be uploaded again.
     assert_eq!(upload(&fixture, &second, "adding", "42\n"), old);
     all_have(&both, "adding", &[&old]);
+}
+
+#[test]
+fn what_is_uploaded_to_a_gateway_may_be_a_function_problem() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
+    let dir = fixture.dir.join("uploads");
+    identity(&dir, "same", "long[]", &["[9007199254740993]"]);
+    let (path, archive) = (format!("{PROBLEMS}?id=same"), zipped(&dir.join("same"), ""));
+    let made = post_bytes(gateway.url(), &path, &archive, "application/zip", &[]);
+    assert_eq!(made.status, 201, "{made:?}");
+    for (returned, expected) in [("value", "AC"), ("[value[0] - 1]", "WA")] {
+        let program = Program {
+            problem: "same",
+            language: "python3",
+            source: format!("class Solution:\n def sameValue(_, value): return {returned}"),
+            ..Program::right("")
+        };
+        let id = client::submit(gateway.url(), &program, None).unwrap().id();
+        assert_eq!(verdict(&gateway, &id, WAIT_TIMEOUT), expected);
+    }
 }
 
 #[test]

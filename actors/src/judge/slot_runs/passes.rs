@@ -162,14 +162,15 @@ impl SlotRuns<'_> {
             no_output = self.prepared.collect_output(sandbox, &mut again).await?;
             (outcome, evidence, verdict) = self.verdict(again)?;
         }
-        let ending = match verdict {
-            Some(failed) => PassEnding::Failed(failed),
-            None => {
+        let (ending, returned) = match (self.prepared.call(), verdict) {
+            (Some(call), failed) => self.judge_call(call, turn, &mut outcome, failed).await?,
+            (None, Some(failed)) => (PassEnding::Failed(failed), None),
+            (None, None) => {
                 let ending = match no_output {
                     Some(rejected) => rejected,
                     None => self.validated(turn, &outcome.stdout).await?,
                 };
-                self.prepared.explain_rejection(ending, &outcome)
+                (self.prepared.explain_rejection(ending, &outcome), None)
             }
         };
         let samples = self
@@ -190,7 +191,7 @@ impl SlotRuns<'_> {
         Ok(Pass {
             evidence,
             ending,
-            attachments: outputs.unwrap_or_default(),
+            attachments: outputs.into_iter().flatten().chain(returned).collect(),
         })
     }
 

@@ -10,6 +10,7 @@ use super::Lint;
 /// The top-level entries that every format allows.
 const COMMON: &[&str] = &[
     "problem.yaml",
+    "function.json",
     "attachments",
     "data",
     "submissions",

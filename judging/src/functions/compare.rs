@@ -1,0 +1,130 @@
+//! Compares a returned value with the expected one, by type.
+
+use std::fmt;
+
+use super::reader::{Item, Mismatch, Place, Reader, shortened};
+use super::signature::Type;
+use crate::validation::Flags;
+
+/// The absolute and relative tolerance for doubles if the package sets neither.
+pub const DEFAULT_TOLERANCE: f64 = 1e-6;
+
+/// The first place where two values differ.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    /// The indices that lead to the place in nested lists.
+    path: Vec<usize>,
+    returned: String,
+    expected: String,
+}
+
+/// Returns the first difference between two values, or `None` if they count as equal.
+///
+/// Doubles are equal within either tolerance of `flags`. Everything else is compared exactly,
+/// including the case of strings and the order of lists.
+///
+/// # Errors
+/// If one of the values does not have the type. Check them first to know which.
+pub fn compare(
+    of: Type,
+    returned: &[u8],
+    expected: &[u8],
+    flags: &Flags,
+) -> Result<Option<Difference>, Mismatch> {
+    let mut both = Comparison {
+        returned: Reader::new(returned),
+        expected: Reader::new(expected),
+        flags,
+    };
+    both.values(of)
+}
+
+struct Comparison<'a> {
+    returned: Reader<'a>,
+    expected: Reader<'a>,
+    flags: &'a Flags,
+}
+
+impl Comparison<'_> {
+    fn values(&mut self, of: Type) -> Result<Option<Difference>, Mismatch> {
+        let Some(item) = of.item() else {
+            let returned = self.returned.item(of.scalar)?;
+            let expected = self.expected.item(of.scalar)?;
+            return Ok(self.items(&returned, &expected));
+        };
+        self.returned.open(of)?;
+        self.expected.open(of)?;
+        let mut count = 0;
+        loop {
+            match (self.returned.has_next()?, self.expected.has_next()?) {
+                (false, false) => return Ok(None),
+                (true, true) => count += 1,
+                (returned_has_more, expected_has_more) => {
+                    let returned = count + rest(&mut self.returned, returned_has_more, item)?;
+                    let expected = count + rest(&mut self.expected, expected_has_more, item)?;
+                    return Ok(Some(Difference {
+                        path: self.returned.path(),
+                        returned: format!("a list of length {returned}"),
+                        expected: format!("length {expected}"),
+                    }));
+                }
+            }
+            if let Some(difference) = self.values(item)? {
+                return Ok(Some(difference));
+            }
+        }
+    }
+
+    fn items(&self, returned: &Item, expected: &Item) -> Option<Difference> {
+        let is_equal = match (returned, expected) {
+            (Item::Double(returned), Item::Double(expected)) => self.is_close(*returned, *expected),
+            _ => returned == expected,
+        };
+        if is_equal {
+            return None;
+        }
+        let (returned, expected) = (returned.to_string(), expected.to_string());
+        // Long strings are shown from shortly before their first difference.
+        let same = returned.bytes().zip(expected.bytes());
+        let same = same.take_while(|(left, right)| left == right).count();
+        let start = returned.floor_char_boundary(same.saturating_sub(40));
+        let dots = if start > 0 { "..." } else { "" };
+        let shown = |text: &str| format!("{dots}{}", shortened(&text.as_bytes()[start..]));
+        Some(Difference {
+            path: self.returned.path(),
+            returned: shown(&returned),
+            expected: shown(&expected),
+        })
+    }
+
+    fn is_close(&self, returned: f64, expected: f64) -> bool {
+        let Flags {
+            absolute, relative, ..
+        } = self.flags;
+        let unset = match self.flags.compares_numbers() {
+            true => 0.0,
+            false => DEFAULT_TOLERANCE,
+        };
+        let [absolute, relative] =
+            [absolute, relative].map(|it| it.as_ref().map_or(unset, |it| it.value()));
+        (returned - expected).abs() <= absolute.max(relative * expected.abs())
+    }
+}
+
+/// Counts the remaining items of a list and leaves it.
+fn rest(reader: &mut Reader<'_>, mut has_more: bool, item: Type) -> Result<usize, Mismatch> {
+    let mut count = 0;
+    while has_more {
+        reader.skip(item)?;
+        count += 1;
+        has_more = reader.has_next()?;
+    }
+    Ok(count)
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (place, returned, expected) = (Place(&self.path), &self.returned, &self.expected);
+        write!(out, "{place}returned {returned}, expected {expected}")
+    }
+}

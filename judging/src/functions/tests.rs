@@ -1,0 +1,200 @@
+//! Tests signatures, the checking of JSON against them, and the comparison of values.
+
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::validation::Flags;
+
+fn of(written: &str) -> Type {
+    written.parse().unwrap()
+}
+
+fn signature(name: &str, parameters: &[(&str, &str)]) -> Result<Signature, String> {
+    let parameters = parameters.iter();
+    let parameters: Value = parameters
+        .map(|(name, of)| json!({"name": name, "type": of}))
+        .collect();
+    let written = json!({"name": name, "parameters": parameters, "returns": "int"});
+    let read: Signature = serde_json::from_value(written.clone()).map_err(|it| it.to_string())?;
+    assert_eq!(serde_json::to_value(&read).unwrap(), written);
+    read.validate().map(|()| read)
+}
+
+#[test]
+fn signatures_are_usable_in_every_language() {
+    let check = |name, parameters: &[(&str, &str)], expected: &str| {
+        let error = signature(name, parameters).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    };
+    signature("twoSum", &[("N", "int"), ("main", "string[][][][]")]).unwrap();
+    signature("answer", &[]).unwrap();
+    check("lambda", &[], "name: \"lambda\" is reserved in Python");
+    check("main", &[], "name: \"main\" is reserved");
+    check("two sum", &[], "name: \"two sum\" must begin with a letter");
+    check(&"a".repeat(65), &[], "at most 64 ASCII letters");
+    for (name, language) in [
+        ("function", "JavaScript"),
+        ("union", "C++"),
+        ("final", "Java"),
+        ("range", "Go"),
+        ("Match", "Rust"),
+    ] {
+        let expected = format!("parameters[1].name: {name:?} is reserved in {language}");
+        check("f", &[("a", "int"), (name, "int")], &expected);
+    }
+    check("f", &[("aB", "int"), ("a_b", "int")], "must differ from");
+    check("f", &[("a", "int"); 17], "there are 17, and at most 16");
+    check("f", &[("a", "float")], "unknown type \"float\"");
+    check("f", &[("a", "int[][][][][]")], "nests more than 4 lists");
+}
+
+#[test]
+fn errors_name_the_argument() {
+    let two_sum = signature("twoSum", &[("rows", "int[][]"), ("target", "long")]).unwrap();
+    let check = |json: &str, expected: &str| {
+        let error = two_sum.check_arguments(json.as_bytes()).err();
+        assert_eq!(error.unwrap_or_default(), expected, "{json}");
+    };
+    check(" [ [[], [1, -2]] ,\r\n-9223372036854775808 ]\n", "");
+    check(
+        "[[[1], [2, 2147483648]], 1]",
+        "argument 1 (rows): at [1][1]: expected a 32-bit integer, found 2147483648",
+    );
+    check(
+        "[[1], 1]",
+        "argument 1 (rows): at [0]: expected a list (int[]), found 1",
+    );
+    check("[[]]", "argument 2 (target) is missing");
+    check(
+        "[[], 1, 2]",
+        "expected the end of the arguments, as the function takes 2, found 2",
+    );
+    check("[[], 1] 5", "expected nothing more, found 5");
+    check("", "expected an array of the arguments, found nothing");
+}
+
+#[test]
+fn only_json_of_the_type_is_accepted() {
+    for (written, refused) in [
+        ("long", "9223372036854775808 1.0 1e3 +1 01 -0 - \"1\" null"),
+        ("double", "NaN inf -inf 1e999 .5 5. 5.e1 1e 0x1 true"),
+        ("bool", "1 True \"true\""),
+        ("string", r#"a "a "\ud83d" "\x" "a"b ["a"]"#),
+        ("int[]", "[1,] [,1] [1 [1]] [[1]] [1;2] {} null"),
+    ] {
+        for json in refused.split(' ') {
+            assert!(of(written).check(json.as_bytes()).is_err(), "{json}");
+        }
+    }
+}
+
+#[test]
+fn values_are_normalized() {
+    let check = |written, json: &str, expected| {
+        assert_eq!(of(written).normalize(json.as_bytes()).unwrap(), expected);
+    };
+    check("double[]", "[1, 1.0E10, 1e+21]", "[1.0,10000000000.0,1e21]");
+    check(
+        "string[][]",
+        r#"[ [], ["\ud83d\ude00\u000a\/[", ""] ]"#,
+        r#"[[],["😀\n/[",""]]"#,
+    );
+}
+
+fn difference(written: &str, returned: &str, expected: &str, flags: &[&str]) -> String {
+    let flags = Flags::parse(flags).unwrap();
+    let found = compare(
+        of(written),
+        returned.as_bytes(),
+        expected.as_bytes(),
+        &flags,
+    );
+    found.unwrap().map(|it| it.to_string()).unwrap_or_default()
+}
+
+#[test]
+fn the_first_difference_is_described() {
+    let check = |written, returned, expected, message: &str| {
+        let flags = ["float_tolerance", "0.5"];
+        assert_eq!(difference(written, returned, expected, &flags), message);
+    };
+    check("int[][]", "[[1],[]]", "[ [1], [ ] ]\n", "");
+    check(
+        "long[][]",
+        "[[],[1,9007199254740992]]",
+        "[[],[1,9007199254740993]]",
+        "at [1][1]: returned 9007199254740992, expected 9007199254740993",
+    );
+    check(
+        "int[][]",
+        "[[1],[2]]",
+        "[[1],[2,3,4]]",
+        "at [1]: returned a list of length 1, expected length 3",
+    );
+    check(
+        "int[]",
+        "[1,2]",
+        "[]",
+        "returned a list of length 2, expected length 0",
+    );
+    check(
+        "string",
+        r#""a""#,
+        r#""A""#,
+        r#"returned "a", expected "A""#,
+    );
+    let long = |end| format!("\"{}{end}\"", "é".repeat(500));
+    let message = difference("string", &long('a'), &long('b'), &[]);
+    assert!(message.contains("éa\", expected ...é"), "{message}");
+}
+
+#[test]
+fn doubles_are_compared_with_a_tolerance() {
+    let is_equal = |returned, expected, flags: &[&str]| {
+        difference("double", returned, expected, flags).is_empty()
+    };
+    assert!(is_equal("0.0000009", "0", &[]));
+    assert!(is_equal("1000000900", "1e9", &[]));
+    assert!(!is_equal("1.000002", "1", &[]));
+    assert!(is_equal("1.05", "1", &["float_tolerance", "0.1"]));
+    assert!(!is_equal("1e-9", "0", &["float_relative_tolerance", "1"]));
+    assert!(!is_equal(
+        "101",
+        "100",
+        &["float_absolute_tolerance", "0.1"]
+    ));
+    assert!(is_equal(
+        "0.10000000000000001",
+        "0.1",
+        &["float_tolerance", "0"]
+    ));
+}
+
+#[test]
+fn the_result_is_found_among_printed_text() {
+    let output = b"debug\nM1 0\nno line end\nM [1]\nat exit\nM 2";
+    let (value, range) = find_result(output, "M").unwrap();
+    assert_eq!((value, &output[range]), (&b"[1]"[..], &b"\nM [1]\n"[..]));
+    assert_eq!(find_result(b"\nM [1", "M"), None);
+    assert_eq!(find_result(b"[1]\n", "M"), None);
+}
+
+proptest! {
+    #[test]
+    fn normalizing_agrees_with_serde_json(lists: Vec<Vec<String>>, numbers: Vec<i64>) {
+        for (written, value) in [("string[][]", json!(lists)), ("long[]", json!(numbers))] {
+            let normalized = of(written).normalize(format!("{value:#}").as_bytes());
+            prop_assert_eq!(normalized.unwrap(), value.to_string());
+        }
+    }
+
+    #[test]
+    fn whatever_is_accepted_is_json(text in r#"\[[-+0-2.eE,\]\[ "\\]{0,8}\]"#) {
+        for written in ["double[]", "long[][]", "string[]"] {
+            if of(written).check(text.as_bytes()).is_ok() {
+                prop_assert!(serde_json::from_str::<Value>(&text).is_ok());
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Reads `function.json`, and checks the testcases of a function problem against it.
+//!
+//! **Invariant:** loading a package does not check its testcases, because that reads all of them.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use super::error::PackageError;
+use super::package::{ProblemKind, ProblemPackage, Testcase, Validation};
+use super::tree::Tree;
+use crate::functions::{MAX_VALUE_BYTES, Signature};
+
+/// The file that makes a package a function problem.
+pub const FUNCTION_FILE: &str = "function.json";
+
+/// Reads the signature, if the package has one.
+pub(super) fn read(tree: &Tree, kind: ProblemKind) -> Result<Option<Signature>, PackageError> {
+    let Some(file) = tree.find_file(&tree.top(), FUNCTION_FILE)? else {
+        return Ok(None);
+    };
+    let broken = |rule: String| PackageError::Rule {
+        path: tree.shown(&file.path),
+        rule,
+    };
+    if kind.interactive || kind.multi_pass || kind.submit_answer {
+        let rule = "a function problem cannot be interactive, multi-pass or submit-answer";
+        return Err(broken(rule.to_owned()));
+    }
+    let signature = serde_json::from_str::<Signature>(&tree.text(&file)?);
+    let signature = signature.map_err(|error| broken(error.to_string()))?;
+    signature.validate().map_err(broken)?;
+    Ok(Some(signature))
+}
+
+impl ProblemPackage {
+    /// Checks every testcase of a function problem against its signature. Does nothing for other
+    /// problems. Blocks: reads all test data.
+    ///
+    /// # Errors
+    /// The first [`PackageError`], which names the file and the argument.
+    pub fn check_function_data(&self) -> Result<(), PackageError> {
+        let testcases = self.testcases.iter();
+        let mut checks = testcases.filter_map(|testcase| self.function_check(testcase));
+        checks.try_for_each(|check| check.run())
+    }
+
+    /// Returns the check of one testcase, or `None` if it has no arguments to check.
+    #[must_use]
+    pub fn function_check(&self, testcase: &Testcase) -> Option<FunctionCheck> {
+        let signature = self.function.as_ref();
+        let signature = signature.filter(|_| testcase.static_validation.is_none())?;
+        Some(FunctionCheck {
+            signature: signature.clone(),
+            shown: format!("{}/data/{}", self.id, testcase.name),
+            input: testcase.input.clone(),
+            answer: testcase.answer.clone(),
+            has_checker: matches!(self.validation, Validation::Custom { .. }),
+        })
+    }
+}
+
+/// The check of one testcase against a signature, which can run on another thread.
+#[derive(Clone, Debug)]
+pub struct FunctionCheck {
+    signature: Signature,
+    /// The path of the files in messages, without the extension.
+    shown: String,
+    input: PathBuf,
+    answer: PathBuf,
+    has_checker: bool,
+}
+
+impl FunctionCheck {
+    /// Checks the arguments and the expected value. Blocks: reads both files.
+    ///
+    /// # Errors
+    /// [`PackageError`] naming the file and the argument.
+    pub fn run(&self) -> Result<(), PackageError> {
+        let shown = |extension| format!("{}.{extension}", self.shown).into();
+        check_file(&self.input, shown("in"), |json| {
+            self.signature.check_arguments(json)
+        })?;
+        check_file(&self.answer, shown("ans"), |json| {
+            // A checker may not need an expected value.
+            if self.has_checker && matches!(json.trim_ascii(), b"" | b"null") {
+                return Ok(());
+            }
+            let checked = self.signature.returns.check(json);
+            checked.map_err(|mismatch| format!("the expected value: {mismatch}"))
+        })
+    }
+}
+
+fn check_file(
+    file: &Path,
+    path: PathBuf,
+    check: impl FnOnce(&[u8]) -> Result<(), String>,
+) -> Result<(), PackageError> {
+    let mut json = Vec::new();
+    let read = File::open(file).and_then(|it| it.take(MAX_VALUE_BYTES + 1).read_to_end(&mut json));
+    match read {
+        Err(source) => Err(PackageError::Read {
+            step: "read",
+            path,
+            source,
+        }),
+        Ok(bytes) if bytes as u64 > MAX_VALUE_BYTES => Err(PackageError::TooMany {
+            path,
+            what: "bytes",
+            limit: MAX_VALUE_BYTES,
+        }),
+        Ok(_) => check(&json).map_err(|rule| PackageError::Rule { path, rule }),
+    }
+}

@@ -1,0 +1,262 @@
+//! The `[function]` table of a language definition. Its Jinja templates generate the starter code
+//! of a function problem, and the driver that calls a submitted function.
+//!
+//! A driver reads a JSON array of arguments from standard input. It then prints a line feed, the
+//! value of the environment variable [`MARKER_VARIABLE`], a space, the returned value as JSON, and
+//! another line feed.
+//!
+//! **Invariant:** the generated files are ordinary sources, so a compile cache key covers both the
+//! templates and the signature.
+
+use std::collections::BTreeMap;
+
+use minijinja::syntax::SyntaxConfig;
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, Value, context};
+use serde::Deserialize;
+
+use super::sources::{SourceFile, Sources};
+
+/// The environment variable with the text that a driver prints before the returned value.
+pub const MARKER_VARIABLE: &str = "GAVEL_MARKER";
+
+/// How a language supports function problems.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FunctionTemplates {
+    /// The name that the submitted file gets.
+    pub solution: String,
+    /// The driver's file or class, if the language has entry points.
+    #[serde(default)]
+    pub entry: Option<String>,
+    /// The language's names of the types.
+    pub types: TypeNames,
+    /// The template of the code that a user starts from.
+    pub starter: String,
+    /// The templates of the driver's files, by name. One with the name of the solution replaces the
+    /// submitted file, and must contain `{{ source }}`.
+    pub files: BTreeMap<String, String>,
+}
+
+/// A language's names of the types in a signature.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TypeNames {
+    int: String,
+    long: String,
+    double: String,
+    bool: String,
+    string: String,
+    /// `{}` stands for the type of the items.
+    list: String,
+}
+
+/// The signature that code is generated for. Types are written like `int` or `string[][]`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Prototype {
+    /// The name of the function.
+    pub name: String,
+    /// The name and type of each parameter.
+    pub parameters: Vec<(String, String)>,
+    /// The return type.
+    pub returns: String,
+}
+
+/// A template that cannot be rendered. The message names the template and the line.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct TemplateError(String);
+
+impl FunctionTemplates {
+    /// Generates the starter code.
+    ///
+    /// # Errors
+    /// [`TemplateError`] if the definition is wrong.
+    pub fn starter(&self, prototype: &Prototype) -> Result<String, TemplateError> {
+        render("starter", &self.starter, self.context(prototype, ""))
+    }
+
+    /// Generates the program that consists of `solution` and the driver.
+    ///
+    /// # Errors
+    /// [`TemplateError`] if the definition is wrong. No solution causes an error.
+    pub fn program(
+        &self,
+        prototype: &Prototype,
+        solution: &[u8],
+    ) -> Result<Sources, TemplateError> {
+        let context = self.context(prototype, &String::from_utf8_lossy(solution));
+        let mut files = Vec::new();
+        if !self.files.contains_key(&self.solution) {
+            files.push(SourceFile::new(&self.solution, solution));
+        }
+        for (name, template) in &self.files {
+            let content = render(name, template, context.clone())?;
+            files.push(SourceFile::new(name, content));
+        }
+        Ok(Sources {
+            files,
+            entry_point: self.entry.clone(),
+            ..Sources::default()
+        })
+    }
+
+    /// Renders every template for a signature with every type, and returns the first mistake.
+    pub(super) fn check(&self) -> Result<(), String> {
+        const SOURCE: &str = "the submitted code";
+        let mut names = self.files.keys().chain([&self.solution]);
+        if let Some(name) = names.find(|name| name.is_empty() || name.contains('/')) {
+            return Err(format!("{name:?} is not a bare file name"));
+        }
+        if !self.types.list.contains("{}") {
+            return Err("types.list must contain {} for the type of the items".to_owned());
+        }
+        let types = ["int", "long", "double", "bool", "string", "int[][]"];
+        let parameters = ('a'..).zip(types).map(|(a, b)| (a.into(), b.into()));
+        let prototype = Prototype {
+            name: "solve".to_owned(),
+            parameters: parameters.collect(),
+            returns: "long[]".to_owned(),
+        };
+        self.starter(&prototype).map_err(|error| error.0)?;
+        let program = self.program(&prototype, SOURCE.as_bytes());
+        let files = program.map_err(|error| error.0)?.files;
+        let has_source = |file: &SourceFile| {
+            file.name == self.solution && String::from_utf8_lossy(&file.content).contains(SOURCE)
+        };
+        match files.iter().any(has_source) {
+            true => Ok(()),
+            false => Err(format!("{} must contain {{{{ source }}}}", self.solution)),
+        }
+    }
+
+    fn context(&self, prototype: &Prototype, source: &str) -> Value {
+        let parameters = prototype.parameters.iter().map(|(name, written)| {
+            context! { name => name.as_str(), type => self.types.describe(written) }
+        });
+        context! {
+            name => prototype.name.as_str(),
+            parameters => Value::from_iter(parameters),
+            returns => self.types.describe(&prototype.returns),
+            source => source,
+        }
+    }
+}
+
+impl TypeNames {
+    /// Returns a type as templates see it.
+    fn describe(&self, written: &str) -> Value {
+        let (base, depth) = (written.trim_end_matches("[]"), written.matches('[').count());
+        let item = match base {
+            "int" => &self.int,
+            "long" => &self.long,
+            "double" => &self.double,
+            "bool" => &self.bool,
+            _ => &self.string,
+        };
+        let native = (0..depth).fold(item.clone(), |item, _| self.list.replace("{}", &item));
+        context! { base => base, depth => depth, native => native }
+    }
+}
+
+fn render(name: &str, template: &str, context: Value) -> Result<String, TemplateError> {
+    let failed = |error: Error| TemplateError(error.to_string());
+    let mut syntax = SyntaxConfig::builder();
+    syntax.trim_blocks(true).keep_trailing_newline(true);
+    let mut jinja = Environment::new();
+    jinja.set_syntax(syntax.build().map_err(failed)?);
+    jinja.set_undefined_behavior(UndefinedBehavior::Strict);
+    jinja.set_auto_escape_callback(|_| AutoEscape::None);
+    jinja.add_filter("snake_case", snake_case);
+    jinja.add_test("matching", is_matching);
+    let rendered = jinja.render_named_str(name, template, context);
+    rendered.map_err(failed)
+}
+
+/// Converts `twoSum` to `two_sum`, and `isValidBST` to `is_valid_bst`.
+fn snake_case(name: &str) -> String {
+    let letters: Vec<char> = name.chars().collect();
+    let mut snake = String::new();
+    for (index, letter) in letters.iter().enumerate() {
+        let before = index.checked_sub(1).map(|before| letters[before]);
+        let is_before_lower = letters.get(index + 1).is_some_and(char::is_ascii_lowercase);
+        let ends_word = |it: char| it != '_' && (!it.is_ascii_uppercase() || is_before_lower);
+        if letter.is_ascii_uppercase() && before.is_some_and(ends_word) {
+            snake.push('_');
+        }
+        snake.push(letter.to_ascii_lowercase());
+    }
+    snake
+}
+
+fn is_matching(text: &str, pattern: &str) -> Result<bool, Error> {
+    match regex_lite::Regex::new(pattern) {
+        Ok(pattern) => Ok(pattern.is_match(text)),
+        Err(error) => Err(Error::new(ErrorKind::InvalidOperation, error.to_string())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::languages::Catalogue;
+    use crate::languages::toy::toy;
+
+    const TABLE: &str = r#"
+[function]
+solution = "solution.toy"
+types = { int = "I", long = "L", double = "D", bool = "B", string = "S", list = "list of {}" }
+starter = "to {{ name }} giving {{ returns.native }}"
+files."main.toy" = "use solution; say {{ name }}"
+"#;
+
+    fn catalogue(texts: &[String]) -> Result<Catalogue, String> {
+        let files = texts.iter().map(|it| ("toy.toml".to_owned(), it.clone()));
+        Catalogue::from_texts(files.collect()).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn names_become_snake_case() {
+        let names = ["twoSum", "isValidBST", "toHTMLText", "nums1", "N", "a_B"];
+        assert_eq!(
+            names.map(snake_case).join(" "),
+            "two_sum is_valid_bst to_html_text nums1 n a_b"
+        );
+    }
+
+    #[test]
+    fn a_language_can_use_the_templates_of_another() {
+        let like = |id, other| format!("function_like = \"{other}\"\n{}", toy(id, id));
+        let texts = [like("a", "b"), toy("b", "b") + TABLE, like("c", "gone")];
+        let catalogue = catalogue(&texts).unwrap();
+        let prototype = Prototype {
+            name: "f".to_owned(),
+            parameters: Vec::new(),
+            returns: "long[][]".to_owned(),
+        };
+        let templates = catalogue.get("a").unwrap().function.as_ref().unwrap();
+        let starter = templates.starter(&prototype).unwrap();
+        assert_eq!(starter, "to f giving list of list of L");
+        let files = [
+            SourceFile::new("solution.toy", b"\xff {{ name }}"),
+            SourceFile::new("main.toy", "use solution; say f"),
+        ];
+        let program = templates.program(&prototype, b"\xff {{ name }}").unwrap();
+        assert_eq!(program.files, files);
+        assert!(catalogue.get("c").unwrap().function.is_none());
+    }
+
+    #[test]
+    fn mistakes_in_templates_are_found_when_the_definition_is_read() {
+        for (from, to, expected) in [
+            ("say {{ name }}", "say {{ title }}", "(in main.toy:1)"),
+            ("to {{ name }}", "to {% if %}", "syntax error"),
+            ("list of {}", "list", "types.list must contain {}"),
+            ("main.toy", "solution.toy", "must contain {{ source }}"),
+            ("main.toy", "../main.toy", "is not a bare file name"),
+        ] {
+            let error = catalogue(&[toy("toy", "toy") + &TABLE.replace(from, to)]).unwrap_err();
+            assert!(error.contains("toy.toml: function: "), "{error}");
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}
