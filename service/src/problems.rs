@@ -13,6 +13,7 @@ mod versions;
 mod visibility;
 
 pub use error::ProblemError;
+pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;
 pub use sources::{ReceivedArchive, Source};

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 pub(crate) use self::conversions::Conversions;
 pub(crate) use self::converters::is_internal;
+use super::problems::title;
 use super::{Caller, Refusal, Service};
 
 /// How long after the start of a conversion requests wait for it. An upload has already waited up
@@ -103,7 +104,12 @@ impl Service {
         let (language, one) = found.or(all.by_language.first_key_value()).unzip();
         let one = one.cloned().unwrap_or_default();
         let is_staff = self.is_problem_staff(caller, &package.id);
-        let (url, downloads) = (url_of(&package.id), &all.downloads);
+        // Statements are rendered once for all callers, who may know the problem by other ids.
+        let (rendered, url) = (
+            url_of(package.id.as_str()),
+            url_of(&self.id_for(caller, &package.id)),
+        );
+        let downloads = &all.downloads;
         let offered = |route: &str, (name, file): (&String, &PackageFile)| OfferedFile {
             name: name.clone(),
             bytes: file.bytes,
@@ -112,13 +118,14 @@ impl Service {
         let (attachments, samples) = (downloads.attachments.iter(), downloads.samples.iter());
         Ok(RenderedStatement {
             name: language
-                .and_then(|it| package.names.get(it))
-                .unwrap_or(&package.name)
-                .clone(),
+                .and_then(|it| package.names.get(it).cloned())
+                .unwrap_or_else(|| title(&package)),
             language: language.cloned(),
             languages: all.by_language.keys().cloned().collect(),
-            html: one.html,
-            pdf: one.pdf,
+            html: one
+                .html
+                .map(|it| it.replace(&format!("=\"{rendered}/"), &format!("=\"{url}/"))),
+            pdf: one.pdf.map(|it| it.replacen(&rendered, &url, 1)),
             text: one.text,
             complete: one.missing.is_empty(),
             pending: one.is_pending,
@@ -209,8 +216,8 @@ async fn open(media_type: &'static str, content: Content) -> Result<OpenFile, Re
     Ok(OpenFile { media_type, body })
 }
 
-fn url_of(problem: &ProblemId) -> String {
-    format!("/api/v1/problems/{}", segment(problem.as_str()))
+fn url_of(problem: &str) -> String {
+    format!("/api/v1/problems/{}", segment(problem))
 }
 
 /// Encodes a text as one segment of a URL's path.

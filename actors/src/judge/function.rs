@@ -89,6 +89,7 @@ pub(super) fn with_driver(
     let program = templates.program(&prototype(signature), &solution.content);
     Ok(Sources {
         dialect: sources.dialect,
+        cache_scope: sources.cache_scope,
         ..program.map_err(|error| failed(&error.to_string()))?
     })
 }

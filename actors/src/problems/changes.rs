@@ -21,7 +21,11 @@ pub(super) struct Changes {
 
 impl Changes {
     /// Returns a version that is still in use, even if it was deleted.
-    pub(super) fn held(&self, id: Option<&ProblemId>, hash: ContentHash) -> Option<Arc<ProblemPackage>> {
+    pub(super) fn held(
+        &self,
+        id: Option<&ProblemId>,
+        hash: ContentHash,
+    ) -> Option<Arc<ProblemPackage>> {
         let from = self.loaded.range((hash, ProblemId::from(""))..);
         from.take_while(|((version, _), _)| *version == hash)
             .filter(|((_, problem), _)| id.is_none_or(|id| id == problem))

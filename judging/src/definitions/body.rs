@@ -6,6 +6,7 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::error::{DefinitionError, invalid};
+use crate::functions::Signature;
 
 /// A problem, or the fields of one that change.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, ToSchema)]
@@ -38,9 +39,8 @@ pub struct ProblemBody {
     pub input_file: Option<String>,
     /// The file that programs write in place of standard output. Empty: standard output.
     pub output_file: Option<String>,
-    /// The signature of a function problem: `name`, `parameters` and `returns`.
-    #[schema(value_type = Option<Object>)]
-    pub function: Option<Value>,
+    /// The signature of a function problem.
+    pub function: Option<Signature>,
     /// Groups of testcases with points. They make it a scoring problem.
     pub groups: Option<Vec<Group>>,
     /// All testcases. Samples are judged first, and the others in this order within their groups.

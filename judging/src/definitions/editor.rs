@@ -3,16 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
-use crate::packages::{Member, MemberKind, ProblemPackage};
+use crate::packages::{FUNCTION_FILE, Member, MemberKind, ProblemPackage};
 use crate::{text, yaml};
 
 pub(super) const METADATA: &str = "problem.yaml";
-/// The file with the signature of a function problem.
-pub(super) const FUNCTION: &str = "function.json";
 
 /// Returns the id of a language and the name of its source file, or `None` if it is unknown.
 pub type SourceName<'a> = &'a dyn Fn(&str) -> Option<(String, String)>;
@@ -125,7 +123,9 @@ impl<'a> Editor<'a> {
 
     fn set_fields(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
         if let Some(function) = &body.function {
-            self.write(FUNCTION, format!("{function:#}\n"))?;
+            let checked = function.validate();
+            checked.map_err(|reason| invalid("function", reason))?;
+            self.write(FUNCTION_FILE, format!("{:#}\n", json!(function)))?;
         }
         self.set_settings(body)?;
         self.set_testcases_and_groups(body)?;

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::body::{Group, GroupScoring, ProblemBody, TestcaseBody};
-use super::editor::{Editor, FUNCTION};
+use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
-use crate::packages::Testcase;
+use crate::packages::{FUNCTION_FILE, Testcase};
 
 const SAMPLE: &str = "data/sample";
 const SECRET: &str = "data/secret";
@@ -216,7 +216,7 @@ impl Editor<'_> {
         body: &TestcaseBody,
         is_new: bool,
     ) -> Result<(), DefinitionError> {
-        let is_function = self.path(FUNCTION).exists();
+        let is_function = self.path(FUNCTION_FILE).exists();
         if !is_function && (body.args.is_some() || body.expected.is_some()) {
             return Err(invalid(
                 format!("{at}args"),

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::reader::shortened;
@@ -16,7 +17,7 @@ pub const MAX_DEPTH: u8 = 4;
 pub const MAX_NAME_BYTES: usize = 64;
 
 /// The function that submissions implement.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FunctionSignature)]
 pub struct Signature {
@@ -31,7 +32,7 @@ pub struct Signature {
 }
 
 /// A parameter of a function.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FunctionParameter)]
 pub struct Parameter {
@@ -44,7 +45,7 @@ pub struct Parameter {
 }
 
 /// The type of a parameter or a returned value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Type {
     /// The type of the innermost values.
@@ -54,7 +55,7 @@ pub struct Type {
 }
 
 /// A type that is not a list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Scalar {
     /// A signed 32-bit integer.
     Int,

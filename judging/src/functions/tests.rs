@@ -23,7 +23,7 @@ fn signature(name: &str, parameters: &[(&str, &str)]) -> Result<Signature, Strin
 
 #[test]
 fn signatures_are_usable_in_every_language() {
-    let check = |name, parameters: &[(&str, &str)], expected: &str| {
+    let check = |name: &str, parameters: &[(&str, &str)], expected: &str| {
         let error = signature(name, parameters).unwrap_err();
         assert!(error.contains(expected), "{error}");
     };

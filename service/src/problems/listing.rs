@@ -1,9 +1,11 @@
 //! Lists and describes problems.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use judging::definitions::{Definition, TestcaseContent, Visibility};
+use judging::functions::Signature;
 use judging::ids::ProblemId;
 use judging::packages::{Format, ProblemPackage, Statement};
 use judging::tenants::OPERATOR;
@@ -77,6 +79,13 @@ pub struct ProblemView {
     /// The file that programs must write in place of standard output.
     #[serde(skip_serializing_if = "Option::is_none")]
     output_file: Option<String>,
+    /// The signature of a function problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    function: Option<Signature>,
+    /// The starter code of a function problem, by language id. Included only when a single problem
+    /// is requested.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    starter_code: BTreeMap<String, String>,
     /// Content hash of the package.
     package: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
@@ -181,8 +190,11 @@ impl Service {
             let all = package.statements.iter();
             all.map(|it| statement_view(it, has_comments)).collect()
         };
-        let statements = read_package(package, read).await?;
-        Ok(ProblemView { statements, ..view })
+        Ok(ProblemView {
+            starter_code: self.starter_code(&package),
+            statements: read_package(package, read).await?,
+            ..view
+        })
     }
 
     /// Returns the editable parts of a problem.
@@ -242,6 +254,8 @@ impl Service {
             submit_answer: package.kind.submit_answer,
             input_file: package.input_file.clone(),
             output_file: package.output_file.clone(),
+            function: package.function.clone(),
+            starter_code: BTreeMap::new(),
             package: package.hash.to_string(),
             format: package.format,
             uploaded: self.parts.problems.is_uploaded(&package.id),
@@ -252,7 +266,7 @@ impl Service {
 }
 
 /// Returns the name of a problem. A package without one is named after its id, without the tenant.
-pub(super) fn title(package: &ProblemPackage) -> String {
+pub(crate) fn title(package: &ProblemPackage) -> String {
     match package.id.split() {
         Some((_, name)) if package.name == package.id.as_str() => name.to_owned(),
         _ => package.name.clone(),

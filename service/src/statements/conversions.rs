@@ -250,7 +250,7 @@ impl Task {
     /// Renders the statements with the results so far, and returns the jobs that have none.
     async fn render(&self, results: Results) -> Result<(Statements, Vec<Job>, Results), Refusal> {
         let package = Arc::clone(&self.package);
-        let url = format!("{}/statement", super::url_of(&package.id));
+        let url = format!("{}/statement", super::url_of(package.id.as_str()));
         let waiting = match self.service.has_judgehost() {
             true => "it is waiting for a free sandbox",
             false => "it is waiting for a judgehost",

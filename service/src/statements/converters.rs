@@ -51,7 +51,7 @@ pub(crate) fn is_internal(tenant: &TenantId) -> bool {
 
 /// Returns the name of the tenant that owns a problem.
 pub(super) fn owner_of(problem: &ProblemId) -> &str {
-    problem.as_str().split_once('~').map_or(OPERATOR, |it| it.0)
+    problem.split().map_or(OPERATOR, |it| it.0)
 }
 
 impl Service {

@@ -221,6 +221,54 @@ fn groups_and_a_checker_decide_the_score() {
 }
 
 #[test]
+fn a_function_problem_is_created_as_json_and_offers_starter_code() {
+    let site = Site::open(&[]).closed();
+    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let parameters = json!([{"name": "value", "type": "long"}]);
+    let mut body = json!({"id": "next",
+        "function": {"name": "nextOf", "parameters": parameters, "returns": "long"},
+        "testcases": [{"args": [i64::MAX - 1], "expected": i64::MAX, "sample": true}]});
+    assert_eq!(create(&site, &key, &body).status, 201);
+    let problem = key.get(url, "problems/next").json();
+    assert_eq!(problem["function"], body["function"]);
+    let starter = problem["starterCode"]["python3"].as_str().unwrap();
+    assert!(
+        starter.contains("def nextOf(self, value: int)"),
+        "{starter}"
+    );
+
+    let source = "class Solution { public: long long nextOf(long long v) { return v + 1; } };";
+    let more = json!({"problem": "next", "language": "cpp", "source": source});
+    let other = uploader(&site.server.data(), "b");
+    assert_eq!(create(&site, &other, &body).status, 201);
+    for key in [&key, &other] {
+        let (view, _) = judged(key, url, &more);
+        assert_eq!(view["verdict"], "AC", "{view}");
+        assert_eq!(view["compile"]["cached"], false);
+    }
+    body["testcases"][0]["args"] = json!(["1"]);
+    let refusal = create(&site, &key, &body);
+    assert!(refusal.text.contains("argument 1 (value)"), "{refusal:?}");
+}
+
+#[test]
+fn a_statement_links_to_its_own_files_when_two_problems_share_a_name() {
+    let site = Site::open(&["pools.judging=false"]).closed();
+    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let mut body = smallest("sum");
+    body["testcases"][0]["input"] = json!("ours\n");
+    assert_eq!(create(&site, &key, &body).status, 201);
+    for (id, is_ours) in [("sum", true), ("operator~sum", false)] {
+        let statement = key.get(url, &format!("problems/{id}/statement")).json();
+        let mut files = statement["sampleFiles"].as_array().unwrap().iter();
+        let input = files.find(|it| it["name"].as_str().unwrap().contains(".in"));
+        let link = input.unwrap()["url"].as_str().unwrap();
+        let file = key.get(url, link.strip_prefix("/api/v1/").unwrap());
+        assert_eq!((file.status, file.text == "ours\n"), (200, is_ours));
+    }
+}
+
+#[test]
 fn problems_are_paged_and_searched() {
     let site = Site::open(&["pools.judging=false"]).closed();
     let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
