@@ -31,7 +31,9 @@ pub fn without_comments(format: &str, text: &str) -> String {
 
 /// Removes the comments from an SVG file and keeps its encoding.
 pub(crate) fn of_svg(bytes: &[u8]) -> Vec<u8> {
-    let (decode, encode): (fn([u8; 2]) -> u16, fn(u16) -> [u8; 2]) = match bytes {
+    type Decode = fn([u8; 2]) -> u16;
+    type Encode = fn(u16) -> [u8; 2];
+    let (decode, encode): (Decode, Encode) = match bytes {
         [0xff, 0xfe, ..] | [b'<', 0, ..] => (u16::from_le_bytes, u16::to_le_bytes),
         [0xfe, 0xff, ..] | [0, b'<', ..] => (u16::from_be_bytes, u16::to_be_bytes),
         _ => return of_markup(bytes),

@@ -93,7 +93,11 @@ impl Service {
                 result_of(&report).ok_or_else(|| {
                     let (verdict, reason) = (report.verdict.code(), report.staff_message);
                     tracing::warn!(%problem, verdict, reason, "a converter could not be run");
-                    "no sandbox could run it; the server log has the reason".to_owned()
+                    let why = match report.verdict {
+                        Verdict::Tle => "the machine was too busy to finish it",
+                        _ => "no sandbox could run it; the server log has the reason",
+                    };
+                    why.to_owned()
                 })
             }
             Ok(None) => Err("it is still queued".to_owned()),
@@ -157,7 +161,7 @@ fn submission_of(caller: &Caller, job: Job) -> Submission {
         }],
         limits: Limits {
             cpu: CPU,
-            wall: CPU * 3,
+            wall: CPU * 6,
             memory_bytes: Some(MEMORY_BYTES),
             output_bytes: MOST_OUTPUT_BYTES,
             file_bytes: MOST_OUTPUT_BYTES,
