@@ -172,7 +172,9 @@ fn what_is_no_package_is_refused_with_file_and_rule_and_the_server_goes_on() {
         "01.in",
     );
     let json = post(server.url(), PROBLEMS, &json!({}), &[]);
-    json.refused(415, "unsupported_media_type");
+    json.refused(400, "invalid_request");
+    post_bytes(server.url(), PROBLEMS, b"", "text/plain", &[])
+        .refused(415, "unsupported_media_type");
     let foreign = [("Origin", "https://evil.example")];
     post_bytes(server.url(), PROBLEMS, b"", ZIP, &foreign).refused(403, "forbidden_origin");
     // The configured problem still exists and cannot be deleted.

@@ -1,5 +1,6 @@
 //! Tests signatures, the checking of JSON against them, and the comparison of values.
 
+use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -182,7 +183,10 @@ fn the_result_is_found_among_printed_text() {
 
 proptest! {
     #[test]
-    fn normalizing_agrees_with_serde_json(lists: Vec<Vec<String>>, numbers: Vec<i64>) {
+    fn normalizing_agrees_with_serde_json(
+        lists in vec(vec("(?s).{0,8}", 0..4), 0..4),
+        numbers in vec(any::<i64>(), 0..4),
+    ) {
         for (written, value) in [("string[][]", json!(lists)), ("long[]", json!(numbers))] {
             let normalized = of(written).normalize(format!("{value:#}").as_bytes());
             prop_assert_eq!(normalized.unwrap(), value.to_string());

@@ -47,12 +47,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
     let context = Context {
         tree: &tree,
         metadata: &metadata,
-        validators: match &validation {
-            Validation::Default(_) => None,
-            Validation::Custom { validators, .. } => {
-                Some(validators.iter().map(|v| v.name.clone()).collect())
-            }
-        },
+        validators: validator_names(&validation),
         has_grader: grader.is_some(),
         legacy_groups: testdata::grades_like_legacy(&tree, &metadata)?,
         has_static_validator: static_validator.is_some(),
@@ -103,6 +98,16 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
     package.name = named.unwrap_or_else(|| tree.name.clone());
     named_files::check(&tree, &package)?;
     Ok(with_findings(tree, package))
+}
+
+/// Returns the names of the custom output validators, or `None` if the default one judges.
+fn validator_names(validation: &Validation) -> Option<Vec<String>> {
+    match validation {
+        Validation::Default(_) => None,
+        Validation::Custom { validators, .. } => {
+            Some(validators.iter().map(|v| v.name.clone()).collect())
+        }
+    }
 }
 
 /// Adds the warnings about the package as a whole, and moves all findings from `tree` into it.

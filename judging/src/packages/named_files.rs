@@ -53,6 +53,9 @@ pub(super) fn check(tree: &Tree, package: &ProblemPackage) -> Result<(), Package
         let path = tree.shown(Path::new("problem.yaml"));
         Err(PackageError::Rule { path, rule })
     };
+    if package.function.is_some() && input.or(output).is_some() {
+        return broken("a function problem cannot have input_file or output_file".to_owned());
+    }
     for testcase in &package.testcases {
         let name = &testcase.name;
         let mut paths = testcase.files.iter().map(|(path, _)| path);

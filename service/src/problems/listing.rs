@@ -17,6 +17,8 @@ use crate::{Caller, Refusal, Scope, Service};
 
 /// The text of a statement larger than this is omitted from the response.
 const MAX_STATEMENT_BYTES: u64 = 1 << 20;
+/// A response has at most this many statements, so that its size is bounded.
+const MAX_STATEMENTS: usize = 32;
 const MAX_PAGE: usize = 1000;
 const MAX_SEARCH_BYTES: usize = 200;
 
@@ -94,7 +96,7 @@ pub struct ProblemView {
     uploaded: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
-    /// Included only when a single problem is requested.
+    /// At most 32. Included only when a single problem is requested.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     statements: Vec<StatementView>,
 }
@@ -187,7 +189,7 @@ impl Service {
         let view = self.problem_view(caller, &package);
         let has_comments = self.is_problem_staff(caller, &package.id);
         let read = move |package: &ProblemPackage| {
-            let all = package.statements.iter();
+            let all = package.statements.iter().take(MAX_STATEMENTS);
             all.map(|it| statement_view(it, has_comments)).collect()
         };
         Ok(ProblemView {

@@ -99,7 +99,7 @@ fn a_contest_scores_the_tenants_own_problem_under_its_name() {
     );
     let anybody = Caller::default();
     super::until("the scoreboard has it", || {
-        anybody.get(url, "contests/open/scoreboard").json()["rows"][0]["solved"] == 1
+        anybody.get(url, "contests/open/scoreboard").json()["rows"][0]["numSolved"] == 1
     });
     assert_eq!(
         anybody.get(url, "contests/open").json()["problemIds"]["sum"],

@@ -109,11 +109,11 @@ fn errors_name_their_subscription() {
 #[test]
 fn ignored_parameters_are_reported_and_the_subscription_works() {
     let (_dir, server) = start(2, 1, &Value::Null);
-    let topic = json!({"contestId": "big", "submissions": true, "since": 3, "veiw": "jury"});
+    let topic = json!({"contestId": "big", "submissions": true, "since": 3, "viewer": "jury"});
     let mut feed = subscribe(server.url(), &topic);
     let warning = feed.next().unwrap();
     assert_eq!(warning["type"], "warning");
-    assert_eq!(warning["payload"]["parameters"], json!(["since", "veiw"]));
+    assert_eq!(warning["payload"]["parameters"], json!(["since", "viewer"]));
     let name = json!({"contestId": "big", "submissions": true});
     assert_eq!(warning["payload"]["subscription"], name);
     let body = json!({"contest": "big", "team": "t1", "problem": "p0"});

@@ -106,7 +106,7 @@ fn decode_utf16(from: impl Read, size: u64) -> io::Result<String> {
     text::decode(&bytes).map(|(text, _)| text).map_err(invalid)
 }
 
-/// Copies text and replaces CRLF by LF.
+/// Copies text and replaces CRLF and CR by LF.
 fn copy_lines(mut from: impl BufRead, to: &mut impl Write) -> io::Result<()> {
     let mut piece = Vec::new();
     loop {
@@ -115,8 +115,9 @@ fn copy_lines(mut from: impl BufRead, to: &mut impl Write) -> io::Result<()> {
         if bounded.read_until(b'\r', &mut piece)? == 0 {
             return Ok(());
         }
-        if piece.ends_with(b"\r") && from.fill_buf()?.starts_with(b"\n") {
-            piece.pop();
+        let ends_line = piece.pop_if(|last| *last == b'\r').is_some();
+        if ends_line && !from.fill_buf()?.starts_with(b"\n") {
+            piece.push(b'\n');
         }
         to.write_all(&piece)?;
     }

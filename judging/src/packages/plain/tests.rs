@@ -120,7 +120,7 @@ fn text_from_windows_is_converted_and_binary_data_is_not() {
     let long = "x".repeat((64 << 10) - 1);
     let (split, joined) = (format!("{long}\r\ny"), format!("{long}\ny"));
     for (given, expected) in [
-        (&b"1\r\n2\r3\r\n\r"[..], &b"1\n2\r3\n\r"[..]),
+        (&b"1\r\n2\r3\r\n\r"[..], &b"1\n2\n3\n\n"[..]),
         (b"\xef\xbb\xbf1\r\n", b"1\n"),
         (b"\xff\xfe1\0\r\0\n\0", b"1\n"),
         (b"\0\r\n", b"\0\r\n"),

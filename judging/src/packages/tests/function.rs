@@ -31,6 +31,13 @@ fn the_signature_is_checked_on_loading() {
 }
 
 #[test]
+fn a_function_has_no_named_files() {
+    let draft = draft("[1]", "0.5").file("problem.yaml", "name: A\noutput_file: out.txt\n");
+    let error = draft.load().unwrap_err().to_string();
+    assert!(error.contains("a function problem cannot have"), "{error}");
+}
+
+#[test]
 fn testcases_are_checked_on_request() {
     let check = |draft: Draft, expected: &str| {
         let error = draft.load().unwrap().check_function_data().err();
