@@ -4,6 +4,7 @@
   import Failure from "./parts/Failure.svelte";
   import { moment } from "./parts/format";
   import SignInLink from "./parts/SignInLink.svelte";
+  import { PROBLEM_LIST } from "./problem/ids";
   import { api, unwrap } from "./server/api";
   import { live } from "./server/live.svelte";
   import { Action, Reading } from "./server/requests.svelte";
@@ -18,6 +19,7 @@
   const links = $derived(
     [
       { href: "/", text: "Contests", shown: true },
+      { href: PROBLEM_LIST, text: "Problems", shown: me.mayCreateProblems },
       { href: "/run", text: "Run", shown: me.may("submit") },
       { href: "/jobs", text: "Races", shown: offered.value?.profiles.length },
       { href: "/apps", text: "Apps", shown: offered.value?.profiles.length },

@@ -17,6 +17,7 @@
   }
 
   const [first, id, tab, label] = $derived(partsOf(address.pathname));
+  const editTab = $derived(address.searchParams.get("edit"));
 </script>
 
 {#key id}
@@ -24,6 +25,18 @@
   {:else if first === "contests" && id}<Loaded
       page={() => import("./contest/Contest.svelte")}
       props={{ id, tab, label }}
+    />
+  {:else if first === "problems" && id === "@all"}<Loaded
+      page={() => import("./problem/ProblemList.svelte")}
+      props={{}}
+    />
+  {:else if first === "problems" && id === "@new"}<Loaded
+      page={() => import("./authoring/NewProblem.svelte")}
+      props={{}}
+    />
+  {:else if first === "problems" && id && editTab !== null}<Loaded
+      page={() => import("./authoring/EditProblem.svelte")}
+      props={{ id, tab: editTab }}
     />
   {:else if first === "problems" && id}<Loaded page={() => import("./problem/Problem.svelte")} props={{ id }} />
   {:else if first === "run"}<Loaded page={() => import("./run/Run.svelte")} props={{}} />

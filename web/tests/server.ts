@@ -86,6 +86,13 @@ export class Server {
     this.#key = admin("key add --role operator");
   }
 
+  /** Creates the tenant `acme`, with the admin `acme/ada` and the user `acme/bob`. */
+  addTenant() {
+    this.command("admin", "tenant", "add", "acme");
+    this.command("admin", "user", "add", "acme/ada", "--role", "admin", "--password-file", "password");
+    this.command("admin", "user", "add", "acme/bob", "--password-file", "password");
+  }
+
   /** Starts the server, on its previous port if it had one. */
   async start() {
     const flags = [
@@ -122,14 +129,14 @@ export class Server {
   }
 
   /** Sends an API request as an operator. */
-  async ask<T>(path: string, body?: object): Promise<T> {
+  async ask<T>(path: string, body?: object, method = body ? "POST" : "GET"): Promise<T> {
     const headers = {
       "Content-Type": "application/json",
       Connection: "close",
       ...(this.#key && { Authorization: `Bearer ${this.#key}` }),
     };
     const response = await fetch(this.url + path, {
-      method: body ? "POST" : "GET",
+      method,
       headers,
       body: JSON.stringify(body),
     });

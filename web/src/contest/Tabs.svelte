@@ -69,7 +69,7 @@
 {:else if tab === "problems" && problem}
   {#if hasBegun}{#key problem}<Loaded
         page={() => import("../problem/Problem.svelte")}
-        props={{ id: problem, entry: { contest: id, team, label, own } }}
+        props={{ id: contest.problemIds[problem] ?? problem, entry: { contest: id, problem, team, label, own } }}
       />{/key}{:else}<Absent why="The problems open when the contest starts" />{/if}
 {:else if tab === "submissions"}
   {#if team}<Loaded page={() => import("../submissions/Own.svelte")} props={{ contest, lines: own }} />{:else}<Absent

@@ -1,5 +1,6 @@
 <!-- The editor with its language selector, file upload and keyboard shortcuts. -->
 <script lang="ts">
+  import { untrack } from "svelte";
   import { decode, toBase64 } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
   import { api, unwrap } from "../server/api";
@@ -14,21 +15,39 @@
     /** The compiler's output for the draft. */
     diagnostics: string;
     takesAnswers?: boolean;
-    run: () => void;
+    /** The code to start from, by language id. Only these languages are offered. */
+    starterCode?: Record<string, string>;
+    run?: () => void;
     submit?: () => void;
   }
 
-  const { draft, diagnostics, takesAnswers = false, run, submit }: Props = $props();
+  const { draft, diagnostics, takesAnswers = false, starterCode, run, submit }: Props = $props();
   const keys = new Kept("keys", "Usual");
   const offered = new Reading(() => unwrap(api.GET("/api/v1/languages")));
   const languages = $derived(
     offered.value?.languages
-      .filter((one) => one.state !== "off" && one.extensions.length)
+      .filter((one) => one.state !== "off" && one.extensions.length && (!starterCode || one.id in starterCode))
       .sort((a, b) => a.name.localeCompare(b.name)) ?? [],
   );
   const language = $derived(languages.find((one) => one.id === draft.language.value));
   const opening = new Action();
   let chooser: HTMLInputElement;
+
+  // The starter code follows the language, but never replaces what the user wrote.
+  $effect(() => {
+    const starter = language ?? languages[0];
+    if (!starterCode || !starter) return;
+    untrack(() => {
+      const source = draft.source.value;
+      if (!source.trim() || Object.values(starterCode).includes(source))
+        draft.write(starterCode[starter.id] ?? "", starter.id);
+    });
+  });
+
+  function reset() {
+    const code = starterCode?.[draft.language.value];
+    if (code && confirm("Replace your program with the starter code?")) draft.write(code);
+  }
 
   async function open(files: File[]) {
     const [first] = files;
@@ -79,6 +98,7 @@
     </select>
   {/if}
   <button onclick={() => chooser.click()}>{takesAnswers ? "Choose your answers" : "Open"}…</button>
+  {#if starterCode && language}<button onclick={reset}>Reset</button>{/if}
   <input
     type="file"
     multiple
@@ -95,6 +115,6 @@
 {:else if !takesAnswers}
   <Code {draft} {language} keys={keys.value} {diagnostics} />
   <small id="editor-keys">
-    Ctrl+Enter runs{submit ? " · Ctrl+Shift+Enter submits" : ""} · Esc, then Tab leaves the editor
+    {run ? "Ctrl+Enter runs · " : ""}{submit ? "Ctrl+Shift+Enter submits · " : ""}Esc, then Tab leaves the editor
   </small>
 {/if}

@@ -6,17 +6,23 @@
   import { bytes, count, millis } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import Title from "../parts/Title.svelte";
+  import { absoluteId, PROBLEM_LIST } from "../problem/ids";
   import { api, unwrap } from "../server/api";
   import { live } from "../server/live.svelte";
   import { Reading } from "../server/requests.svelte";
   import { path } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
 
+  const MAX_PROBLEMS = 50;
   const contests = new Reading(() => unwrap(api.GET("/api/v1/contests")));
-  const problems = new Reading(() => unwrap(api.GET("/api/v1/problems")));
+  const problems = new Reading(() =>
+    unwrap(api.GET("/api/v1/problems", { params: { query: { limit: MAX_PROBLEMS } } })),
+  );
   const all = $derived(contests.value?.contests ?? []);
-  const inUse = $derived(all.filter((one) => one.phase !== "over").flatMap((one) => one.problems.map(({ id }) => id)));
-  const practice = $derived(problems.value?.problems.filter(({ id }) => me.isOpen || !inUse.includes(id)));
+  const inUse = $derived(all.filter((one) => one.phase !== "over").flatMap((one) => Object.values(one.problemIds)));
+  const practice = $derived(
+    problems.value?.problems.filter(({ id, owner }) => me.isOpen || !inUse.includes(absoluteId(id, owner))) ?? [],
+  );
 </script>
 
 <Title of="Contests" />
@@ -47,9 +53,12 @@
     {/each}
   </div>
   <Failure of={problems} />
-  {#if contests.value && practice?.length}
+  {#if contests.value && (practice.length || problems.value?.next)}
     <div class="stack">
-      <h2 class="large">Practice</h2>
+      <div class="row">
+        <h2 class="large">Practice</h2>
+        <a class="push" href={PROBLEM_LIST}>All problems</a>
+      </div>
       <div class="card">
         <Table name="Practice" heads={["Problem", "Time", "Memory"]}>
           {#each practice as problem (problem.id)}<tr>

@@ -19,7 +19,11 @@
 
 <div role="group" aria-label={name}>
   <div class="row">
-    <small>{name}{cut || text.length > SHOWN ? " (truncated)" : ""}</small><button class="small push" {onclick}>
+    <small>{name}{cut || text.length > SHOWN ? " (truncated)" : ""}</small><button
+      type="button"
+      class="small push"
+      {onclick}
+    >
       {copied ? "Copied" : "Copy"}
     </button>
   </div>

@@ -9,11 +9,12 @@
   import { Kept } from "../state/kept.svelte";
   import { me } from "../state/me.svelte";
   import type { Entry } from "./entry";
+  import { editPath } from "./ids";
   import Solving from "./Solving.svelte";
   import Statement from "./Statement.svelte";
 
-  const props: { id: string; entry?: Entry } = $props();
-  const { id, entry } = $derived(props);
+  const props: { id: string; entry?: Entry; isPreview?: boolean } = $props();
+  const { id, entry, isPreview } = $derived(props);
   const language = new Kept<string | undefined>("statement", undefined);
   const problem = new Reading(() => unwrap(api.GET("/api/v1/problems/{id}", byId(id))));
   const statement = new Reading(() =>
@@ -46,6 +47,9 @@
       <div class="row">
         {#if problem.value.timeLimitMs}<span class="badge">Time {millis(problem.value.timeLimitMs)}</span>{/if}
         <span class="badge">Memory {bytes(problem.value.memoryLimitBytes)}</span>
+        {#if problem.value.inputFile}<span class="badge clip">Input file {problem.value.inputFile}</span>{/if}
+        {#if problem.value.outputFile}<span class="badge clip">Output file {problem.value.outputFile}</span>{/if}
+        {#if problem.value.editable && !isPreview}<a href={editPath(problem.value.id)}>Edit</a>{/if}
         {#if languages.length > 1}<select
             class="push"
             aria-label="Language of the statement"
@@ -57,7 +61,7 @@
       </div>
       <Statement statement={statement.value} />
     </article>
-    {#if me.may("submit")}<Solving {id} {title} {entry} {samples} takesAnswers={problem.value.submitAnswer} />
+    {#if me.may("submit")}<Solving problem={problem.value} {title} {entry} {samples} />
     {:else}<Title of={title} />
       <p class="card"><SignInLink text="Sign in to solve it" /></p>{/if}
   </div>

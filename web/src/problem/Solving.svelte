@@ -19,12 +19,16 @@
   import type { Entry } from "./entry";
 
   const {
-    id,
+    problem,
     title,
     entry,
     samples,
-    takesAnswers,
-  }: { id: string; title: string; entry?: Entry; samples: Schemas["Sample"][]; takesAnswers?: boolean } = $props();
+  }: { problem: Schemas["ProblemView"]; title: string; entry?: Entry; samples: Schemas["Sample"][] } = $props();
+  const id = $derived(entry?.problem ?? problem.id);
+  const takesAnswers = $derived(problem.submitAnswer);
+  const starterCode = $derived(problem.function ? (problem.starterCode ?? {}) : undefined);
+  /** A run has only the standard streams, and no driver that calls a function. */
+  const mayRun = $derived(!takesAnswers && !starterCode && !problem.inputFile && !problem.outputFile);
   const draft = $derived(new Draft(`problem/${id}`));
   const practised = $derived(new Kept(`${me.key}:problem/${id}:last`, ""));
   const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
@@ -87,12 +91,12 @@
 <Title of={view && !news.latest ? `${verdictOf(view).text} · ${title}` : title} />
 <div class="stack">
   <section class="card stack" aria-label="Your solution">
-    <Editor {draft} {diagnostics} {takesAnswers} {run} {submit} />
-    {#if !takesAnswers && (hasOwnInput || !runnable.length)}<label class="above">
+    <Editor {draft} {diagnostics} {takesAnswers} {starterCode} run={mayRun ? run : undefined} {submit} />
+    {#if mayRun && (hasOwnInput || !runnable.length)}<label class="above">
         Input <textarea rows="3" spellcheck="false" bind:value={draft.input.value}></textarea>
       </label>{/if}
     <div class="row">
-      {#if !takesAnswers}
+      {#if mayRun}
         <button aria-disabled={running.busy} onclick={run}>
           {hasOwnInput || !runnable.length ? "Run" : "Run samples"}
         </button>

@@ -1,5 +1,5 @@
 /** The current URL and client-side navigation. */
-import { tick } from "svelte";
+import { onMount, tick } from "svelte";
 import { SvelteURL } from "svelte/reactivity";
 
 export const address = new SvelteURL(location.href);
@@ -9,7 +9,24 @@ export const path = (...parts: string[]) => `/${parts.map(encodeURIComponent).jo
 
 export const current = (href: string) => (address.pathname === href ? "page" : undefined);
 
-export async function go(href: string) {
+let inputChecks: (() => boolean)[] = [];
+const hasUnsavedInput = () => inputChecks.some((check) => check());
+
+/** Asks before the user leaves the page, as long as the calling component has unsaved input. */
+export function confirmLeaving(isUnsaved: () => boolean) {
+  onMount(() => {
+    inputChecks.push(isUnsaved);
+    return () => (inputChecks = inputChecks.filter((check) => check !== isUnsaved));
+  });
+}
+
+const mayOpen = (href: string) =>
+  !hasUnsavedInput() ||
+  new SvelteURL(href, address).pathname === address.pathname ||
+  confirm("Leave this page and discard your unsaved changes?");
+
+export async function go(href: string, { discardInput = false } = {}) {
+  if (!discardInput && !mayOpen(href)) return;
   const before = location.pathname;
   history.pushState(null, "", href);
   address.href = location.href;
@@ -19,7 +36,11 @@ export async function go(href: string) {
   scrollTo(0, 0);
 }
 
-addEventListener("popstate", () => (address.href = location.href));
+addEventListener("beforeunload", (event) => hasUnsavedInput() && event.preventDefault());
+addEventListener("popstate", () => {
+  if (mayOpen(location.href)) address.href = location.href;
+  else history.pushState(null, "", address.href);
+});
 addEventListener("click", (event) => {
   const link = event.target instanceof Element ? event.target.closest("a") : null;
   if (!link || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;

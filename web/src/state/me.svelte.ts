@@ -14,6 +14,8 @@ class Me {
   /** The storage prefix for drafts, because users may share a computer. */
   key = $derived(this.isOpen ? "" : `${this.identity?.tenant}/${this.name}`);
   isOperator = $derived(this.identity?.role === "operator");
+  /** The operator's problems are only for operators, not for the admins of that tenant. */
+  mayCreateProblems = $derived(this.may("upload") && (this.isOperator || this.identity?.tenant !== "operator"));
 
   may(scope: Schemas["Scope"]) {
     return this.identity?.scopes.includes(scope) ?? false;

@@ -4,6 +4,7 @@
   import Failure from "../parts/Failure.svelte";
   import { bytes, millis } from "../parts/format";
   import Text from "../parts/Text.svelte";
+  import { absoluteId } from "../problem/ids";
   import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { Followed } from "./followed.svelte";
@@ -12,7 +13,7 @@
   const { id, contest, isJury }: { id: string; contest: Schemas["ContestView"]; isJury: boolean } = $props();
   const followed = new Followed(() => id);
   const view = $derived(followed.view);
-  const problem = $derived(view?.problem);
+  const problem = $derived(view?.problem && absoluteId(view.problem, view.problemOwner));
   const sources = new Reading(() => unwrap(api.GET("/api/v1/submissions/{id}/source", byId(id))));
   const statement = new Reading(async () =>
     problem ? unwrap(api.GET("/api/v1/problems/{id}/statement", byId(problem))) : undefined,
@@ -24,7 +25,7 @@
 <section class="card stack" aria-label="Submission" tabindex="-1" {@attach (section) => section.focus()}>
   <Failure of={sources} />
   {#if view && sources.value}
-    <h2><bdi>{statement.value?.name ?? problem ?? "Submission"}</bdi></h2>
+    <h2><bdi>{statement.value?.name ?? view.problem ?? "Submission"}</bdi></h2>
     <small><bdi>{contest.teams.find((one) => one.id === view.team)?.name}</bdi> · {view.user} · {view.language}</small>
     <Judgement {view} samples={statement.value?.samples} />
     {#if isJury && view.status !== "done"}<p>

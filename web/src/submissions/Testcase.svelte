@@ -1,6 +1,7 @@
 <!-- One testcase run, with the details that the server shows to this user. -->
 <script lang="ts">
   import { bytes, count, millis } from "../parts/format";
+  import Pair from "../parts/Pair.svelte";
   import Text from "../parts/Text.svelte";
   import Verdict from "../parts/Verdict.svelte";
   import type { Schemas } from "../server/api";
@@ -26,7 +27,13 @@
 </div>
 {#if run.message && run.verdict !== "AC"}<p>{run.message}</p>{/if}
 {#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}
-<Outputs of={run} expected={run.verdict === "AC" ? undefined : expected} />
+{#if run.returnValue != null}
+  <Pair>
+    <Text name="Returned value" text={run.returnValue} cut={run.returnValueTruncated} />
+    {#if run.verdict !== "AC" && expected != null}<Text name="Expected" text={expected} />{/if}
+  </Pair>
+{/if}
+<Outputs of={run} expected={run.verdict === "AC" || run.returnValue != null ? undefined : expected} />
 {#each run.attachments ?? [] as { name, text, base64 }, at (at)}
   {#if text != null}<Text {name} {text} />
   {:else if /\.(png|jpe?g|gif)$/i.test(name)}<img alt={name} src="data:image/png;base64,{base64}" />

@@ -1,0 +1,70 @@
+<!-- Chooses how output is judged: by a comparison or by a checker. -->
+<script lang="ts">
+  import LanguageField from "./LanguageField.svelte";
+  import { allowsTolerance, LABELS, type Settings } from "./settings";
+  import TextField from "./TextField.svelte";
+
+  interface Props {
+    settings: Settings;
+    /** The files of the problem's current checker. */
+    checkerFiles?: string[];
+    /** An archive brings its own checker. */
+    isArchive?: boolean;
+  }
+
+  let { settings = $bindable(), checkerFiles = [], isArchive = false }: Props = $props();
+  const id = $props.id();
+  const DESCRIPTIONS: Record<Settings["comparison"], string> = {
+    "": "A package keeps its own comparison or checker. A plain folder is compared by tokens.",
+    tokens: "The output must have the same words, with any white space between them.",
+    lines: "The output must have the same words in the same lines.",
+    exact: "The output must have the same bytes, including the line break at its end.",
+    tolerance: "The output must have the same words, but numbers may have an absolute or relative error.",
+    checker: "Your program decides whether the output is correct.",
+  };
+</script>
+
+<div class="fields">
+  <div class="field">
+    <label for={id}>{LABELS.comparison}</label>
+    <select {id} aria-describedby="{id}-description" bind:value={settings.comparison}>
+      {#if isArchive}<option value="">From the archive</option>{/if}
+      <option value="tokens">Tokens</option>
+      <option value="lines">Lines</option>
+      <option value="exact">Exact</option>
+      <option value="tolerance">Tolerance</option>
+      {#if !isArchive}<option value="checker">Checker</option>{/if}
+    </select>
+  </div>
+  {#if allowsTolerance(settings)}
+    <label class="above">
+      {LABELS.tolerance}
+      <input
+        type="number"
+        min="0"
+        step="any"
+        placeholder={settings.comparison === "lines" ? "None" : "0.000001"}
+        bind:value={settings.tolerance}
+      />
+    </label>
+  {:else if settings.comparison === "checker"}
+    <LanguageField
+      label="Checker language"
+      required={Boolean(settings.checker.source)}
+      bind:value={settings.checker.language}
+    />
+    <div class="field">
+      <label for="{id}-convention">Checker convention</label>
+      <select id="{id}-convention" bind:value={settings.checker.convention}>
+        <option value="testlib">testlib</option><option value="kattis">Kattis</option><option value="cms">CMS</option>
+      </select>
+    </div>
+  {/if}
+</div>
+<small id="{id}-description">{DESCRIPTIONS[settings.comparison]}</small>
+{#if settings.comparison === "checker"}
+  {#if checkerFiles.length}
+    <p>The current checker is <code>{checkerFiles.join(", ")}</code>. Leave the source empty to keep it.</p>
+  {/if}
+  <TextField label="Checker source" rows={8} required={!checkerFiles.length} bind:value={settings.checker.source} />
+{:else if checkerFiles.length}<p class="note warn">Saving removes the current checker.</p>{/if}

@@ -1,0 +1,80 @@
+<!-- The form for a new problem. -->
+<script lang="ts">
+  import { absoluteId } from "../problem/ids";
+  import { api, type Schemas } from "../server/api";
+  import { Action } from "../server/requests.svelte";
+  import { confirmLeaving } from "../state/address.svelte";
+  import { me } from "../state/me.svelte";
+  import ComparisonFields from "./ComparisonFields.svelte";
+  import FormFailure from "./FormFailure.svelte";
+  import IdField from "./IdField.svelte";
+  import LimitFields from "./LimitFields.svelte";
+  import { mayUseId, save } from "./managed.svelte";
+  import { changedFields, hasChanges, LABELS, settingsOf, type Settings } from "./settings";
+  import SolutionFields from "./SolutionFields.svelte";
+  import TextField from "./TextField.svelte";
+
+  const { onsaved }: { onsaved: (problem: Schemas["UploadedView"]) => Promise<void> } = $props();
+  const initial = (): Settings => ({ ...settingsOf(), comparison: "tokens" });
+  const emptyTestcase = (sample: boolean) => ({ input: "", output: "", sample });
+  const creating = new Action();
+  const testcases = $state([emptyTestcase(true), emptyTestcase(false)]);
+  const filled = $derived(testcases.filter(({ input, output }) => input || output));
+  let id = $state("");
+  let settings = $state(initial());
+  let addButton: HTMLElement;
+
+  confirmLeaving(() => filled.length > 0 || hasChanges(settings, initial()));
+
+  function remove(index: number) {
+    testcases.splice(index, 1);
+    addButton.focus();
+  }
+
+  async function create() {
+    const body = { ...changedFields(settings), id: id.trim(), testcases: filled };
+    if (!(await mayUseId(absoluteId(body.id, me.identity?.tenant)))) return;
+    await onsaved(await save(api.POST("/api/v1/problems", { body })));
+  }
+</script>
+
+<form class="stack" aria-label="Problem form" onsubmit={(event) => creating.run(create, event)}>
+  <div class="card stack">
+    <IdField bind:value={id} />
+    <LimitFields bind:settings />
+    <TextField
+      label={LABELS.statement}
+      rows={10}
+      placeholder="Write formulas between dollar signs: $a + b$"
+      bind:value={settings.statement}
+    />
+    <ComparisonFields bind:settings />
+  </div>
+  <section class="card stack">
+    <h2>Testcases</h2>
+    <p class="muted">
+      Samples are shown with the statement, and the other testcases are secret. Empty ones are left out.
+    </p>
+    {#each testcases as testcase, index (testcase)}
+      <fieldset class="stack">
+        <legend>Testcase {index + 1}</legend>
+        <div class="columns">
+          <TextField label="Input" rows={3} bind:value={testcase.input} />
+          <TextField label="Expected output" rows={3} bind:value={testcase.output} />
+        </div>
+        <div class="row">
+          <label><input type="checkbox" bind:checked={testcase.sample} /> Sample</label>
+          <button type="button" class="small push" onclick={() => remove(index)}>Remove testcase {index + 1}</button>
+        </div>
+      </fieldset>
+    {/each}
+    <p>
+      <button type="button" bind:this={addButton} onclick={() => testcases.push(emptyTestcase(false))}>
+        Add a testcase
+      </button>
+    </p>
+  </section>
+  <SolutionFields bind:solutions={settings.solutions} />
+  <FormFailure of={creating} />
+  <p><button class="primary" aria-disabled={creating.busy}>{creating.busy ? "Creating…" : "Create problem"}</button></p>
+</form>

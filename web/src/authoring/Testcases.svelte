@@ -1,0 +1,98 @@
+<!-- Lists the testcases of a problem, and opens one of them for editing. -->
+<script lang="ts">
+  import { bytes, count } from "../parts/format";
+  import Table from "../parts/Table.svelte";
+  import { api, type Schemas } from "../server/api";
+  import { confirmLeaving } from "../state/address.svelte";
+  import EditFailure from "./EditFailure.svelte";
+  import { EditAction, type ManagedProblem } from "./managed.svelte";
+  import TestcaseForm from "./TestcaseForm.svelte";
+
+  const { problem, definition }: { problem: ManagedProblem; definition: Schemas["Definition"] } = $props();
+  const PAGE_SIZE = 50;
+  const deleting = new EditAction();
+  const all = $derived(definition.testcases);
+  let wantedPage = $state(0);
+  const lastPage = $derived(Math.max(0, Math.ceil(all.length / PAGE_SIZE) - 1));
+  const page = $derived(Math.min(wantedPage, lastPage));
+  /** The testcase in the form. A new one has no name. */
+  let opened = $state.raw<{ name?: string }>();
+  let form = $state<{ isChanged: () => boolean }>();
+  let addButton: HTMLElement;
+
+  const size = (count: number) =>
+    count < 2 ** 10 ? `${count} B` : count < 2 ** 20 ? `${Math.ceil(count / 2 ** 10)} KiB` : bytes(count);
+  const mayClose = () => !form?.isChanged() || confirm("Discard your changes to the open testcase?");
+
+  confirmLeaving(() => form?.isChanged() ?? false);
+
+  function open(name?: string) {
+    if (mayClose()) opened = { name };
+  }
+
+  function close() {
+    opened = undefined;
+    addButton.focus();
+  }
+
+  async function remove({ name, number }: Schemas["TestcaseSummary"]) {
+    if (!confirm(`Delete the testcase ${name}?`)) return;
+    await problem.edit(
+      ({ path, header }) =>
+        api.DELETE("/api/v1/problems/{id}/testcases/{number}", { params: { path: { ...path, number }, header } }),
+      () => (opened?.name === name ? close() : addButton.focus()),
+    );
+  }
+</script>
+
+<div class="stack">
+  {#if opened}
+    {#key opened}
+      <TestcaseForm
+        bind:this={form}
+        {problem}
+        {definition}
+        name={opened.name}
+        onsaved={close}
+        oncancel={() => mayClose() && close()}
+      />
+    {/key}
+  {/if}
+  <section class="card stack">
+    <div class="row">
+      <h2>{count(all.length, "testcase")}</h2>
+      <button class="push" bind:this={addButton} onclick={() => open()}>Add a testcase</button>
+    </div>
+    <EditFailure action={deleting} {problem} />
+    <Table name="Testcases" heads={["Name", "Actions", "Kind", "Input size", "Output size"]}>
+      {#each all.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE) as testcase (testcase.name)}
+        <tr>
+          <td>{testcase.name}</td>
+          <td>
+            <button class="small" aria-label="Open {testcase.name}" onclick={() => open(testcase.name)}>Open</button>
+            <button
+              class="small"
+              aria-label="Delete {testcase.name}"
+              onclick={() => deleting.run(() => remove(testcase))}
+            >
+              Delete
+            </button>
+          </td>
+          <td>{testcase.sample ? "sample" : "secret"}{testcase.group ? `, group ${testcase.group}` : ""}</td>
+          <td>{size(testcase.inputBytes)}</td>
+          <td>{size(testcase.outputBytes)}</td>
+        </tr>
+      {/each}
+    </Table>
+    {#if lastPage}
+      <label>
+        Show
+        <select bind:value={() => page, (chosen) => (wantedPage = chosen)}>
+          {#each { length: lastPage + 1 }, index (index)}
+            <option value={index}>{index * PAGE_SIZE + 1} to {Math.min(all.length, (index + 1) * PAGE_SIZE)}</option>
+          {/each}
+        </select>
+      </label>
+    {/if}
+  </section>
+</div>

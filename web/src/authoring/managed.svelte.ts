@@ -1,0 +1,84 @@
+/** The problem that is being edited, and the requests that change it. */
+import { api, ApiError, byId, sentence, unwrap, type Schemas } from "../server/api";
+import { Action } from "../server/requests.svelte";
+import { news } from "../state/news.svelte";
+
+type Uploaded = Schemas["UploadedView"];
+type Reply = Parameters<typeof unwrap<Uploaded>>[0];
+type EditParameters = { path: { id: string }; header: { "If-Match": string } };
+
+/** The last upload, whose warnings are shown on the page that opens after it. */
+let lastUpload: Uploaded | undefined;
+
+/** Adds a prefix to an error, because a field or file name at its start must not be capitalised. */
+export async function save(request: Reply): Promise<Uploaded> {
+  try {
+    return (lastUpload = await unwrap(request));
+  } catch (error) {
+    if (!(error instanceof ApiError) || !error.status) throw error;
+    throw new ApiError(`not saved: ${error.message}`, error.status);
+  }
+}
+
+/** Asks before a new problem replaces one with the same id. */
+export async function mayUseId(absoluteId: string): Promise<boolean> {
+  try {
+    const { id, name } = await unwrap(api.GET("/api/v1/problems/{id}", byId(absoluteId)));
+    return confirm(`The problem ${id} (${name}) exists. Replace it with a new version?`);
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return true;
+    throw error;
+  }
+}
+
+/**
+ * Unlike a `Reading`, it never reloads by itself. `If-Match` must name the version that the user
+ * saw, or it would not detect someone else's change.
+ */
+export class ManagedProblem {
+  loaded = $state.raw<{ view: Schemas["ProblemView"]; definition: Schemas["Definition"] }>();
+  error = $state("");
+  warnings = $state.raw<string[]>([]);
+
+  constructor(readonly id: string) {}
+
+  async load() {
+    try {
+      const [view, definition] = await Promise.all([
+        unwrap(api.GET("/api/v1/problems/{id}", byId(this.id))),
+        unwrap(api.GET("/api/v1/problems/{id}/definition", byId(this.id))),
+      ]);
+      const ofUpload = lastUpload?.hash === definition.hash ? lastUpload.warnings : [];
+      this.warnings = [...ofUpload, ...(view.warnings ?? []).filter((warning) => !ofUpload.includes(warning))];
+      [this.loaded, this.error] = [{ view, definition }, ""];
+    } catch (error) {
+      this.error = sentence(error);
+    }
+  }
+
+  /** Sends an edit of the loaded version. Calls `onSaved` before it loads the new version. */
+  async edit(send: (parameters: EditParameters) => Reply, onSaved?: () => void) {
+    const header = { "If-Match": `"${this.loaded?.definition.hash}"` };
+    const { warnings } = await save(send({ path: { id: this.id }, header }));
+    onSaved?.();
+    await this.load();
+    news.show(warnings.length ? "Saved with warnings" : "Saved", warnings.length ? "warn" : "good");
+  }
+}
+
+/** An action that edits a problem, and fails if someone else has changed it. */
+export class EditAction extends Action {
+  conflict = $state<"found" | "reloaded">();
+
+  override run(work: () => Promise<unknown>, event?: Event) {
+    return super.run(async () => {
+      this.conflict = undefined;
+      try {
+        await work();
+      } catch (error) {
+        if (!(error instanceof ApiError && error.status === 412)) throw error;
+        this.conflict = "found";
+      }
+    }, event);
+  }
+}

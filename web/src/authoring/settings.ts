@@ -1,0 +1,103 @@
+/** The settings of a problem as a form holds them, and their conversion from and to the API. */
+import type { Schemas } from "../server/api";
+
+const MIB = 2 ** 20;
+
+/** An empty field means the server's default, or the value in an uploaded package. */
+export interface Settings {
+  name: string;
+  timeLimitMs: number | null;
+  memoryMib: number | null;
+  outputMib: number | null;
+  inputFile: string;
+  outputFile: string;
+  statement: string;
+  comparison: Schemas["Comparison"] | "checker" | "";
+  tolerance: number | null;
+  /** A new checker. The API does not return the source of the current one. */
+  checker: Schemas["Checker"];
+  groups: Schemas["TestcaseGroup"][];
+  /** New reference solutions, which replace all current ones. */
+  solutions: Schemas["Solution"][];
+}
+
+type ChangedFields = { [Key in keyof Schemas["ProblemBody"]]: NonNullable<Schemas["ProblemBody"][Key]> };
+
+export const LABELS: Record<keyof Settings, string> = {
+  name: "Name",
+  timeLimitMs: "Time limit (ms)",
+  memoryMib: "Memory limit (MiB)",
+  outputMib: "Output limit (MiB)",
+  inputFile: "Input file",
+  outputFile: "Output file",
+  statement: "Statement (Markdown)",
+  comparison: "Comparison",
+  tolerance: "Tolerance",
+  checker: "Checker",
+  groups: "Groups",
+  solutions: "Reference solutions",
+};
+
+const FIELDS = Object.keys(LABELS) as (keyof Settings)[];
+
+const isEqual = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
+
+/** Returns the settings of a problem, or empty settings. */
+export function settingsOf(definition?: Schemas["Definition"]): Settings {
+  return {
+    name: definition?.name ?? "",
+    timeLimitMs: definition?.timeLimitMs ?? null,
+    memoryMib: definition ? definition.memoryLimitBytes / MIB : null,
+    outputMib: definition ? definition.outputLimitBytes / MIB : null,
+    inputFile: definition?.inputFile ?? "",
+    outputFile: definition?.outputFile ?? "",
+    statement: definition?.statement ?? "",
+    comparison: definition?.checkerFiles.length ? "checker" : (definition?.comparison ?? ""),
+    tolerance: definition?.tolerance ?? null,
+    checker: { language: "", source: "", convention: "testlib" },
+    groups: definition?.groups.map((group) => ({ ...group })) ?? [],
+    solutions: [],
+  };
+}
+
+export const allowsTolerance = ({ comparison }: Settings) => comparison === "tolerance" || comparison === "lines";
+
+/** Returns a request body with only the fields that differ from `saved`. */
+export function changedFields(settings: Settings, saved = settingsOf()): ChangedFields {
+  const changed = <Key extends keyof Settings>(key: Key) =>
+    isEqual(settings[key], saved[key]) ? undefined : (settings[key] ?? undefined);
+  const toBytes = (mib?: number) => mib && Math.round(mib * MIB);
+  const body: ChangedFields = {
+    name: changed("name"),
+    timeLimitMs: changed("timeLimitMs"),
+    memoryLimitBytes: toBytes(changed("memoryMib")),
+    outputLimitBytes: toBytes(changed("outputMib")),
+    inputFile: changed("inputFile"),
+    outputFile: changed("outputFile"),
+    statement: changed("statement"),
+    groups: changed("groups"),
+    solutions: changed("solutions"),
+  };
+  const { comparison, checker } = settings;
+  const tolerance = allowsTolerance(settings) ? settings.tolerance : null;
+  if (comparison === "checker") {
+    if (checker.source) body.checker = checker;
+  } else if (comparison && (changed("comparison") || (allowsTolerance(settings) && tolerance !== saved.tolerance))) {
+    // The server replaces both at once.
+    [body.comparison, body.tolerance] = [comparison, tolerance ?? undefined];
+  }
+  return body;
+}
+
+export const hasChanges = (settings: Settings, saved?: Settings) =>
+  Object.values(changedFields(settings, saved)).some((value) => value !== undefined);
+
+/**
+ * Updates the fields that the user has not edited to those of a newer version. Returns the fields
+ * that both the user and that version changed, which keep the user's value.
+ */
+export function merge(settings: Settings, saved: Settings, newer: Settings): (keyof Settings)[] {
+  const edited = FIELDS.filter((key) => !isEqual(settings[key], saved[key]));
+  for (const key of FIELDS) if (!edited.includes(key)) Object.assign(settings, { [key]: structuredClone(newer[key]) });
+  return edited.filter((key) => !isEqual(newer[key], saved[key]) && !isEqual(newer[key], settings[key]));
+}

@@ -1,0 +1,12 @@
+/** Problem ids, and the addresses of the pages about problems. */
+import { path } from "../state/address.svelte";
+
+/** An id cannot contain `@`, so these two pages hide no problem. */
+export const PROBLEM_LIST = "/problems/@all";
+export const NEW_PROBLEM = "/problems/@new";
+
+export const editPath = (id: string, tab = "settings") => `${path("problems", id)}?edit=${tab}`;
+
+/** Returns the id that means the same problem to every tenant. */
+export const absoluteId = (id: string, owner?: string | null) =>
+  id.includes("~") ? id : `${owner ?? "operator"}~${id}`;

@@ -1,0 +1,212 @@
+import type { Page } from "@playwright/test";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { button, expect, link, look, named, signIn, test, write } from "./fixtures";
+
+const NAME = "Sum <img src=x id=made>";
+const SUM = "print(sum(map(int, input().split())))";
+const testcases = [{ input: "1 2\n", output: "3\n", sample: true }];
+
+const field = (page: Page, name: string, group?: string) =>
+  (group ? page.getByRole("group", { name: group }) : page).getByLabel(name, { exact: true }).filter({ visible: true });
+
+test.beforeEach(({ page }) => void page.on("dialog", (dialog) => dialog.accept()));
+
+test("a tenant's admin creates, edits, verifies and publishes a problem, and a user solves it", async ({
+  page,
+  server,
+}) => {
+  await server.start();
+  server.close();
+  server.addTenant();
+  await page.goto(`${server.url}/problems/@new`);
+  await signIn(page, "acme/ada");
+  await field(page, "Id").fill("not an id");
+  await field(page, "Name").fill(NAME);
+  await field(page, "Statement (Markdown)").fill(`Print $a + b$. ${NAME}`);
+  await field(page, "Input", "Testcase 1").fill("1 2\n");
+  await field(page, "Expected output", "Testcase 1").fill("3\n");
+  await field(page, "Input", "Testcase 2").fill("20 22\n");
+  await field(page, "Expected output", "Testcase 2").fill("41\n");
+  await button(page, "Add a solution").click();
+  await field(page, "Language").selectOption("python3");
+  await field(page, "Source").fill(SUM);
+  await button(page, "Create problem").click();
+  await expect(page.getByRole("alert")).toContainText("a problem id must be");
+  await look(page, "new-problem");
+  await field(page, "Id").fill("sum");
+  await button(page, "Create problem").click();
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText(NAME);
+
+  await link(page, "Verify").click();
+  await button(page, "Start verification").click();
+  await expect(named(page, "Verification")).toContainText("Verification failed: 0 of 1 solution as expected");
+  await expect(page.getByRole("progressbar")).toHaveJSProperty("position", 1);
+  await look(page, "verify");
+  await link(page, "Testcases").click();
+  await button(page, "Open secret/0001").click();
+  await expect(field(page, "Input")).toHaveValue("20 22\n");
+  await field(page, "Expected output").fill("42\n");
+  await look(page, "testcases");
+  await button(page, "Save testcase").click();
+  await expect(named(page, "Testcase")).toHaveCount(0);
+  await button(page, "Add a testcase").click();
+  await field(page, "Input").fill("5 5\n");
+  await field(page, "Expected output").fill("11\n");
+  await button(page, "Save testcase").click();
+  await button(page, "Delete secret/0002").click();
+  await expect(page.getByRole("heading", { name: "2 testcases" })).toBeVisible();
+  await link(page, "Verify").click();
+  await button(page, "Start verification").click();
+  await expect(named(page, "Verification")).toContainText("Verification passed");
+
+  await link(page, "Preview").click();
+  await expect(page.locator(".statement math")).toBeVisible();
+  await expect(page.locator("img[src], #made")).toHaveCount(0);
+  await link(page, "Publish").click();
+  await expect(page.getByRole("radio", { name: "Private" })).toBeChecked();
+  await page.getByRole("radio", { name: "Tenant" }).check();
+  await button(page, "Save visibility").click();
+  await expect(page.locator(".badge").first()).toHaveText("tenant");
+
+  await button(page, "Sign out").click();
+  await signIn(page, "acme/bob");
+  await link(page, NAME).click();
+  await write(page, SUM);
+  await button(page, "Submit").click();
+  await expect(named(page, "Last submission")).toContainText("2 of 2 testcases passed");
+  await expect(link(page, "Edit")).toHaveCount(0);
+});
+
+test("a refused edit keeps the input, and a conflict loses neither change", async ({ page, server }) => {
+  await server.start();
+  const groups = [{ name: "small", points: 10 }];
+  const secret = { input: "2 2\n", output: "4\n", group: "small" };
+  await server.ask("/api/v1/problems", { id: "sum", groups, testcases: [...testcases, secret] });
+  const definition = () => server.ask("/api/v1/problems/sum/definition");
+  await page.goto(`${server.url}/problems/sum?edit`);
+  await field(page, "Name").fill("Mine");
+  await field(page, "Points of small").fill("30");
+  await field(page, "Time limit (ms)").fill("99999999");
+  await button(page, "Save settings").click();
+  await expect(page.getByRole("alert")).toContainText("timeLimitMs: must be 1 to 86400000");
+  await field(page, "Time limit (ms)").fill("1500");
+
+  await link(page, "Testcases").click();
+  await button(page, "Open secret/01-small/0001").click();
+  await field(page, "Input").fill("1 3\n");
+  await server.ask("/api/v1/problems/sum", { name: "Theirs", statement: "Add them." }, "PATCH");
+  await server.ask("/api/v1/problems/sum/testcases", { input: "0 0\n", output: "0\n", sample: true });
+  await button(page, "Save testcase").click();
+  await button(page, "Load the latest version").click();
+  await expect(page.getByRole("heading", { name: "3 testcases" })).toBeVisible();
+  await button(page, "Save testcase").click();
+  await expect
+    .poll(() => server.ask("/api/v1/problems/sum/testcases/3"))
+    .toMatchObject({ input: "1 3\n", output: "4\n" });
+
+  await link(page, "Settings").click();
+  await expect(field(page, "Statement (Markdown)")).toHaveValue("Add them.");
+  await expect(named(page, "Their value: Name")).toContainText("Theirs");
+  await look(page, "settings");
+  await button(page, "Save settings").click();
+  await expect
+    .poll(definition)
+    .toMatchObject({ name: "Mine", timeLimitMs: 1500, statement: "Add them.", groups: [{ points: 30 }] });
+  await expect(page.getByText("There are unsaved changes")).toHaveCount(0);
+
+  await field(page, "Comparison").selectOption("checker");
+  await field(page, "Checker language").selectOption("python3");
+  await field(page, "Checker source").fill('print("ok")');
+  page.removeAllListeners("dialog");
+  const asked = page.waitForEvent("dialog").then((dialog) => dialog.dismiss());
+  await link(page, "Problems").click();
+  await asked;
+  await button(page, "Save settings").click();
+  await expect(page.getByText("The current checker is")).toBeVisible();
+});
+
+test("archives and JSON files are uploaded, found in the list, and deleted", async ({ page, server }) => {
+  for (let index = 10; index < 62; index++) server.problem(`p${index}`);
+  server.contest({ problems: [{ id: "p10" }] });
+  await server.start();
+  const upload = async (file: string) => {
+    await page.getByLabel("Archive").filter({ visible: true }).setInputFiles(join(server.dir, file));
+  };
+  const zip = (name: string) => execFileSync("python3", ["-m", "zipfile", "-c", name, "plain"], { cwd: server.dir });
+  server.write("plain/1.in", "1 2\n");
+  server.write("plain/1.out", "3\n");
+  server.write("plain/2.in", "2 2\n");
+  zip("incomplete.zip");
+  server.write("plain/2.out", "4\n");
+  zip("sum.zip");
+
+  await page.goto(server.url);
+  await expect(named(page, "Practice").locator("tbody tr")).toHaveCount(50);
+  await link(page, "All problems").click();
+  await link(page, "Next page").click();
+  await expect(page.locator("tbody tr")).toHaveText([/p60/, /p61/]);
+  await named(page, "Search problems").fill("P33");
+  await page.keyboard.press("Enter");
+  await expect(page.locator("tbody tr")).toHaveText([/p33.*operator\s*public/s]);
+  await look(page, "problems");
+
+  await link(page, "New problem").click();
+  await link(page, "Upload a file").click();
+  await upload("incomplete.zip");
+  await field(page, "Input file").fill("sum.in");
+  await button(page, "Upload").click();
+  await expect(page.getByRole("alert")).toContainText("2.in");
+  await upload("sum.zip");
+  await field(page, "Comparison").selectOption("lines");
+  await button(page, "Upload").click();
+  await expect(named(page, "Warnings")).toContainText("a plain folder has no time limit");
+  await expect(field(page, "Comparison")).toHaveValue("lines");
+  await link(page, "Preview").click();
+  await expect(page.getByText("Input file sum.in")).toBeVisible();
+  await link(page, "Versions").click();
+  await upload("sum.zip");
+  await button(page, "Upload").click();
+  const rows = named(page, "Versions").locator("tbody tr");
+  await expect(rows).toHaveText([/in use/, /Download/]);
+  await look(page, "versions");
+  const [download] = await Promise.all([page.waitForEvent("download"), rows.last().getByRole("link").click()]);
+  expect([download.suggestedFilename(), await download.failure()]).toEqual(["sum.zip", null]);
+  await rows.first().getByRole("button").click();
+  await expect(rows).toHaveText([/in use/]);
+  await button(page, "Delete problem").click();
+  await link(page, "New problem").click();
+  await expect(server.ask("/api/v1/problems/sum")).rejects.toThrow("not_found");
+
+  // JavaScript cannot represent these integers, so the file must reach the server unchanged.
+  server.write(
+    "next.json",
+    `{"id": "next", "testcases": [{"args": [9007199254740993], "expected": 9007199254740994, "sample": true}],
+      "function": {"name": "successor", "parameters": [{"name": "n", "type": "long"}], "returns": "long"}}`,
+  );
+  await link(page, "Upload a file").click();
+  await upload("next.json");
+  await button(page, "Upload").click();
+  await link(page, "Preview").click();
+  await expect(field(page, "Source")).toContainText("def successor");
+  await expect(field(page, "Language").locator("option")).toHaveText([/Python/]);
+  await write(page, "class Solution:\n    def successor(self, n): return n + 1");
+  await button(page, "Submit").click();
+  await expect(named(page, "Last submission")).toContainText("Accepted");
+  await page.getByRole("button", { name: "sample/0001" }).click();
+  await expect(named(page, "Returned value")).toContainText("9007199254740994");
+});
+
+test("a contest shows its tenant's problem to a viewer who has another one with that id", async ({ page, server }) => {
+  server.contest({ tenant: "acme", public: true, problems: [{ id: "hello" }] });
+  await server.start();
+  server.close();
+  server.addTenant();
+  await server.ask("/api/v1/problems", { id: "acme~hello", name: "Acme's own", testcases });
+  await page.goto(`${server.url}/contests/cup/problems/A`);
+  await signIn(page, "admin");
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("A. Acme's own");
+  const id = await server.submit("otters", SUM);
+  await page.goto(`${server.url}/contests/cup/jury?id=${id}`);
+  await expect(named(page, "Submission").getByRole("heading", { level: 2 })).toHaveText("Acme's own");
+});
