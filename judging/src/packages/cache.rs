@@ -100,6 +100,10 @@ impl PackageCache {
         path
     }
 
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the checksum shows that this executable encoded the entry"
+    )]
     fn read(&self, entry: &Path, fingerprint: &Fingerprint) -> Option<ProblemPackage> {
         let bytes = fs::read(entry).ok()?;
         let (checksum, encoded) = bytes.split_first_chunk()?;

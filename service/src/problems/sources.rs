@@ -36,6 +36,11 @@ pub enum Source {
 }
 
 impl Source {
+    /// Whether it is an unpacked archive that is not a plain folder. Blocks.
+    pub(super) fn is_package(&self) -> bool {
+        matches!(self, Self::Archive { archive, .. } if !plain::is_plain(&archive.unpacked()))
+    }
+
     pub(super) fn visibility(&self) -> Option<Visibility> {
         match self {
             Self::Json(body)

@@ -18,12 +18,17 @@ use super::{ProblemError, Source};
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
+/// The parts of a package that JSON problems and plain folders may lack without a warning.
+const OPTIONAL: [&str; 3] = ["submissions", "problem_statement", "data/secret"];
+
 /// A version that has been read and is not in use yet. Dropping it discards it.
 pub struct PendingVersion {
     id: ProblemId,
     /// `None` if only the visibility changes.
     files: Option<(Incoming, Staged)>,
     visibility: Option<Visibility>,
+    /// Whether the uploader sent a package, and therefore knows its directories.
+    is_package: bool,
     /// What the uploader should know. The caller may add to it.
     pub warnings: Vec<String>,
     _turn: OwnedMutexGuard<()>,
@@ -77,6 +82,7 @@ impl Service {
             id: id.clone(),
             files: None,
             visibility: source.visibility(),
+            is_package: false,
             warnings: Vec::new(),
         };
         let current = self.parts.problems.get(&id);
@@ -97,6 +103,7 @@ impl Service {
             let replacement = replacement_warning(&source, &id, current.as_deref());
             let incoming = service.parts.problems.incoming()?;
             let root = incoming.path().join(id.as_str());
+            pending.is_package = source.is_package();
             pending.warnings = service.write_version(source, current.as_deref(), &root)?;
             let staged = Staged::read(&incoming, &id)?;
             service.check_allowance(&owner, &staged.package)?;
@@ -118,6 +125,7 @@ impl Service {
             id,
             files,
             visibility,
+            is_package,
             warnings: notes,
             _turn,
         } = pending;
@@ -140,7 +148,11 @@ impl Service {
             Some((incoming, staged)) => {
                 let stored =
                     blocking(move || Ok(library.upload(&incoming, staged, times::now())?)).await?;
-                let warnings = stored.warnings.iter().map(ToString::to_string).collect();
+                let warnings = stored.warnings.iter();
+                let warnings = warnings
+                    .filter(|it| is_package || !OPTIONAL.iter().any(|part| it.path.ends_with(part)))
+                    .map(ToString::to_string)
+                    .collect();
                 (stored.package, stored.is_new, warnings)
             }
         };

@@ -116,37 +116,9 @@ fn a_contest_scores_the_tenants_own_problem_under_its_name() {
     );
 }
 
-#[test]
-fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
-    let site = Site::open(&["access.problem_quota=400KiB"]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
-    let first = create(&site, &key, &smallest("own")).json();
-    let edit = |line: &str, body: Value| {
-        let (method, rest) = line.split_once(' ').unwrap();
-        key.send(url, &format!("{method} /api/v1/problems/own{rest}"), &body)
-    };
-    edit(
-        "POST /testcases",
-        json!({"input": "2 2\n", "output": "5\n"}),
-    );
-    let verdict =
-        || judged(&key, url, &json!({"problem": "own", "source": RIGHT})).0["verdict"].take();
-    assert_eq!(verdict(), "WA");
-    edit("PATCH /testcases/2", json!({"output": "4\n"}));
-    let last = edit("PATCH ", json!({"timeLimitMs": 2500})).json();
-    assert_eq!(
-        edit("GET /versions", Value::Null).json()["versions"]
-            .as_array()
-            .unwrap()
-            .len(),
-        4
-    );
-    assert_eq!(
-        edit("GET /testcases/2", Value::Null).json()["input"],
-        "2 2\n"
-    );
-
-    for (body, code, named) in [
+/// Returns edits with the code of their error and a part of its message.
+fn refused_edits() -> [(Value, &'static str, &'static str); 6] {
+    [
         (json!({"timeLimit": 1}), "invalid_request", "timeLimit"),
         (
             json!({"testcases": [{"input": ""}]}),
@@ -173,7 +145,41 @@ fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
             "quota_disk",
             "access.problem_quota",
         ),
-    ] {
+    ]
+}
+
+#[test]
+fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
+    let site = Site::open(&["access.problem_quota=400KiB"]).closed();
+    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let first = create(&site, &key, &smallest("own")).json();
+    assert_eq!(first["warnings"], json!([]));
+    let edit = |line: &str, body: Value| {
+        let (method, rest) = line.split_once(' ').unwrap();
+        key.send(url, &format!("{method} /api/v1/problems/own{rest}"), &body)
+    };
+    edit(
+        "POST /testcases",
+        json!({"input": "2 2\n", "output": "5\n"}),
+    );
+    let verdict =
+        || judged(&key, url, &json!({"problem": "own", "source": RIGHT})).0["verdict"].take();
+    assert_eq!(verdict(), "WA");
+    edit("PATCH /testcases/2", json!({"output": "4\n"}));
+    let last = edit("PATCH ", json!({"timeLimitMs": 2500})).json();
+    assert_eq!(
+        edit("GET /versions", Value::Null).json()["versions"]
+            .as_array()
+            .unwrap()
+            .len(),
+        4
+    );
+    assert_eq!(
+        edit("GET /testcases/2", Value::Null).json()["input"],
+        "2 2\n"
+    );
+
+    for (body, code, named) in refused_edits() {
         let refusal = edit("PATCH ", body).json();
         assert!(
             refusal["code"] == code && refusal["message"].to_string().contains(named),
