@@ -1,5 +1,5 @@
-//! Problems as JSON. A definition is written as a problem package of the format 2025-09, and an edit
-//! changes the files of a copy of a package. The engine sees only packages.
+//! Problems as JSON. A definition is written as a problem package of the format 2025-09, and an
+//! edit changes the files of a copy of a package. The engine sees only packages.
 //!
 //! **Invariant**: a file is removed before it is written, because the copy shares its files with
 //! the earlier version through hard links.

@@ -33,7 +33,8 @@ impl TenantId {
     }
 }
 
-/// Separates the tenant from the name in the id of a tenant's problem. It needs no escaping in URLs.
+/// Separates the tenant from the name in the id of a tenant's problem. It needs no escaping in
+/// URLs.
 const SEPARATOR: char = '~';
 
 impl ProblemId {

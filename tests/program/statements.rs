@@ -46,6 +46,36 @@ fn statement(server: &Server, language: &str) -> Value {
 }
 
 #[test]
+fn no_copy_of_a_package_turns_a_link_to_a_secret_into_an_attachment() {
+    let dir = tempfile::tempdir().unwrap();
+    package(dir.path(), &[("attachments/tool.py", "")]);
+    let link = dir.path().join("sum/attachments/answer");
+    std::os::unix::fs::symlink("../data/secret/01.ans", link).unwrap();
+    let server = Server::start(options(dir.path()));
+    let (url, change) = (server.url(), json!({"name": "New"}));
+    let edit = Caller::default().send(url, &format!("PATCH {SUM}"), &change);
+    edit.refused(422, "package_rule");
+
+    let mut archive = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+    let plain = zip::write::SimpleFileOptions::default();
+    for name in ["problem.yaml", "data/secret/1.in", "data/secret/1.ans"] {
+        archive.start_file(name, plain).unwrap();
+    }
+    let link = archive.add_symlink("attachments/answer", "../data/secret/1.ans", plain);
+    link.unwrap();
+    let archive = archive.finish().unwrap().into_inner();
+    let path = "/api/v1/problems?id=linked";
+    let upload = post_bytes(url, path, &archive, "application/zip", &[]);
+
+    let mut command = gavel("problem upload sum");
+    let command = command.env("GAVEL_URL", url).current_dir(dir.path());
+    let printed = String::from_utf8(command.output().unwrap().stderr).unwrap();
+    for error in [edit.text, upload.text, printed] {
+        assert!(error.contains("attachments/answer: is a link"), "{error}");
+    }
+}
+
+#[test]
 fn teams_get_public_files_and_no_comments() {
     let dir = tempfile::tempdir().unwrap();
     let page = "<script>alert(1)</script>";

@@ -1,7 +1,8 @@
 //! Submissions over RabbitMQ: parses a message into a [`SubmissionRequest`] and builds the replies.
 //!
 //! `read` and its callees are pure and use neither broker nor clock. `amqp`, `parking`, `parked`,
-//! `service` and `settling` are the only modules that use lapin. [`crate::outbound`] sends the verdicts.
+//! `service` and `settling` are the only modules that use lapin. [`crate::outbound`] sends the
+//! verdicts.
 //!
 //! Invariants: no message makes parsing panic. The sender is the user that the broker verified,
 //! never one that the message claims. A reply goes only to a queue that belongs to the producer or

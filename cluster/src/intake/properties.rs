@@ -56,9 +56,9 @@ pub(super) fn message_id(id: Option<&str>) -> Result<String, Problem> {
     })
 }
 
-/// Returns the priority that the AMQP property asks for, and a warning if it may be unintended. 7 to
-/// 9 is high, 4 to 6 normal, and 0 to 3 low. aio-pika and Spring AMQP write 0 when the sender chose
-/// nothing, so 0 does not demote a contest submission.
+/// Returns the priority that the AMQP property asks for, and a warning if it may be unintended. 7
+/// to 9 is high, 4 to 6 normal, and 0 to 3 low. aio-pika and Spring AMQP write 0 when the sender
+/// chose nothing, so 0 does not demote a contest submission.
 pub(super) fn priority(
     number: Option<u8>,
     in_contest: bool,

@@ -1,7 +1,7 @@
 //! The JSON bodies that create and change problems.
 
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::de::{DeserializeOwned, Error};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
@@ -21,10 +21,13 @@ pub struct ProblemBody {
     /// Who may read the problem and submit to it.
     pub visibility: Option<Visibility>,
     /// The CPU time limit of a run. Defaults to 1000.
+    #[serde(default, deserialize_with = "whole_number")]
     pub time_limit_ms: Option<u32>,
     /// The memory limit of a run.
+    #[serde(default, deserialize_with = "whole_number")]
     pub memory_limit_bytes: Option<u64>,
     /// The output limit of a run. Defaults to 8 MiB, and is raised to fit the largest answer.
+    #[serde(default, deserialize_with = "whole_number")]
     pub output_limit_bytes: Option<u64>,
     /// The statement in Markdown, with formulas between dollar signs.
     pub statement: Option<String>,
@@ -181,4 +184,14 @@ pub fn parse<T: DeserializeOwned>(json: Value) -> Result<T, DefinitionError> {
         // The reason may quote a value of any length.
         invalid(field, format!("{:.400}", error.into_inner().to_string()))
     })
+}
+
+/// Reads an integer that may be written like `1000.0`, as a problem's `timeLimitMs` is.
+fn whole_number<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    let value = Value::deserialize(deserializer)?;
+    let whole = value.as_f64().filter(|_| value.is_f64());
+    let whole = whole.and_then(|it| it.to_string().parse::<u64>().ok());
+    T::deserialize(whole.map_or(value, Value::from)).map_err(D::Error::custom)
 }

@@ -155,6 +155,7 @@ fn every_error_names_its_field() {
     let one = |group: &str| json!({"input": "", "output": "", "group": group});
     let cases = [
         ("timeLimitMs", json!("1s"), "timeLimitMs: invalid type"),
+        ("timeLimitMs", json!(1.5), "timeLimitMs: invalid type"),
         ("timeLimitMs", json!(0), "timeLimitMs: must be"),
         ("timelimit", json!(1), "timelimit: unknown field"),
         ("memoryLimitBytes", json!(256), "memoryLimitBytes: must be"),

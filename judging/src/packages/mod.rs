@@ -7,6 +7,7 @@
 
 mod about;
 pub mod archives;
+mod attachments;
 mod cache;
 pub mod constants;
 mod context;
@@ -45,6 +46,7 @@ mod tests;
 pub mod time_limits;
 mod tree;
 
+pub use attachments::check_attachments;
 pub use cache::PackageCache;
 pub use error::{PackageError, PackageWarning};
 pub use files::{Member, MemberKind, content_hash, members};

@@ -21,7 +21,8 @@ const PLAIN_TIME_LIMIT: Duration = Duration::from_secs(1);
 pub enum Source {
     /// A whole problem in JSON.
     Json(Box<ProblemBody>),
-    /// An archive, with settings that override those in it. `file_name` is what the client called it.
+    /// An archive, with settings that override those in it. `file_name` is what the client called
+    /// it.
     Archive {
         archive: ReceivedArchive,
         file_name: Option<String>,
@@ -148,6 +149,7 @@ impl Service {
             Source::Json(body) => Editor::create(root, *body, &source_name)?,
             Source::Edit { edit, .. } => {
                 let current = current.ok_or(Refusal::NoProblem)?;
+                packages::check_attachments(&current.root, &current.leniency).map_err(broken)?;
                 let members =
                     packages::members(&current.root, &current.leniency).map_err(broken)?;
                 let links = self.parts.problems.is_uploaded(&current.id);
@@ -158,6 +160,7 @@ impl Service {
                 archive, settings, ..
             } => {
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
+                packages::check_attachments(root, &Leniency::kept()).map_err(broken)?;
                 if plain::is_plain(root) {
                     plain::convert(root, PLAIN_TIME_LIMIT).map_err(broken)?;
                     let note =

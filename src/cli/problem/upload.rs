@@ -136,6 +136,7 @@ fn pack(dir: &Path, name: &str, linked: &[PathBuf]) -> anyhow::Result<File> {
         linked: linked.to_vec(),
         ..Leniency::kept()
     };
+    packages::check_attachments(dir, &leniency)?;
     let mut file = tempfile::tempfile()?;
     packages::pack(
         &packages::members(dir, &leniency)?,

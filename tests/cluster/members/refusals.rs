@@ -222,7 +222,8 @@ fn every_way_in_refuses_with_one_code_and_one_sentence() {
         let response = get(server.url(), &format!("/api/v1/{route}/{id}")).json();
         assert_eq!(response["code"], code);
         feed.send(&json!({"type": "subscribe", "payload": {field: id}}));
-        let expected = json!({"code": code, "message": response["message"]});
+        let expected = json!({"code": code, "message": response["message"],
+            "subscription": {field: id}});
         assert_eq!(feed.next().unwrap()["payload"], expected);
     }
 }

@@ -166,7 +166,7 @@ fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
         || judged(&key, url, &json!({"problem": "own", "source": RIGHT})).0["verdict"].take();
     assert_eq!(verdict(), "WA");
     edit("PATCH /testcases/2", json!({"output": "4\n"}));
-    let last = edit("PATCH ", json!({"timeLimitMs": 2500})).json();
+    let last = edit("PATCH ", json!({"timeLimitMs": 2500.0})).json();
     assert_eq!(
         edit("GET /versions", Value::Null).json()["versions"]
             .as_array()

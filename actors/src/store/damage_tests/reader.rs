@@ -67,8 +67,8 @@ fn the_reader_agrees_with_sled_after_splits_merges_blobs_and_reused_segments() {
     assert!(has_blob && has_reused_segment);
 }
 
-/// A split takes the id of a page that a merge has freed. If the log ends in the middle of the split,
-/// the new page must not pass for the child that its parent once had.
+/// A split takes the id of a page that a merge has freed. If the log ends in the middle of the
+/// split, the new page must not pass for the child that its parent once had.
 #[test]
 fn a_log_that_ends_inside_a_split_or_merge_lacks_no_page() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,0 +1,40 @@
+//! Keeps secret files from becoming attachments when a package is copied.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use super::error::PackageError;
+use super::files::{MemberKind, members};
+use super::tree::Leniency;
+
+const SECRET: [&str; 2] = ["data/secret", "submissions"];
+
+/// Checks that no attachment links to secret test data or to a jury solution. A copy of the package
+/// would hold it as an ordinary attachment, which contestants can download. Blocks.
+///
+/// # Errors
+/// [`PackageError`] naming the attachment. Other faults are left for loading to report.
+pub fn check_attachments(root: &Path, leniency: &Leniency) -> Result<(), PackageError> {
+    let (true, Ok(root)) = (root.join("attachments").exists(), root.canonicalize()) else {
+        return Ok(());
+    };
+    let members = members(&root, leniency).unwrap_or_default();
+    let files_in = |directory: &'static str| {
+        members.iter().filter_map(move |member| match &member.kind {
+            MemberKind::File { real, .. } if member.path.starts_with(directory) => {
+                Some((&member.path, real))
+            }
+            _ => None,
+        })
+    };
+    let secret = SECRET.map(|directory| root.join(directory));
+    let samples: HashSet<_> = files_in("data/sample").map(|it| it.1).collect();
+    let leak = files_in("attachments")
+        .find(|(_, real)| secret.iter().any(|it| real.starts_with(it)) && !samples.contains(real));
+    leak.map_or(Ok(()), |(path, _)| {
+        Err(PackageError::Rule {
+            path: path.clone(),
+            rule: "is a link to a secret file; remove it, or copy the file to publish it".into(),
+        })
+    })
+}
