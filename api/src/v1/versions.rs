@@ -55,10 +55,10 @@ pub(crate) async fn versions(
     Ok(web::Json(service.versions(&caller, &id).await?))
 }
 
-/// Downloads a version of a problem as a package, which can be uploaded again.
+/// Downloads a version of a problem as a zip archive, which can be uploaded again.
 #[utoipa::path(get, path = "/api/v1/problems/{id}/package", operation_id = "download_problem", tag = "problems",
     params(("id" = String, Path, description = "a problem's id"), DownloadQuery),
-    responses((status = 200, body = inline(Archive), content_type = "application/zip"), (status = 404, body = ErrorBody)))]
+    responses((status = 200, body = inline(Archive), content_type = "application/octet-stream"), (status = 404, body = ErrorBody)))]
 pub(crate) async fn download(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
@@ -74,7 +74,7 @@ pub(crate) async fn download(
         .map_err(|error| ApiError::internal("read an archive", &error))?
         .len();
     Ok(HttpResponse::Ok()
-        .content_type("application/zip")
+        .content_type("application/octet-stream")
         .insert_header(ContentDisposition::attachment(format!("{name}.zip")))
         .insert_header((CACHE_CONTROL, "no-store"))
         .body(SizedStream::new(length, pieces(file, next_piece))))
