@@ -125,20 +125,12 @@ impl Progress {
         self.step(&how);
     }
 
-    /// Reports the result of a testcase.
+    /// Advances the progress bar. Without one it prints nothing, because a table of all testcases
+    /// follows.
     pub(crate) fn run(&self, run: &RunView) {
-        match &self.bar {
-            Some(bar) => {
-                bar.inc(1);
-                bar.set_message(format!("{} {}", run.testcase, run.verdict));
-            }
-            None => self.step(&format!(
-                "{:<24} {:<4} {:>10} {:>10}",
-                run.testcase,
-                run.verdict,
-                time(run.cpu_ms),
-                memory(run.memory_bytes)
-            )),
+        if let Some(bar) = &self.bar {
+            bar.inc(1);
+            bar.set_message(format!("{} {}", run.testcase, run.verdict));
         }
     }
 

@@ -11,6 +11,7 @@ use super::submit::ServerArgs;
 use super::table::{self, Progress};
 use crate::client::api::Api;
 use crate::client::feed::{FeedEvent, Next, Topic, follow_blocking};
+use gavel_config::pools::KINDS;
 use gavel_service::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
 
 /// Arguments of `gavel watch`.
@@ -140,9 +141,13 @@ pub(crate) fn report(done: &SubmissionView) -> ExitCode {
 fn place(provenance: &ProvenanceView) -> String {
     let ProvenanceView { pool, wall, .. } = provenance;
     let mut line = format!("Sandbox: {wall} (pool \"{pool}\")");
-    if let Some(reason) = &provenance.fallback {
+    // Most servers have one pool, so a pool that is not configured is not worth a mention.
+    let is_unusual = |reason: &&str| KINDS.iter().all(|kind| kind.absence() != *reason);
+    let reasons = provenance.fallback.iter().flat_map(|all| all.split("; "));
+    let reasons = Vec::from_iter(reasons.filter(is_unusual));
+    if !reasons.is_empty() {
         line.push_str(": ");
-        line.push_str(reason);
+        line.push_str(&reasons.join("; "));
     }
     if (provenance.time_factor - 1.0).abs() > 0.005 {
         line.push_str(&format!(

@@ -132,7 +132,7 @@ fn able<'a>(
     package: Option<&ProblemPackage>,
 ) -> Result<&'a PoolHandle, String> {
     let pool = env.pools.get(kind);
-    let pool = pool.ok_or_else(|| format!("there is no {} pool here", kind.name()))?;
+    let pool = pool.ok_or_else(|| kind.absence())?;
     let most = pool.bounds().max_memory_bytes;
     if let Some(asked) = memory_bytes.filter(|asked| *asked > most) {
         let (asked, most) = (asked >> 20, most >> 20);

@@ -37,6 +37,12 @@ impl PoolKind {
         }
     }
 
+    /// The reason for a fallback from this pool on a judgehost that does not have it.
+    #[must_use]
+    pub fn absence(self) -> String {
+        format!("there is no {} pool here", self.name())
+    }
+
     /// The name of its actor in the supervision tree.
     pub(super) fn actor_name(self) -> &'static str {
         match self {
