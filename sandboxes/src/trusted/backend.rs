@@ -26,6 +26,9 @@ use crate::sandbox::{BOX_DIR, Backend, BackendError, Sandbox, Slot, WORK_DIR};
 /// The name prefix of private directories. The process id and a timestamp follow it.
 const PREFIX: &str = "gavel-trusted-";
 
+/// The first user of programs in a rootless container, which usually has only 65,536 user ids.
+const LOW_FIRST_UID: u32 = 60_000;
+
 /// Configuration of the trusted backend.
 #[derive(Clone, Debug)]
 pub struct TrustedConfig {
@@ -65,9 +68,10 @@ impl TrustedBackend {
         sweep(&parent);
         directory(&base).map_err(step("create the private directory"))?;
         let held = lock(&base).map_err(step("lock the private directory"))?;
-        let first_uid = rustix::process::geteuid()
-            .is_root()
-            .then_some(config.first_uid);
+        let first_uid = rustix::process::geteuid().is_root().then(|| {
+            let uid_map = std::fs::read_to_string("/proc/self/uid_map").unwrap_or_default();
+            usable_uid(config.first_uid, &uid_map)
+        });
         Ok(Self {
             base,
             _held: held,
@@ -110,6 +114,19 @@ impl TrustedBackend {
             uid,
             Some(relocate),
         )?))
+    }
+}
+
+/// Returns `wanted`, unless the user namespace with this `uid_map` has only lower ids.
+fn usable_uid(wanted: u32, uid_map: &str) -> u32 {
+    let numbers = Vec::from_iter(uid_map.split_whitespace().flat_map(str::parse::<u64>));
+    let end = numbers
+        .chunks_exact(3)
+        .map(|range| range[0] + range[2])
+        .max();
+    match end {
+        Some(end) if end <= u64::from(wanted) => LOW_FIRST_UID,
+        _ => wanted,
     }
 }
 
@@ -226,6 +243,13 @@ fn relocated(text: &str, own: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn programs_get_a_user_that_exists_in_a_rootless_container() {
+        assert_eq!(usable_uid(70_000, "  0  0 4294967295\n"), 70_000);
+        assert_eq!(usable_uid(70_000, ""), 70_000);
+        assert_eq!(usable_uid(70_000, "0 1000 1\n1 100000 65536\n"), 60_000);
+    }
 
     #[test]
     fn what_dead_instances_left_goes_at_the_next_start() {
