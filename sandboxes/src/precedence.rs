@@ -43,15 +43,19 @@ mod tests {
         getpriority_process(None).unwrap()
     }
 
-    #[test]
-    fn what_a_thread_with_precedence_starts_has_none() {
-        let ahead = spawn(|| {
-            take().unwrap();
-            // A second call happens when a supervisor restarts the caller.
-            take().unwrap();
-            (niceness(), spawn(niceness).join().unwrap())
-        });
-        assert_eq!(ahead.join().unwrap(), (NICENESS, 0));
-        assert_eq!(niceness(), 0);
+    mod privileged {
+        use super::*;
+
+        #[test]
+        fn what_a_thread_with_precedence_starts_has_none() {
+            let ahead = spawn(|| {
+                take().unwrap();
+                // A second call happens when a supervisor restarts the caller.
+                take().unwrap();
+                (niceness(), spawn(niceness).join().unwrap())
+            });
+            assert_eq!(ahead.join().unwrap(), (NICENESS, 0));
+            assert_eq!(niceness(), 0);
+        }
     }
 }

@@ -59,10 +59,15 @@ arrays! {
     go "arrays.go",
     java "arrays.java",
     javascript "arrays.js",
-    kotlin "arrays.kt",
     pypy3 "arrays.py",
     python3 "arrays.py",
     rust "arrays.rs",
+}
+
+mod rare_languages {
+    use super::check_arrays;
+
+    arrays! { kotlin "arrays.kt" }
 }
 
 /// A program whose input selects how it fails. The correct output is always 42.

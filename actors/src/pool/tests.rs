@@ -248,12 +248,16 @@ async fn slots_that_are_not_kept_ready_have_no_spares() {
     assert_eq!(made, gone);
 }
 
-#[actix::test]
-async fn a_health_check_is_answered_behind_the_native_backend() {
-    let world = World::real(&[Package::echo("echo", 1)]);
-    let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
-    let mut sandbox = lease.sandbox().await.unwrap();
-    for _ in 0..2 {
-        ping::ping(&mut sandbox).await.unwrap();
+mod privileged {
+    use super::*;
+
+    #[actix::test]
+    async fn a_health_check_is_answered_behind_the_native_backend() {
+        let world = World::real(&[Package::echo("echo", 1)]);
+        let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
+        let mut sandbox = lease.sandbox().await.unwrap();
+        for _ in 0..2 {
+            ping::ping(&mut sandbox).await.unwrap();
+        }
     }
 }

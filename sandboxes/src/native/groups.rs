@@ -432,18 +432,22 @@ fn remove_tree(directory: &Path) {
 mod tests {
     use super::*;
 
-    /// An instance that shuts down may remove the parent cgroup while another one is starting.
-    #[test]
-    fn instances_begin_while_others_end() {
-        let churn = || {
-            for _ in 0..100 {
-                drop(InstanceGroups::make().expect("it begins"));
-            }
-        };
-        std::thread::scope(|scope| {
-            for _ in 0..4 {
-                scope.spawn(churn);
-            }
-        });
+    mod privileged {
+        use super::*;
+
+        /// An instance that shuts down may remove the parent cgroup while another one is starting.
+        #[test]
+        fn instances_begin_while_others_end() {
+            let churn = || {
+                for _ in 0..100 {
+                    drop(InstanceGroups::make().expect("it begins"));
+                }
+            };
+            std::thread::scope(|scope| {
+                for _ in 0..4 {
+                    scope.spawn(churn);
+                }
+            });
+        }
     }
 }
