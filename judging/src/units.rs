@@ -76,6 +76,13 @@ impl fmt::Display for Size {
 }
 
 /// Parses a duration such as `250ms`. The unit is required, because there is no obvious default.
+///
+/// ```
+/// use judging::units::{Span, parse_span};
+///
+/// assert_eq!(parse_span("2s"), Ok(Span::millis(2_000)));
+/// assert!(parse_span("2").is_err());
+/// ```
 pub fn parse_span(text: &str) -> Result<Span, String> {
     let hint = || format!("expected a duration such as 250ms, 30s, 5m, 12h or 7d, found {text:?}");
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
