@@ -190,52 +190,6 @@ fn the_trusted_backend_survives_its_processes() {
 }
 
 #[test]
-fn docker_survives_the_first_process_of_its_containers() {
-    survives(
-        "docker/runc",
-        &[("first process", |server| {
-            kill_of_containers(server, |container| container.first)
-        })],
-    );
-}
-
-#[test]
-fn docker_survives_the_shims_of_its_containers() {
-    survives(
-        "docker/runc",
-        &[("shim", |server| {
-            kill_of_containers(server, |container| container.shim)
-        })],
-    );
-}
-
-#[test]
-fn docker_survives_containerd() {
-    survives("docker/runc", &[("containerd", kill_containerd)]);
-}
-
-#[test]
-fn docker_survives_its_daemon() {
-    survives("docker/runc", &[("dockerd", kill_daemon)]);
-}
-
-#[test]
-fn microvm_survives_its_machines() {
-    survives(
-        "microvm",
-        &[("machine", |server| kill_below(server, "qemu-system"))],
-    );
-}
-
-#[test]
-fn microvm_survives_its_launchers() {
-    survives(
-        "microvm",
-        &[("launcher", |server| kill_below(server, "gavel-launcher"))],
-    );
-}
-
-#[test]
 fn the_native_backend_survives_the_server() {
     survives_the_server("native");
 }
@@ -245,12 +199,66 @@ fn the_trusted_backend_survives_the_server() {
     survives_the_server("trusted");
 }
 
-#[test]
-fn docker_survives_the_server() {
-    survives_the_server("docker/runc");
+mod on_docker {
+    use super::*;
+
+    #[test]
+    fn docker_survives_the_first_process_of_its_containers() {
+        survives(
+            "docker/runc",
+            &[("first process", |server| {
+                kill_of_containers(server, |container| container.first)
+            })],
+        );
+    }
+
+    #[test]
+    fn docker_survives_the_shims_of_its_containers() {
+        survives(
+            "docker/runc",
+            &[("shim", |server| {
+                kill_of_containers(server, |container| container.shim)
+            })],
+        );
+    }
+
+    #[test]
+    fn docker_survives_containerd() {
+        survives("docker/runc", &[("containerd", kill_containerd)]);
+    }
+
+    #[test]
+    fn docker_survives_its_daemon() {
+        survives("docker/runc", &[("dockerd", kill_daemon)]);
+    }
+
+    #[test]
+    fn docker_survives_the_server() {
+        survives_the_server("docker/runc");
+    }
 }
 
-#[test]
-fn microvm_survives_the_server() {
-    survives_the_server("microvm");
+mod on_microvm {
+    use super::*;
+
+    #[test]
+    fn microvm_survives_its_machines() {
+        survives(
+            "microvm",
+            &[("machine", |server| kill_below(server, "qemu-system"))],
+        );
+    }
+
+    #[test]
+    fn microvm_survives_its_launchers() {
+        survives(
+            "microvm",
+            &[("launcher", |server| kill_below(server, "gavel-launcher"))],
+        );
+    }
+
+    #[test]
+    fn microvm_survives_the_server() {
+        survives_the_server("microvm");
+    }
 }

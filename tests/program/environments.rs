@@ -229,20 +229,6 @@ fn an_npm_package_is_found_by_import_and_require() {
     prints(&server, "lib", source, "7 7");
 }
 
-#[test]
-fn clang_takes_its_judge0_ids_where_it_is_installed() {
-    let server = start("c,clang");
-    let has_clang = Command::new("/usr/bin/clang")
-        .arg("--version")
-        .output()
-        .is_ok();
-    let source = "#include <stdio.h>\nint main() { puts(__VERSION__); }";
-    for (id, is_clang) in [(50, false), (75, has_clang)] {
-        let ran = judge0(&server, id, source);
-        assert_eq!(ran["stdout"].as_str().unwrap().contains("Clang"), is_clang);
-    }
-}
-
 fn load(texts: &[&str]) -> Result<Catalogue, String> {
     let dir = tempfile::tempdir().unwrap();
     for (index, text) in texts.iter().enumerate() {
@@ -278,5 +264,23 @@ fn a_definition_extends_another() {
     ] {
         let error = load(texts).unwrap_err();
         assert!(error.contains(expected), "{error}");
+    }
+}
+
+mod rare_languages {
+    use super::*;
+
+    #[test]
+    fn clang_takes_its_judge0_ids_where_it_is_installed() {
+        let server = start("c,clang");
+        let has_clang = Command::new("/usr/bin/clang")
+            .arg("--version")
+            .output()
+            .is_ok();
+        let source = "#include <stdio.h>\nint main() { puts(__VERSION__); }";
+        for (id, is_clang) in [(50, false), (75, has_clang)] {
+            let ran = judge0(&server, id, source);
+            assert_eq!(ran["stdout"].as_str().unwrap().contains("Clang"), is_clang);
+        }
     }
 }

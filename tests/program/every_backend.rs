@@ -197,40 +197,48 @@ fn the_trusted_backend_judges_as_the_native_one() {
     );
 }
 
-#[test]
-fn docker_runc_judges_as_the_native_backend() {
-    same_as_native(
-        backends::only("docker/runc", &[problems()]),
-        "docker/runc",
-        &submissions(),
-    );
+mod on_docker {
+    use super::*;
+
+    #[test]
+    fn docker_runc_judges_as_the_native_backend() {
+        same_as_native(
+            backends::only("docker/runc", &[problems()]),
+            "docker/runc",
+            &submissions(),
+        );
+    }
+
+    #[test]
+    fn docker_runsc_judges_as_the_native_backend() {
+        same_as_native(
+            backends::only("docker/runsc", &[problems()]),
+            "docker/runsc",
+            &submissions(),
+        );
+    }
 }
 
-#[test]
-fn docker_runsc_judges_as_the_native_backend() {
-    same_as_native(
-        backends::only("docker/runsc", &[problems()]),
-        "docker/runsc",
-        &submissions(),
-    );
-}
+mod on_microvm {
+    use super::*;
 
-#[test]
-fn microvm_judges_as_the_native_backend() {
-    // Compiling in an emulated machine is slow, so the short run uses the Python submissions and
-    // one in C.
-    let mut chosen = submissions();
-    chosen.retain(|(_, path)| {
-        is_full() || language(path) == Some("python3") || path.ends_with("accepted/hello.c")
-    });
-    same_as_native(backends::only("microvm", &[problems()]), "microvm", &chosen);
-}
+    #[test]
+    fn microvm_judges_as_the_native_backend() {
+        // Compiling in an emulated machine is slow, so the short run uses the Python submissions and
+        // one in C.
+        let mut chosen = submissions();
+        chosen.retain(|(_, path)| {
+            is_full() || language(path) == Some("python3") || path.ends_with("accepted/hello.c")
+        });
+        same_as_native(backends::only("microvm", &[problems()]), "microvm", &chosen);
+    }
 
-#[test]
-fn microvm_judges_what_was_compiled_outside() {
-    same_as_native(
-        backends::compiled_outside(&[problems()]),
-        "microvm",
-        &submissions(),
-    );
+    #[test]
+    fn microvm_judges_what_was_compiled_outside() {
+        same_as_native(
+            backends::compiled_outside(&[problems()]),
+            "microvm",
+            &submissions(),
+        );
+    }
 }

@@ -286,24 +286,6 @@ fn what_a_backend_refuses_names_the_line_to_change() {
 }
 
 #[test]
-fn docker_refuses_an_image_that_its_daemon_does_not_have() {
-    let dir = tempfile::tempdir().unwrap();
-    let image = format!("sha256:{}", "0".repeat(64));
-    let message = refused(
-        dir.path(),
-        &format!("[pools.container]\nwall = 'docker'\nimage = '{image}'\n"),
-    );
-    assert!(
-        message.contains("pools.container.image (FILE:3)"),
-        "{message}"
-    );
-    assert!(
-        message.contains("is not there; build it with `deploy/images/build`"),
-        "{message}"
-    );
-}
-
-#[test]
 fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("gavel.toml");
@@ -331,5 +313,27 @@ fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
     ] {
         let expected = expected.replace("FILE", &file.display().to_string());
         assert!(message.contains(&expected), "{expected}\n{message}");
+    }
+}
+
+mod on_docker {
+    use super::*;
+
+    #[test]
+    fn docker_refuses_an_image_that_its_daemon_does_not_have() {
+        let dir = tempfile::tempdir().unwrap();
+        let image = format!("sha256:{}", "0".repeat(64));
+        let message = refused(
+            dir.path(),
+            &format!("[pools.container]\nwall = 'docker'\nimage = '{image}'\n"),
+        );
+        assert!(
+            message.contains("pools.container.image (FILE:3)"),
+            "{message}"
+        );
+        assert!(
+            message.contains("is not there; build it with `deploy/images/build`"),
+            "{message}"
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! The conformance suite. It tests each guarantee of the sandbox interface against every backend,
 //! with real programs and kernels.
 //!
-//! To add a backend, add a module to the `conformance!` macro and a table of the cases that do not
+//! To add a backend, add a line to the `conformance!` macro and a table of the cases that do not
 //! apply to it, each with a reason. Every case gets a new backend and ends with a check that
 //! nothing leaked on the host.
 //!
@@ -129,59 +129,35 @@ const NOT_DOCKER_RUNSC: &[(&str, &str)] = &[
     ),
 ];
 
+/// Defines the tests `BACKEND::MODULE::CASE` of one backend.
+macro_rules! backend {
+    ($backend:ident, $fixture:expr, $exceptions:expr, $($module:ident: $($case:ident)+;)+) => {
+        mod $backend {
+            $(mod $module {
+                use crate::*;
+
+                $(#[test] fn $case() {
+                    let exceptions: &[(&str, &str)] = $exceptions;
+                    match exceptions.iter().find(|(case, _)| *case == stringify!($case)) {
+                        Some((_, reason)) => println!("does not apply to this backend: {reason}"),
+                        None => $fixture(stringify!($case)).run_case($module::$case),
+                    }
+                })+
+            })+
+        }
+    };
+}
+
 macro_rules! conformance {
     ($($module:ident: $($case:ident)+;)+) => {
         const CASES: &[&str] = &[$($(stringify!($case),)+)+];
 
-        mod native {
-            $($(#[test] fn $case() { super::Fixture::native(stringify!($case)).run_case(super::$module::$case); })+)+
-        }
-
-        mod native_over_a_stream {
-            $($(#[test] fn $case() {
-                super::Fixture::native_over_a_stream(stringify!($case)).run_case(super::$module::$case);
-            })+)+
-        }
-
-        mod microvm {
-            $($(#[test] fn $case() {
-                if let Some((_, reason)) = super::NOT_MICROVM.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to the microVM backend: {reason}");
-                    return;
-                }
-                super::Fixture::microvm(stringify!($case)).run_case(super::$module::$case);
-            })+)+
-        }
-
-        mod docker_runc {
-            $($(#[test] fn $case() {
-                if let Some((_, reason)) = super::NOT_DOCKER_RUNC.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to runc containers: {reason}");
-                    return;
-                }
-                super::Fixture::docker(stringify!($case), "runc").run_case(super::$module::$case);
-            })+)+
-        }
-
-        mod docker_runsc {
-            $($(#[test] fn $case() {
-                if let Some((_, reason)) = super::NOT_DOCKER_RUNSC.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to runsc containers: {reason}");
-                    return;
-                }
-                super::Fixture::docker(stringify!($case), "runsc").run_case(super::$module::$case);
-            })+)+
-        }
-
-        mod trusted {
-            $($(#[test] fn $case() {
-                if let Some((_, reason)) = super::NOT_TRUSTED.iter().find(|(case, _)| *case == stringify!($case)) {
-                    println!("does not apply to the trusted backend: {reason}");
-                    return;
-                }
-                super::Fixture::trusted(stringify!($case)).run_case(super::$module::$case);
-            })+)+
-        }
+        backend!(native, Fixture::native, &[], $($module: $($case)+;)+);
+        backend!(native_over_a_stream, Fixture::native_over_a_stream, &[], $($module: $($case)+;)+);
+        backend!(microvm, Fixture::microvm, NOT_MICROVM, $($module: $($case)+;)+);
+        backend!(docker_runc, |case| Fixture::docker(case, "runc"), NOT_DOCKER_RUNC, $($module: $($case)+;)+);
+        backend!(docker_runsc, |case| Fixture::docker(case, "runsc"), NOT_DOCKER_RUNSC, $($module: $($case)+;)+);
+        backend!(trusted, Fixture::trusted, NOT_TRUSTED, $($module: $($case)+;)+);
     };
 }
 

@@ -58,47 +58,51 @@ fn problems_contests_and_repeated_requests_enable_it() {
     });
 }
 
-/// Returns the verdict of each bundled jury solution in Python.
-fn jury_verdicts(policy: &str, cache: &std::path::Path) -> BTreeMap<String, Value> {
-    let problems = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/problems"));
-    let problems = problems.unwrap().map(|it| it.unwrap().path());
-    let output = Command::new(GAVEL)
-        .args([
-            "verify",
-            "--json",
-            "--skip-input-validators",
-            "--language",
-            "python3",
-        ])
-        .args(problems.filter(|it| it.is_dir()))
-        .env("XDG_CACHE_HOME", cache)
-        // Without PyPy, which would get a second try.
-        .env("GAVEL_LANGUAGES_ONLY", "python3,c,cpp")
-        .env("GAVEL_JUDGING_FORK_SERVER", policy)
-        .output()
-        .unwrap();
-    let text = String::from_utf8(output.stdout).unwrap();
-    let lines = text
-        .lines()
-        .map(|it| serde_json::from_str::<Value>(it).unwrap());
-    lines
-        .filter(|it| it["language"] == "python3" && it["skipped"] == false)
-        // Its verdict is random.
-        .filter(|it| it["submission"] != "mixed/coin.py")
-        .map(|it| {
-            (
-                format!("{} {}", it["problem"], it["submission"]),
-                it["verdict"].clone(),
-            )
-        })
-        .collect()
-}
+mod jury {
+    use super::*;
 
-#[test]
-fn jury_solutions_get_the_same_verdicts_forked() {
-    let cache = tempfile::tempdir().unwrap();
-    let [on, off] = ["always", "never"].map(|policy| jury_verdicts(policy, cache.path()));
-    assert!(off.len() > 100, "{off:?}");
-    let differing = off.iter().filter(|(name, it)| on.get(*name) != Some(it));
-    assert_eq!(differing.collect::<Vec<_>>(), [], "{on:?}");
+    /// Returns the verdict of each bundled jury solution in Python.
+    fn jury_verdicts(policy: &str, cache: &std::path::Path) -> BTreeMap<String, Value> {
+        let problems = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/problems"));
+        let problems = problems.unwrap().map(|it| it.unwrap().path());
+        let output = Command::new(GAVEL)
+            .args([
+                "verify",
+                "--json",
+                "--skip-input-validators",
+                "--language",
+                "python3",
+            ])
+            .args(problems.filter(|it| it.is_dir()))
+            .env("XDG_CACHE_HOME", cache)
+            // Without PyPy, which would get a second try.
+            .env("GAVEL_LANGUAGES_ONLY", "python3,c,cpp")
+            .env("GAVEL_JUDGING_FORK_SERVER", policy)
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        let lines = text
+            .lines()
+            .map(|it| serde_json::from_str::<Value>(it).unwrap());
+        lines
+            .filter(|it| it["language"] == "python3" && it["skipped"] == false)
+            // Its verdict is random.
+            .filter(|it| it["submission"] != "mixed/coin.py")
+            .map(|it| {
+                (
+                    format!("{} {}", it["problem"], it["submission"]),
+                    it["verdict"].clone(),
+                )
+            })
+            .collect()
+    }
+
+    #[test]
+    fn jury_solutions_get_the_same_verdicts_forked() {
+        let cache = tempfile::tempdir().unwrap();
+        let [on, off] = ["always", "never"].map(|policy| jury_verdicts(policy, cache.path()));
+        assert!(off.len() > 100, "{off:?}");
+        let differing = off.iter().filter(|(name, it)| on.get(*name) != Some(it));
+        assert_eq!(differing.collect::<Vec<_>>(), [], "{on:?}");
+    }
 }

@@ -253,17 +253,25 @@ fn the_trusted_backend_calls_functions() {
     check_backend("trusted");
 }
 
-#[test]
-fn docker_runc_calls_functions() {
-    check_backend("docker/runc");
+mod on_docker {
+    use super::*;
+
+    #[test]
+    fn docker_runc_calls_functions() {
+        check_backend("docker/runc");
+    }
+
+    #[test]
+    fn docker_runsc_calls_functions() {
+        check_backend("docker/runsc");
+    }
 }
 
-#[test]
-fn docker_runsc_calls_functions() {
-    check_backend("docker/runsc");
-}
+mod on_microvm {
+    use super::*;
 
-#[test]
-fn microvm_calls_functions() {
-    check_backend("microvm");
+    #[test]
+    fn microvm_calls_functions() {
+        check_backend("microvm");
+    }
 }

@@ -144,11 +144,6 @@ fn each_language_has_the_commands_of_jobe() {
 }
 
 #[test]
-fn octave_has_the_command_of_jobe() {
-    check(&Open::with(&[]), OCTAVE);
-}
-
-#[test]
 fn java_finds_its_class_and_its_support_files() {
     let open = Open::with(&[]);
     let helper = "class Main { static int n = 7; public static void main(String[] a) {} }";
@@ -266,4 +261,13 @@ fn mistakes_overload_and_failures_are_reported_as_in_jobe() {
         );
     });
     answers(&run(&open, &valid), 200, json!({"outcome": 21}));
+}
+
+mod rare_languages {
+    use super::*;
+
+    #[test]
+    fn octave_has_the_command_of_jobe() {
+        check(&Open::with(&[]), OCTAVE);
+    }
 }

@@ -59,28 +59,6 @@ fn standard_libraries_work_as_on_the_host() {
     ]);
 }
 
-#[test]
-fn rarer_standard_libraries_work_as_on_the_host() {
-    compare(&[
-        (
-            "csharp",
-            "library.cs",
-            "mcs -r:System.Numerics $0 && mono library.exe",
-        ),
-        // The host has no type definitions for Node.js, but the compiler still writes its output.
-        (
-            "typescript",
-            "library.ts",
-            "tsc -t es2020 -m commonjs $0 >&2; node library.js",
-        ),
-        (
-            "kotlin",
-            "library.kt",
-            "kotlinc $0 -include-runtime -d a.jar && java -jar a.jar",
-        ),
-    ]);
-}
-
 const FEATURES: &str = r#"
 {"language": "bash", "source": "echo 1; echo 2 >/dev/stdout; echo 3 >>/dev/fd/1; echo 4"} {"stdout": "1\n2\n3\n4\n"}
 {"language": "bash", "source": "python -c 'print(6 * 7)'; flock a flock -n a true; echo $?"} {"stdout": "42\n1\n"}
@@ -125,4 +103,30 @@ fn runs_get_what_programs_expect_and_submissions_do_not() {
         &crate::answers::judged(&open.server, &body),
         &json!({"verdict": "AC"}),
     );
+}
+
+mod rare_languages {
+    use super::*;
+
+    #[test]
+    fn rarer_standard_libraries_work_as_on_the_host() {
+        compare(&[
+            (
+                "csharp",
+                "library.cs",
+                "mcs -r:System.Numerics $0 && mono library.exe",
+            ),
+            // The host has no type definitions for Node.js, but the compiler still writes its output.
+            (
+                "typescript",
+                "library.ts",
+                "tsc -t es2020 -m commonjs $0 >&2; node library.js",
+            ),
+            (
+                "kotlin",
+                "library.kt",
+                "kotlinc $0 -include-runtime -d a.jar && java -jar a.jar",
+            ),
+        ]);
+    }
 }

@@ -118,28 +118,6 @@ fn a_program_that_needs_the_memory_gets_it() {
 }
 
 #[test]
-fn a_spare_kotlin_compiler_changes_no_result() {
-    let pair = Pair::start(only("kotlin"));
-    run(&pair.on, &program("kotlin", "fun main() {}"));
-    // The sample has a class `Edge` and a class `Square`.
-    let own = r#"data class Edge(val name: String)
-fun main() {
-    println(listOf("é").map { Edge(it) })
-    Error().printStackTrace()
-    val files = java.io.File("/box").walk().filter { it.isFile }.sorted()
-    files.forEach { println("$it ${it.readBytes().contentHashCode()}") }
-}"#;
-    for (source, compiled, outcome) in [
-        (own, Warm, "OK"),
-        ("fun main() { Square(2) }", Repeated, "CE"),
-    ] {
-        wait_for_spare(&pair.on, "kotlin");
-        let ran = pair.check(&program("kotlin", source), compiled);
-        assert_eq!(ran["outcome"], outcome, "{ran}");
-    }
-}
-
-#[test]
 fn the_driver_passes_the_lints_of_javac() {
     let out = tempfile::tempdir().unwrap();
     let mut javac = Command::new("javac");
@@ -147,4 +125,30 @@ fn the_driver_passes_the_lints_of_javac() {
     javac.arg("sandboxes/src/languages/SpareCompiler.java");
     javac.current_dir(env!("CARGO_MANIFEST_DIR"));
     assert!(javac.status().unwrap().success());
+}
+
+mod rare_languages {
+    use super::*;
+
+    #[test]
+    fn a_spare_kotlin_compiler_changes_no_result() {
+        let pair = Pair::start(only("kotlin"));
+        run(&pair.on, &program("kotlin", "fun main() {}"));
+        // The sample has a class `Edge` and a class `Square`.
+        let own = r#"data class Edge(val name: String)
+fun main() {
+    println(listOf("é").map { Edge(it) })
+    Error().printStackTrace()
+    val files = java.io.File("/box").walk().filter { it.isFile }.sorted()
+    files.forEach { println("$it ${it.readBytes().contentHashCode()}") }
+}"#;
+        for (source, compiled, outcome) in [
+            (own, Warm, "OK"),
+            ("fun main() { Square(2) }", Repeated, "CE"),
+        ] {
+            wait_for_spare(&pair.on, "kotlin");
+            let ran = pair.check(&program("kotlin", source), compiled);
+            assert_eq!(ran["outcome"], outcome, "{ran}");
+        }
+    }
 }

@@ -69,40 +69,6 @@ fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
 }
 
 #[test]
-fn docker_workspaces_are_the_same_and_end_with_their_server() {
-    let mut yard = WorkspaceFixture::with(
-        &[(
-            "profiles/boxed.toml",
-            &format!("{SHELL}image = 'gavel/languages:latest'"),
-        )],
-        &[],
-    );
-    is_a_real_terminal(&yard, "boxed");
-    let (pid, id) = (
-        yard.server.pid(),
-        make(
-            yard.url(),
-            &json!({"profile": "boxed", "repositoryUrl": yard.repository()}),
-        ),
-    );
-
-    let mut seat = TerminalClient::at(yard.url(), &id);
-    seat.sees("$");
-    assert_eq!(
-        seat.runs("cat a.c; ls /.dockerenv"),
-        "int main() {}\n/.dockerenv"
-    );
-    let containers = || {
-        crate::common::backends::docker(&["ps", "--all", "--format", "{{.Labels}}"])
-            .matches(&format!("instance={pid}-"))
-            .count()
-    };
-    until("only one is left", || containers() == 1);
-    yard.server.kill();
-    until("it is removed", || containers() == 0);
-}
-
-#[test]
 fn each_ends_with_its_reason_and_leaves_nothing() {
     let idle = format!("{SHELL}idle = '1s'");
     let files = [
@@ -205,4 +171,42 @@ fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
     yard.server.start_again();
     key.send(yard.url(), &format!("POST {ALL}"), &json!({}))
         .refused(429, "quota_day");
+}
+
+mod on_docker {
+    use super::*;
+
+    #[test]
+    fn docker_workspaces_are_the_same_and_end_with_their_server() {
+        let mut yard = WorkspaceFixture::with(
+            &[(
+                "profiles/boxed.toml",
+                &format!("{SHELL}image = 'gavel/languages:latest'"),
+            )],
+            &[],
+        );
+        is_a_real_terminal(&yard, "boxed");
+        let (pid, id) = (
+            yard.server.pid(),
+            make(
+                yard.url(),
+                &json!({"profile": "boxed", "repositoryUrl": yard.repository()}),
+            ),
+        );
+
+        let mut seat = TerminalClient::at(yard.url(), &id);
+        seat.sees("$");
+        assert_eq!(
+            seat.runs("cat a.c; ls /.dockerenv"),
+            "int main() {}\n/.dockerenv"
+        );
+        let containers = || {
+            crate::common::backends::docker(&["ps", "--all", "--format", "{{.Labels}}"])
+                .matches(&format!("instance={pid}-"))
+                .count()
+        };
+        until("only one is left", || containers() == 1);
+        yard.server.kill();
+        until("it is removed", || containers() == 0);
+    }
 }

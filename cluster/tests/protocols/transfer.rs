@@ -1,0 +1,6 @@
+//! Tests fetching over real sockets from gateways that are down, slow, broken or send wrong
+//! content.
+
+mod fetching;
+mod fixture;
+mod sharing;

@@ -1,0 +1,97 @@
+//! Tests package replication with gateways that are slow, send wrong content, or work.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::clock::SystemClock;
+use actors::problems::{Entry, Inventory, Mark, ProblemLibrary, VersionState};
+use cluster::gateway::{Peer, Sharing};
+use cluster::transfer::wire;
+use judging::ids::{ProblemId, Timestamp};
+use tokio::sync::watch;
+
+use crate::transfer::fixture::{Fixture, Gateway, MockResponse, Package, whole};
+
+const TEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Builds a gateway's package list, with each package as a separate problem, uploaded in this
+/// order.
+fn list(packages: &[(&str, &Package)]) -> MockResponse {
+    let entry = |(at, (problem, package)): (i64, &(&str, &Package))| Entry {
+        problem: ProblemId((*problem).to_owned()),
+        hash: package.hash,
+        mark: Mark {
+            at: Timestamp(at),
+            number: 0,
+            fate: VersionState::Uploaded,
+        },
+    };
+    let entries: Vec<Entry> = (1..).zip(packages).map(entry).collect();
+    whole(serde_json::to_vec(&entries).unwrap())
+}
+
+fn peer(name: &str, gateway: &Gateway) -> Peer {
+    Peer {
+        name: name.to_owned(),
+        url: gateway.url.clone(),
+        inventory: "of another".to_owned(),
+    }
+}
+
+async fn comes(inventory: &mut watch::Receiver<Arc<Inventory>>, problem: &str) {
+    let problem = ProblemId(problem.to_owned());
+    let is_here = |known: &Arc<Inventory>| !known.versions(&problem).is_empty();
+    let waited = tokio::time::timeout(TEST_TIMEOUT, inventory.wait_for(is_here));
+    waited.await.expect("it comes").unwrap();
+}
+
+#[tokio::test]
+async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_has_it() {
+    let [good, slow, forged] = ["1 2\n", "2 1\n", "3 0\n"].map(Package::new);
+    let all = [("good", &good), ("slow", &slow), ("forged", &forged)];
+    let first = Gateway::start(HashMap::from([
+        (wire::inventory(), list(&all)),
+        (good.path(), good.sent()),
+        (slow.path(), MockResponse::Stalled(slow.tar.clone())),
+        (forged.path(), good.sent()),
+    ]));
+    let mute = Gateway::of(wire::inventory(), MockResponse::Stalled(vec![b' '; 100]));
+    let fixture = Fixture::new(&[&mute, &first]);
+    let library = ProblemLibrary::load(Vec::new(), fixture.dir.path());
+    let uploads = fixture.dir.path().join("packages");
+    library.open_uploads(&uploads).unwrap();
+    let (peers, receiver) = watch::channel(vec![peer("mute", &mute), peer("first", &first)]);
+    let sharing = Sharing {
+        name: "own".to_owned(),
+        peers: receiver,
+        transfer: fixture.open(),
+        library: library.clone(),
+        clock: SystemClock::shared(),
+        speak: Arc::default(),
+        changed: Arc::new(|| {}),
+    };
+    let sharing = tokio::spawn(sharing.run());
+    let mut inventory = library.inventory().unwrap();
+    comes(&mut inventory, "good").await;
+    let limit = library.limits().get(good.hash);
+    assert_eq!(limit.unwrap().limit.as_millis(), 1500, "it came along");
+    for problem in ["slow", "forged"] {
+        assert!(library.get(&problem.into()).is_none(), "{problem}");
+        assert!(library.expects(&problem.into()), "{problem}");
+    }
+    let second = Gateway::start(HashMap::from([
+        (wire::inventory(), list(&all)),
+        (slow.path(), slow.sent()),
+        (forged.path(), forged.sent()),
+    ]));
+    let urls = [&mute, &first, &second].map(|gateway| gateway.url.clone());
+    fixture.gateways.send_replace(urls.to_vec());
+    peers.send_replace(vec![peer("first", &first), peer("second", &second)]);
+    comes(&mut inventory, "slow").await;
+    comes(&mut inventory, "forged").await;
+    let package = library.get(&"forged".into()).unwrap();
+    assert_eq!(package.hash, forged.hash);
+    assert!(!library.expects(&"forged".into()));
+    sharing.abort();
+}

@@ -1,0 +1,218 @@
+//! Tests connecting to the broker, and the errors that an operator sees when it fails.
+
+use std::time::{Duration, Instant};
+
+use cluster::broker::{Broker, BrokerConfig, BrokerError, BrokerState, Purpose, Secret};
+use cluster::topology::Topology;
+use lapin::BasicProperties;
+use lapin::options::BasicPublishOptions;
+
+use crate::wire::support::{
+    Bench, TEST_TIMEOUT, broker_at, ctl, rabbitmq, together, url, url_with,
+};
+
+async fn refusal(urls: &[String]) -> BrokerError {
+    let error = broker_at(urls)
+        .connect_once(Purpose::Publish)
+        .await
+        .unwrap_err();
+    let shown = format!("{error} {error:?}");
+    for secret in [
+        "hunter2",
+        url()
+            .split(['/', '@'])
+            .nth(2)
+            .unwrap()
+            .split(':')
+            .nth(1)
+            .unwrap(),
+    ] {
+        assert!(!shown.contains(secret), "{shown}");
+    }
+    error
+}
+
+#[tokio::test]
+async fn every_way_to_fail_has_its_own_words() {
+    let _together = together().await;
+    let wrong = refusal(&[url_with(Some("gavel:hunter2"), None, "")]).await;
+    assert!(
+        matches!(wrong, BrokerError::Credentials { .. }),
+        "{wrong:?}"
+    );
+    let wrong = refusal(&[url_with(None, None, "no-such-vhost")]).await;
+    assert!(
+        matches!(&wrong, BrokerError::Vhost { vhost, .. } if vhost == "no-such-vhost"),
+        "{wrong:?}"
+    );
+    let wrong = refusal(&[url_with(None, Some("no-such-host.invalid:5672"), "")]).await;
+    assert!(matches!(wrong, BrokerError::Host { .. }), "{wrong:?}");
+    // A port that was free a moment ago.
+    let free = std::net::TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let wrong = refusal(&[url_with(None, Some(&free.to_string()), "")]).await;
+    assert!(matches!(wrong, BrokerError::Refused { .. }), "{wrong:?}");
+    let wrong = refusal(&[url().replacen("amqp://", "amqps://", 1)]).await;
+    assert!(matches!(wrong, BrokerError::Tls { .. }), "{wrong:?}");
+    // With several nodes, the most informative error is reported, and one working node is enough.
+    let dead = url_with(None, Some(&free.to_string()), "");
+    let wrong = refusal(&[dead.clone(), url_with(Some("gavel:hunter2"), None, "")]).await;
+    assert!(
+        matches!(wrong, BrokerError::Credentials { .. }),
+        "{wrong:?}"
+    );
+    broker_at(&[dead, url()])
+        .connect_once(Purpose::Publish)
+        .await
+        .unwrap();
+}
+
+/// A frozen broker still has its port open, because the kernel accepts connections for it.
+#[tokio::test]
+async fn a_node_that_accepts_and_says_nothing_is_given_up() {
+    let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let begun = Instant::now();
+    let error = refusal(&[url_with(
+        None,
+        Some(&frozen.local_addr().unwrap().to_string()),
+        "",
+    )])
+    .await;
+    assert!(matches!(error, BrokerError::Timeout { .. }), "{error:?}");
+    assert!(
+        begun.elapsed() < Duration::from_secs(8),
+        "{:?}",
+        begun.elapsed()
+    );
+    // The client also closed the socket, so its data is followed by the end of the stream.
+    let (mut peer, _) = frozen.accept().unwrap();
+    peer.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
+    let mut sent = Vec::new();
+    std::io::Read::read_to_end(&mut peer, &mut sent).unwrap();
+    assert_eq!(sent, b"AMQP\x00\x00\x09\x01");
+}
+
+#[tokio::test]
+async fn a_connection_says_who_it_is_and_takes_the_password_from_elsewhere() {
+    let _together = together().await;
+    let name = format!("gavel-test-{}@here", uuid::Uuid::now_v7().simple());
+    let url = url();
+    let (userinfo, _) = url.split_once("://").unwrap().1.split_once('@').unwrap();
+    let (user, password) = userinfo.split_once(':').unwrap();
+    let mut config = BrokerConfig::new(
+        &[url_with(Some(&format!("{user}:hunter2")), None, "")],
+        &name,
+    )
+    .unwrap();
+    config.password = Some(Secret::new(password));
+    let broker = Broker::new(config);
+    let mut state = broker.state();
+    assert!(matches!(&*state.borrow(), BrokerState::Down { .. }));
+    let leader = broker.connect(Purpose::Leader).await;
+    let stream = broker.connect(Purpose::Stream).await;
+    assert_eq!(*state.borrow_and_update(), BrokerState::Up);
+    assert_eq!(
+        (
+            leader.configuration().heartbeat(),
+            stream.configuration().heartbeat()
+        ),
+        (5, 10)
+    );
+    let listed = ctl(&["list_connections", "name", "client_properties"]).await;
+    for purpose in ["leader", "stream"] {
+        assert!(listed.contains(&format!("{name}/{purpose}")), "{listed}");
+    }
+    drop((leader, stream));
+    state
+        .wait_for(|state| matches!(state, BrokerState::Down { .. }))
+        .await
+        .unwrap();
+}
+
+#[tokio::test]
+async fn a_check_finds_the_version_and_whatever_differs() {
+    let _together = together().await;
+    let bench = Bench::new().await;
+    let info = bench.topology.check(&bench.broker).await.unwrap();
+    let version = ctl(&["version"]).await;
+    assert_eq!(info.version, version.trim());
+    assert_eq!((info.queues, info.missing), (27, 0));
+    // Nothing exists yet, and the check leaves nothing behind.
+    let fresh = Topology::new(format!("gavel.fresh.{}", uuid::Uuid::now_v7().simple()));
+    let info = fresh.check(&bench.broker).await.unwrap();
+    assert_eq!((info.queues, info.missing), (0, 27));
+    assert!(!ctl(&["list_queues", "name"]).await.contains(fresh.prefix()));
+    bench.remove().await;
+}
+
+/// Uses a separate broker with a private CA.
+#[tokio::test]
+async fn tls_trusts_the_configured_authority_and_no_other() {
+    let _together = together().await;
+    let name = ["--name", "wire-tls"];
+    let url = rabbitmq(&[&["start", "--tls"], &name[..]].concat())
+        .await
+        .trim()
+        .to_owned();
+    let ca = rabbitmq(&[&["ca"], &name[..]].concat())
+        .await
+        .trim()
+        .to_owned();
+    assert!(url.starts_with("amqps://"), "TLS only");
+    let mut config = BrokerConfig::new(&[url], "gavel-test@here").unwrap();
+    let error = Broker::new(config.clone())
+        .connect_once(Purpose::Publish)
+        .await
+        .unwrap_err();
+    assert!(
+        matches!(error, BrokerError::Tls { .. } | BrokerError::NoRoots { .. }),
+        "{error:?}"
+    );
+    config.ca_file = Some("/nowhere/ca.pem".into());
+    let error = Broker::new(config.clone())
+        .connect_once(Purpose::Publish)
+        .await
+        .unwrap_err();
+    assert!(matches!(error, BrokerError::CaFile { .. }), "{error:?}");
+    config.ca_file = Some(ca.into());
+    let info = Topology::default().check(&Broker::new(config)).await;
+    let info = info.unwrap();
+    assert_ne!(info.version, "unknown");
+    rabbitmq(&[&["wipe"], &name[..]].concat()).await;
+}
+
+/// lapin closes a connection when both sides close a channel simultaneously, and often reports the
+/// channel's error as the reason.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
+    let _together = together().await;
+    for _ in 0..5 {
+        let broker = broker_at(&[url()]);
+        let connection = broker.connect(Purpose::Publish).await;
+        let mut state = broker.state();
+        assert_eq!(*state.borrow(), BrokerState::Up);
+        let closing = async {
+            while connection.status().connected() {
+                let Ok(channel) = connection.create_channel().await else {
+                    continue;
+                };
+                let (exchange, key) = ("no.such.exchange".into(), "x".into());
+                let (options, properties) =
+                    (BasicPublishOptions::default(), BasicProperties::default());
+                let _ = channel
+                    .basic_publish(exchange, key, options, b"", properties)
+                    .await;
+            }
+        };
+        tokio::time::timeout(TEST_TIMEOUT, closing)
+            .await
+            .expect("the connection ends");
+        let down = state.wait_for(|state| matches!(state, BrokerState::Down { .. }));
+        tokio::time::timeout(TEST_TIMEOUT, down)
+            .await
+            .expect("its end is noticed")
+            .unwrap();
+    }
+}

@@ -1,0 +1,99 @@
+//! Tests the judgehost's job source without judging anything.
+
+use std::sync::Arc;
+
+use actors::clock::SystemClock;
+use actors::job_source::JobSource;
+use actors::pool::PoolKind;
+use actors::supervision::Faults;
+use cluster::judgehost::{AmqpJobs, HostParts, NothingNeeded};
+use cluster::messages::{Envelope, StreamMessage};
+use cluster::publisher::{Message, Publisher};
+use cluster::topology::Topology;
+use judging::ids::{ContentHash, SubmissionId, Timestamp};
+use judging::submissions::{Priority, Submission};
+
+use crate::wire::support::{Bench, TEST_TIMEOUT, together};
+
+const KINDS: [PoolKind; 1] = [PoolKind::Trusted];
+
+fn job() -> StreamMessage {
+    let submission = Submission {
+        id: SubmissionId(uuid::Uuid::now_v7()),
+        problem: "hello".into(),
+        language: "c".into(),
+        entry_point: None,
+        files: Vec::new(),
+        tenant: "tenant".into(),
+        user: "user".into(),
+        contest: None,
+        team: None,
+        priority: Priority::Normal,
+        received_at: Timestamp(1),
+        idempotency_key: None,
+        extras: Default::default(),
+    };
+    let (mut envelope, _) = Envelope::pack(submission);
+    envelope.package = Some(ContentHash::of(b"a package"));
+    StreamMessage::Accepted(Box::new(envelope))
+}
+
+/// A job that was pulled but not started must not wait for the running judgements, which can take
+/// minutes.
+#[tokio::test]
+async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
+    let _together = together().await;
+    let (bench, outbox) = (Bench::new().await, tempfile::tempdir().unwrap());
+    let jobs = AmqpJobs::open(HostParts {
+        broker: bench.broker.clone(),
+        topology: bench.topology.clone(),
+        publisher: Publisher::start(&bench.broker, &bench.topology),
+        clock: SystemClock::shared(),
+        name: "host".to_owned(),
+        slots: 2,
+        kinds: KINDS.to_vec(),
+        outbox: outbox.path().join("outbox"),
+        transfer: None,
+        shelf: Arc::new(NothingNeeded),
+        lacks: Arc::new(|_, _, _| None),
+        self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
+        faults: Faults::off(),
+    });
+    let jobs = jobs.unwrap();
+    let host = tokio::spawn(cluster::judgehost::run(jobs.clone()));
+    for message in [job(), job()] {
+        let message = Message {
+            body: message.body(),
+            properties: message.properties(Timestamp(1)),
+            ..bench.message(&Topology::job_key("trusted", "normal"), "")
+        };
+        bench
+            .publisher
+            .publish(message, TEST_TIMEOUT)
+            .await
+            .unwrap();
+    }
+    let begun = async {
+        loop {
+            jobs.fetch(&KINDS).await;
+            if let Some(job) = jobs.take(&KINDS) {
+                return job;
+            }
+            jobs.wake().notified().await;
+        }
+    };
+    let begun = tokio::time::timeout(TEST_TIMEOUT, begun).await.unwrap();
+    jobs.fetch(&KINDS).await;
+    let queue = bench.topology.job_queue("trusted", "normal");
+    assert_eq!(bench.ready(&queue).await, 0);
+    jobs.stop_pulling();
+    bench.until_ready(&queue, 1).await;
+    jobs.fetch(&KINDS).await;
+    assert!(jobs.take(&KINDS).is_none());
+    assert_eq!(jobs.running(), [begun.judgement]);
+    jobs.requeue_job(begun);
+    jobs.drained().await;
+    bench.until_ready(&queue, 2).await;
+    host.abort();
+    bench.remove().await;
+}

@@ -1,0 +1,158 @@
+//! Runs the attacks in `testdata/hostile/` against the sandbox backends. Each must get a verdict
+//! that its header allows and leave nothing behind.
+//!
+//! The test harness is `sandboxes::hostile`, which `gavel verify --hostile` also uses. These tests
+//! require every language to be installed. They also check that the table in
+//! `testdata/hostile/README.md` matches the directory.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, PoisonError};
+
+use sandboxes::hostile::{Attack, HostView, ROWS, Site, Suite, Toolchains, attacks};
+use sandboxes::languages::Catalogue;
+use sandboxes::native::{NativeBackend, NativeConfig};
+use sandboxes::root::Host;
+use sandboxes::sandbox::Backend;
+use sandboxes::trusted::{TrustedBackend, TrustedConfig};
+
+use crate::languages_support::{ONE_AT_A_TIME, SLOT, root, testdata, uid};
+
+fn native_backend() -> Arc<dyn Backend> {
+    let config = NativeConfig {
+        first_uid: uid(),
+        ..NativeConfig::new(root())
+    };
+    Arc::new(NativeBackend::new(config).unwrap())
+}
+
+fn trusted_backend() -> Arc<dyn Backend> {
+    let config = TrustedConfig {
+        first_uid: uid(),
+        ..TrustedConfig::default()
+    };
+    Arc::new(TrustedBackend::new(config).unwrap())
+}
+
+fn behind<F: Future<Output = ()>>(test: impl FnOnce() -> F) {
+    let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
+    runtime.block_on(test());
+}
+
+fn all_attacks() -> Vec<Attack> {
+    attacks(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
+}
+
+/// Runs the attacks, or those whose names contain `GAVEL_HOSTILE`.
+async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) {
+    let languages = attacks.iter().map(|attack| attack.language.as_str());
+    let catalogue = Catalogue::load().unwrap();
+    let toolchains = Toolchains::of(&*backend, *SLOT, &Host::this(), &catalogue, languages).await;
+    for attack in attacks.iter().filter(|_| is_native) {
+        if let Err(reason) = toolchains.get(&attack.language) {
+            panic!(
+                "{} is off: {reason}; deploy/languages installs it",
+                attack.language
+            );
+        }
+    }
+    let site = Site {
+        name: backend.name().to_owned(),
+        backend,
+        slot: *SLOT,
+        toolchains,
+        host: HostView {
+            uid: Some(uid()),
+            groups: is_native,
+            shims: true,
+            ..HostView::default()
+        },
+        is_prompt: is_native,
+        is_exact: is_native,
+        slowness: 1,
+        compiles: None,
+    };
+    let shelf = tempfile::tempdir().unwrap();
+    let suite = Suite::prepare(site, shelf.path()).await.unwrap();
+    let wanted = std::env::var("GAVEL_HOSTILE").unwrap_or_default();
+    let mut open = Vec::new();
+    for attack in attacks
+        .iter()
+        .filter(|attack| attack.name.contains(&wanted))
+    {
+        let began = std::time::Instant::now();
+        let ruling = suite.commit(attack).await.unwrap();
+        eprintln!(
+            "  {}: {} {:.3} s CPU, {:.3} s, {} KiB, {:.1?} in all {}",
+            attack.name,
+            ruling.verdict,
+            ruling.cpu_s,
+            ruling.wall_s,
+            ruling.memory_bytes / 1024,
+            began.elapsed(),
+            ruling
+                .exception
+                .as_deref()
+                .or(ruling.off.as_deref())
+                .unwrap_or(&ruling.end)
+        );
+        for hole in ruling.holes {
+            eprintln!("    HOLE {hole}");
+            open.push(format!("{}: {hole}", attack.name));
+        }
+    }
+    assert!(open.is_empty(), "not held:\n{}", open.join("\n"));
+}
+
+#[test]
+fn native_backend_holds() {
+    behind(|| hold(native_backend(), true, all_attacks()));
+}
+
+#[test]
+fn the_policy_for_runs_holds() {
+    let attacks = all_attacks().into_iter().filter_map(Attack::into_run);
+    behind(|| hold(native_backend(), true, attacks.collect()));
+}
+
+/// The table in `testdata/hostile/README.md` lists every row in order, and every program exactly
+/// once.
+#[test]
+fn the_table_lists_every_program() {
+    let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for attack in &all_attacks() {
+        programs
+            .entry(attack.row)
+            .or_default()
+            .push(format!("`{}`", attack.name));
+    }
+    let mut table = String::from("| row | attacks | programs |\n|---|---|---|\n");
+    for row in ROWS {
+        let listed = programs
+            .get(row.name)
+            .unwrap_or_else(|| panic!("{} has no program", row.name));
+        table.push_str(&format!(
+            "| `{}` | {} | {} |\n",
+            row.name,
+            row.what,
+            listed.join(", ")
+        ));
+    }
+    let page = std::fs::read_to_string(testdata("hostile/README.md")).unwrap();
+    assert!(
+        page.contains(&table),
+        "testdata/hostile/README.md needs this table:\n{table}"
+    );
+}
+
+mod trusted {
+    use super::*;
+
+    #[test]
+    fn trusted_backend_holds() {
+        behind(|| hold(trusted_backend(), false, all_attacks()));
+    }
+}

@@ -1,0 +1,121 @@
+//! Accounts in a cluster: a change at one gateway applies at all of them.
+
+use std::time::Duration;
+
+use lapin::BasicProperties;
+use serde_json::{Value, json};
+
+use super::looks::system;
+use super::replies::{order, producer, wait_for_reply};
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::common::owners::check_isolation;
+use crate::common::people::{Caller, admin, assert_disconnected, try_admin};
+
+#[test]
+fn keys_and_sessions_hold_at_every_gateway() {
+    let fixture = Fixture::new();
+    let first = fixture.gateway("g1");
+    let data = &first.start.data;
+    let facing = fixture.member("gateway", "g2").set("http.listen=0.0.0.0:0");
+    let (log, its_data) = (facing.log.clone(), facing.data.clone());
+    let starting = std::thread::spawn(move || Member::start(facing, Default::default()));
+    until("it names the command", WAIT_TIMEOUT, || {
+        std::fs::read_to_string(&log)
+            .is_ok_and(|log| log.contains("gavel admin init") && log.contains("attached"))
+    });
+    assert!(!starting.is_finished(), "it does not listen yet");
+    let operator = admin(&its_data, "init");
+    let second = starting.join().unwrap();
+    let url = &second.url().replace("0.0.0.0", "127.0.0.1");
+    let becomes = |who: &Caller, url: &str, role: &str| {
+        until(role, Duration::from_secs(5), || who.role(url) == role)
+    };
+    becomes(&Caller::default(), first.url(), "public");
+
+    let (session, _) = Caller::signed_in(first.url(), &operator);
+    becomes(&session, url, "operator");
+    session.send(url, "DELETE /api/v1/session", &Value::Null);
+    becomes(&session, first.url(), "public");
+
+    let (wire, body) = (
+        fixture.wire(),
+        json!({"problem": "sum", "language": "bash", "source": ""}),
+    );
+    let produce = || wait_for_reply(&wire, &order(&wire, &fixture, &body), "queued")["id"].take();
+    let stray = produce();
+    admin(
+        data,
+        &format!("tenant add a --broker-user {}", producer(&fixture)),
+    );
+    let made = admin(data, "key add --tenant a");
+    let key = Caller::of(&made);
+    becomes(&key, url, "service");
+    let [stray, own] = [stray, produce()].map(|id| id.as_str().unwrap().to_owned());
+    let status = |id| {
+        key.get(url, &format!("submissions/{id}?min_offset=2"))
+            .status
+    };
+    assert_eq!([status(&stray), status(&own)], [404, 200]);
+    let mut feed = key.feed(url).unwrap();
+    feed.follow_submission(&stray, 0);
+    assert_eq!(
+        feed.next().unwrap()["payload"]["code"],
+        "submission_not_found"
+    );
+
+    admin(
+        data,
+        &format!("key revoke {}", made["id"].as_str().unwrap()),
+    );
+    becomes(&key, url, "unauthorized");
+    assert_disconnected(feed);
+
+    // A gateway with an empty disk must not be in open mode while it reads the stream.
+    let fresh = fixture.start(fixture.member("gateway", "g3"));
+    until("it knows of accounts", WAIT_TIMEOUT, || {
+        let response = Caller::default().offer(fresh.url(), &json!({}));
+        assert!([401, 503].contains(&response.status), "{response:?}");
+        response.status == 401
+    });
+}
+
+#[test]
+fn two_tenants_keep_their_problems_apart_at_two_gateways() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let (_host, data) = (fixture.judgehost("j1"), &first.start.data);
+    let with_producer = format!("tenant add a --broker-user {}", producer(&fixture));
+    for line in ["init", &with_producer, "tenant add b"] {
+        admin(data, line);
+    }
+    check_isolation(data, [first.url(), second.url()]);
+    let wire = fixture.wire();
+    let body = json!({"problem": "twin", "language": "bash", "source": "echo 3"});
+    let reply = wait_for_reply(&wire, &order(&wire, &fixture, &body), "done");
+    assert_eq!([&reply["problem"], &reply["verdict"]], ["twin", "WA"]);
+}
+
+#[test]
+fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let message = json!({"role": "gateway", "name": "elder", "version": "0"}).to_string();
+    let kind = BasicProperties::default().with_type("member.announced.v1".into());
+    let exchange = fixture.topology.live_exchange();
+    fixture
+        .wire()
+        .publish(&exchange, "host.gateway.elder", kind, message.as_bytes());
+    until("it is heard", WAIT_TIMEOUT, || {
+        system(&gateway).to_string().contains("elder")
+    });
+    waits_for_the_upgrade_of(&gateway, "elder");
+}
+
+pub(super) fn waits_for_the_upgrade_of(gateway: &Member, name: &str) {
+    let message = String::from_utf8(try_admin(&gateway.start.data, "init").stderr).unwrap();
+    assert!(
+        message.contains(&format!("gateway {name} ")) && message.contains("(upgrade_unfinished)"),
+        "{message}"
+    );
+}

@@ -1,0 +1,94 @@
+//! An erasure at one gateway holds at all of them, whatever is replayed. The results of deleted
+//! submissions reach every gateway.
+
+use serde_json::{Value, json};
+
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::common::people::{Caller, admin};
+use crate::common::rejudging::{Jury, LUCKY, expect};
+
+#[test]
+fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
+    let fixture = Fixture::new();
+    let (first, mut away) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let _host = fixture.judgehost("j1");
+    let jury = Jury::new(Caller::default(), first.url());
+    for (user, team) in [("ada", "otters"), ("bob", "newts")] {
+        let who = jury.who.with("x-gavel-user", user);
+        let entry =
+            json!({"problem": "own", "source": LUCKY, "contest": jury.contest, "team": team});
+        let id = who.submit(first.url(), &entry);
+        until("the other gateway has the verdict", WAIT_TIMEOUT, || {
+            jury.verdicts(away.url(), std::slice::from_ref(&id)) == ["AC.1"]
+        });
+    }
+    away.kill();
+    expect(200, jury.post(first.url(), "users/ada/erase", &Value::Null));
+    // Erased submissions are hidden at once, so only the stopped store shows that they are gone.
+    let has_only_bob = |mut gateway: Member| {
+        until("the erasure is finished", WAIT_TIMEOUT, || {
+            jury.get(gateway.url(), "progress")["users"][0]["user"] == "bob"
+                && jury.get(gateway.url(), "admin/retention")["unfinishedErasures"] == json!([])
+        });
+        assert_eq!(jury.row(gateway.url(), "otters")["numSolved"], 1);
+        assert!(gateway.terminate(WAIT_TIMEOUT).success());
+        assert_eq!(admin(&gateway.start.data, "check")["submissions"], 1);
+    };
+    has_only_bob(fixture.gateway("g3"));
+
+    // The gateway that was away still has the submission when it repairs the stream.
+    fixture.wire().delete_queue(&fixture.topology.events());
+    first.logs("the stream has everything again", WAIT_TIMEOUT);
+    away.start_again();
+    away.logs("the stream has everything again", WAIT_TIMEOUT);
+    has_only_bob(away);
+    has_only_bob(first);
+}
+
+#[test]
+fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream() {
+    let fixture = Fixture::new();
+    let mut start = fixture.member("gateway", "g1");
+    start.arguments.extend(
+        [
+            "--set",
+            "retention.every_seconds=1",
+            "--set",
+            "retention.keep_seconds=1",
+        ]
+        .map(String::from),
+    );
+    let first = fixture.start(start);
+    first.ready();
+    let _host = fixture.judgehost("j1");
+    let jury = Jury::new(Caller::default(), first.url());
+    let practice = json!({"problem": "sum", "source": LUCKY});
+    let id = jury
+        .who
+        .with("x-gavel-user", "bob")
+        .submit(first.url(), &practice);
+    let entry =
+        json!({"problem": "own", "source": LUCKY, "contest": jury.contest, "team": "otters"});
+    jury.who
+        .with("x-gavel-user", "ada")
+        .submit(first.url(), &entry);
+    expect(200, jury.post(first.url(), "users/ada/erase", &Value::Null));
+    until("both are deleted", WAIT_TIMEOUT, || {
+        jury.who
+            .get(first.url(), &format!("submissions/{id}"))
+            .status
+            == 404
+            && jury.get(first.url(), "admin/retention")["unfinishedErasures"] == json!([])
+    });
+    let progress = jury.get(first.url(), "progress");
+    assert_eq!(progress["users"][0]["user"], "bob");
+
+    fixture.wire().delete_queue(&fixture.topology.events());
+    first.logs("the stream has everything again", WAIT_TIMEOUT);
+    let new = fixture.gateway("g2");
+    until("the new gateway has the results", WAIT_TIMEOUT, || {
+        jury.get(new.url(), "progress") == progress
+            && jury.row(new.url(), "otters")["numSolved"] == 1
+    });
+}

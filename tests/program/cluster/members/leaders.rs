@@ -1,0 +1,100 @@
+//! Leader election: another gateway takes over when the leader fails.
+
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+
+use super::looks::system;
+use crate::cluster::fixture::client::{Acknowledged, Program};
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::rows::row;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+
+fn leads(gateway: &Member) -> bool {
+    system(gateway)["cluster"]["leads"] == true
+}
+
+/// Waits until one of the given gateways is the leader, and returns its index.
+fn leader(gateways: &[Member], of: &[usize]) -> usize {
+    let mut found = None;
+    until("somebody leads", WAIT_TIMEOUT, || {
+        found = of.iter().copied().find(|at| leads(&gateways[*at]));
+        found.is_some()
+    });
+    found.unwrap()
+}
+
+/// Submits a program and removes its job from the queue. Only the leader republishes such a job.
+fn lost_job(fixture: &Fixture, at: &Member, mark: &str) -> Acknowledged {
+    let program = Program::right(mark);
+    let reply = crate::cluster::fixture::client::submit(at.url(), &program, None).unwrap();
+    let queue = fixture.topology.job_queue("container", "normal");
+    let wire = fixture.wire();
+    assert!(wire.take(&queue).is_some(), "its job waits");
+    Acknowledged {
+        id: reply.id(),
+        verdict: program.verdict,
+        refused: 0,
+    }
+}
+
+#[test]
+fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
+    let _row = row(
+        27,
+        "the leader dies, then one freezes: another leads, lost jobs are still handed out again",
+    );
+    let fixture = Fixture::new();
+    let mut gateways: Vec<Member> = ["g1", "g2", "g3"]
+        .map(|name| {
+            let start = fixture.member("gateway", name);
+            let gateway = fixture.start(start.set("debug.sweep_after=2s"));
+            gateway.ready();
+            gateway
+        })
+        .into();
+    let mut taken = Vec::new();
+
+    let dead = leader(&gateways, &[0, 1, 2]);
+    let mut left: Vec<usize> = (0..3).filter(|at| *at != dead).collect();
+    taken.push(lost_job(
+        &fixture,
+        &gateways[left[0]],
+        "lost under the first",
+    ));
+    gateways[dead].kill();
+    let began = Instant::now();
+    let frozen = leader(&gateways, &left);
+    let after = began.elapsed();
+    eprintln!("the next one leads {after:?} after the death of the first");
+    // Waiting for heartbeats would take ten seconds.
+    assert!(after < Duration::from_secs(8), "{after:?}");
+
+    left.retain(|at| *at != frozen);
+    let last = left[0];
+    taken.push(lost_job(&fixture, &gateways[last], "lost under the second"));
+    gateways[frozen].signal(Signal::STOP);
+    let began = Instant::now();
+    until("the last one leads", WAIT_TIMEOUT, || {
+        leads(&gateways[last])
+    });
+    let after = began.elapsed();
+    eprintln!("the next one leads {after:?} after the freeze of the second");
+    assert!(after < Duration::from_secs(20), "{after:?}");
+
+    // A judgehost starts only now and gets the jobs from the current leader.
+    let _host = fixture.judgehost("j1");
+    fixture.all_agree(&[&gateways[last]], &taken);
+    assert!(gateways[last].metric("gavel_jobs_resent_total") >= 2.0);
+    gateways[frozen].signal(Signal::CONT);
+    until("the zombie does not lead", Duration::from_secs(5), || {
+        !leads(&gateways[frozen])
+    });
+    assert!(leads(&gateways[last]));
+    gateways[frozen].becomes_ready(WAIT_TIMEOUT);
+    gateways[dead].start_again();
+    gateways[dead].ready();
+    taken.push(fixture.submit(&Program::right("after all")));
+    let all: Vec<&Member> = gateways.iter().collect();
+    fixture.all_agree(&all, &taken);
+}

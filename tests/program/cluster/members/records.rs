@@ -1,0 +1,137 @@
+//! Records that several gateways write concurrently converge, whatever happens to the stream.
+
+use lapin::BasicProperties;
+use serde_json::{Value, json};
+
+use super::looks::system;
+use super::streams::{keep_little, submit_long, without_history};
+use super::uploads::{upload, versions};
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::rows::row;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::common::http::delete;
+
+/// The digest of no records.
+pub(super) const NONE: &str = "0000000000000000";
+/// The number of records that two gateways have in common when they reconcile the others.
+const SHARED: u64 = 60;
+
+pub(super) fn digest(gateway: &Member) -> Value {
+    system(gateway)["store"]["records"].clone()
+}
+
+/// Makes all gateways upload and delete versions of one problem concurrently. Each leaves three
+/// versions of its own, and they share one more.
+pub(super) fn write_concurrently(fixture: &Fixture, gateways: &[&Member], problem: &str) {
+    std::thread::scope(|scope| {
+        for gateway in gateways {
+            scope.spawn(move || {
+                for round in 0..4 {
+                    let own = format!("{}-{round}", gateway.start.name);
+                    let hash = upload(fixture, gateway, problem, &own);
+                    upload(fixture, gateway, problem, "shared");
+                    if round == 1 {
+                        let path = format!("/api/v1/problems/{problem}/versions/{hash}");
+                        assert_eq!(delete(gateway.url(), &path).status, 204);
+                    }
+                }
+            });
+        }
+    });
+}
+
+/// Waits until all gateways have the same records and `many` versions of the problem, in the same
+/// order.
+pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
+    until("all have the same records", WAIT_TIMEOUT, || {
+        let state = |one: &Member| (digest(one), versions(one, problem));
+        let first = state(gateways[0]);
+        let listed = system(gateways[0]);
+        let members = listed["cluster"]["members"].as_array().unwrap().iter();
+        let is_asked = |it: &&Value| gateways.iter().any(|one| it["name"] == one.start.name);
+        let mut inventories: Vec<_> = members
+            .filter(is_asked)
+            .map(|it| &it["inventory"])
+            .collect();
+        inventories.dedup();
+        let is_whole = first.0 != NONE && first.1.len() == many && inventories.len() == 1;
+        is_whole && gateways.iter().all(|one| state(one) == first)
+    });
+    digest(gateways[0])
+}
+
+/// Publishes a record of a kind that only a later version knows. No gateway could recreate it from
+/// its packages.
+pub(super) fn of_the_future(fixture: &Fixture, routing_key: &str) {
+    future_record(fixture, routing_key, routing_key, 1);
+}
+
+fn future_record(fixture: &Fixture, routing_key: &str, key: &str, revision: u64) {
+    let set = json!({"kind": "future", "key": key, "value": "1", "revision": revision});
+    let kind = BasicProperties::default().with_type("record.set.v1".into());
+    let (exchange, body) = (fixture.topology.exchange(), set.to_string());
+    fixture
+        .wire()
+        .publish(&exchange, routing_key, kind, body.as_bytes());
+}
+
+#[test]
+fn row_30_records_survive_a_lost_stream() {
+    let _row = row(
+        30,
+        "gateways write records at once and the stream is deleted: all end with the same",
+    );
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    // Judgehosts may publish under the first key.
+    of_the_future(&fixture, "ev.judged");
+    of_the_future(&fixture, "ev.record");
+    first.logs("a record of an unknown kind is kept", WAIT_TIMEOUT);
+    write_concurrently(&fixture, &[&first, &second], "before");
+    agree(&[&first, &second], "before", 7);
+    assert_eq!(first.metric("gavel_records_unknown_total"), 1.0);
+
+    fixture.wire().delete_queue(&fixture.topology.events());
+    write_concurrently(&fixture, &[&first, &second], "meanwhile");
+    for gateway in [&first, &second] {
+        gateway.logs("the stream has everything again", WAIT_TIMEOUT);
+    }
+    let all = agree(&[&first, &second], "meanwhile", 7);
+    drop((first, second));
+    let alone = fixture.gateway("g3");
+    until("the stream alone has them", WAIT_TIMEOUT, || {
+        digest(&alone) == all
+    });
+}
+
+#[test]
+fn row_30_records_outlive_the_retention_of_the_stream() {
+    let _row = row(
+        30,
+        "retention took records: they come by a snapshot, or from a peer that is back",
+    );
+    let fixture = Fixture::new();
+    let policy = keep_little(&fixture);
+    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    of_the_future(&fixture, "ev.record");
+    write_concurrently(&fixture, &[&first, &second], "early");
+    let all = agree(&[&first, &second], "early", 7);
+    submit_long(&fixture, "filling", 60);
+    let third = fixture.gateway("g3");
+    assert!(third.log().contains("a peer's snapshot was taken over"));
+    assert_eq!(agree(&[&third, &first], "early", 7), all);
+
+    first.kill();
+    drop((second, third));
+    let lonely = without_history(&fixture, "g4");
+    assert_eq!(digest(&lonely), NONE);
+    // Both gateways read these from the stream. Their hours put each into a bucket of its own.
+    for hour in 1..=SHARED {
+        future_record(&fixture, "ev.record", &hour.to_string(), hour * 3_600_000);
+    }
+    first.start_again();
+    agree(&[&lonely, &first], "early", 7);
+    let republished = first.metric("gavel_records_republished_total");
+    assert!((1.0..SHARED as f64).contains(&republished), "{republished}");
+    fixture.broker.ctl(1, &["clear_policy", &policy]);
+}

@@ -1,0 +1,162 @@
+//! Uses marked secrets in every valid and invalid way, then searches for them wherever they must
+//! not appear.
+
+use std::process::{Command, Stdio};
+
+use lapin::types::FieldTable;
+use serde_json::{Value, json};
+
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::common::people::{Caller, admin, gavel};
+
+const MARK: &str = "MARKED-secret";
+const SECRET: &str = "MARKED-secret-0123456789-0123456789";
+/// A program that prints how often it finds the marker, as its first word.
+const SNOOPS: &str =
+    "echo found$(cat /proc/*/environ /proc/*/cmdline ./* 2>/dev/null | grep -ac 'MARKED[-]secret')";
+
+fn output(line: &str) -> String {
+    let output = Command::new("sh").args(["-c", line]).output().unwrap();
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+/// Returns the responses to requests that have a wrong or misplaced secret.
+fn errors(url: &str, operator: &Caller) -> String {
+    let wrong = format!("{MARK}-that-is-a-wrong-one");
+    let nobody = Caller::default();
+    let callers = [
+        Caller::bearer(&wrong),
+        Caller::bearer(&format!("a.b.{wrong}")),
+        Caller::basic("admin", &wrong),
+        Caller::basic(&wrong, "admin"),
+        nobody.with("authorization", &wrong),
+        nobody.with("cookie", &format!("gavel_session={wrong}")),
+    ];
+    let answers = callers.map(|who| who.get(url, "submissions"));
+    let bodies = [
+        ("session", json!({"name": "admin", "password": wrong})),
+        ("session", json!(wrong)),
+        ("admin/keys", json!({"token": MARK})),
+        ("admin/users", json!({"name": "admin", "password": wrong})),
+    ];
+    let more =
+        bodies.map(|(path, body)| operator.send(url, &format!("POST /api/v1/{path}"), &body));
+    assert!(answers.iter().chain(&more).all(|it| it.status >= 400));
+    format!("{answers:?}{more:?}")
+}
+
+fn snapshot(fixture: &Fixture, server: &Member, operator: &Caller) -> String {
+    let system = operator.get(server.url(), "system").json();
+    let url = system["cluster"]["members"][0]["url"].as_str().unwrap();
+    let secret = std::fs::read_to_string(fixture.dir.join("secret")).unwrap();
+    let agent = crate::cluster::fixture::client::agent_with_timeout(WAIT_TIMEOUT);
+    let asked = agent
+        .get(format!("{url}/cluster/v1/snapshot"))
+        .header("authorization", format!("Bearer {secret}"));
+    String::from_utf8_lossy(&asked.call().unwrap().body_mut().read_to_vec().unwrap()).into_owned()
+}
+
+/// Returns the process list while a client command uses the API key.
+fn processes(url: &str, operator: &Caller) -> String {
+    let id = operator.submit(url, &json!({"problem": "slow", "source": "sleep 17"}));
+    let mut watching = gavel(&format!("watch {id} --url {url}"));
+    let mut watching = watching
+        .env("GAVEL_KEY", SECRET)
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    until("it watches", WAIT_TIMEOUT, || {
+        operator.get(url, "system").json()["sessions"] == 1
+    });
+    let processes = output("cat /proc/[0-9]*/cmdline");
+    watching.kill().unwrap();
+    watching.wait().unwrap();
+    processes
+}
+
+/// Starts a server with the most verbose logging and the key in its environment.
+fn server(fixture: &Fixture) -> Member {
+    let mut start = fixture.member("serve", "s1").set("log.filter=debug");
+    start.env.push(("GAVEL_KEY".to_owned(), SECRET.to_owned()));
+    let server = fixture.start(start);
+    server.ready();
+    server
+}
+
+#[test]
+fn secrets_are_nowhere() {
+    let fixture = Fixture::new();
+
+    let (server, file) = (server(&fixture), fixture.dir.join("marked"));
+    std::fs::write(&file, SECRET).unwrap();
+    let (url, data, file) = (server.url(), &server.start.data, file.display());
+    let (wire, copies) = (
+        fixture.wire(),
+        format!("{}.copies", fixture.topology.prefix()),
+    );
+    wire.declare(&copies, FieldTable::default());
+    wire.bind(&copies, &fixture.topology.exchange(), "#");
+
+    let given = [
+        format!("init --password-file {file}"),
+        format!("key add --role operator --token-file {file}"),
+    ];
+    let printed = json!(given.map(|line| admin(data, &line))).to_string();
+    let (user, key) = (admin(data, "user add ada"), admin(data, "key add"));
+    let (session, cookie) = Caller::signed_in(url, &user);
+    let (operator, basic) = (Caller::bearer(SECRET), Caller::basic("admin", SECRET));
+    for who in [&session, &Caller::of(&key), &basic, &operator] {
+        let id = who.submit(url, &json!({"source": SNOOPS}));
+        let events = json!(operator.follow(url, &id)).to_string();
+        assert!(events.contains("found0"), "{events}");
+    }
+
+    let messages = std::iter::from_fn(|| wire.take(&copies))
+        .flat_map(|(_, body)| body)
+        .collect();
+    let lists = ["admin/users", "admin/keys", "system", "whoami"].map(|it| basic.get(url, it).text);
+    let metrics = || operator.send(url, "GET /metrics", &Value::Null).text;
+    let store = output(&format!(
+        "find {}/store -type f | xargs cat",
+        data.display()
+    ));
+    // Each place comes with a text that must occur in it, which shows that it was really read.
+    let places = [
+        ("errors", "unauthorized", errors(url, &operator)),
+        ("answers", "ada", lists.concat() + &printed),
+        ("metrics", "gavel_logins", metrics()),
+        (
+            "a snapshot",
+            "argon2",
+            snapshot(&fixture, &server, &operator),
+        ),
+        ("messages", "argon2", String::from_utf8(messages).unwrap()),
+        ("the store", "argon2", store),
+        ("processes", "watch", processes(url, &operator)),
+        ("the log", "request answered", server.log()),
+    ];
+    let cookie = cookie
+        .split(';')
+        .next()
+        .unwrap()
+        .rsplit('/')
+        .next()
+        .unwrap();
+    let secrets = [
+        MARK,
+        user["password"].as_str().unwrap(),
+        &key["token"].as_str().unwrap()[13..],
+        cookie,
+        &basic.0[0].1[6..],
+    ];
+    for (place, expected, text) in places {
+        assert!(text.contains(expected), "{place} without {expected}");
+        assert_eq!(
+            secrets.iter().find(|it| text.contains(**it)),
+            None,
+            "in {place}"
+        );
+    }
+    wire.delete_queue(&copies);
+}

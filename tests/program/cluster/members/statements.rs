@@ -1,0 +1,35 @@
+//! Statements in a cluster, where judgehosts run the converters.
+
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::common::http::{get, post_bytes};
+use crate::common::packages::{self, zipped};
+
+#[test]
+fn a_statement_is_pending_until_a_judgehost_converts_it_for_all_gateways() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let dir = fixture.dir.join("uploads");
+    packages::sum(&dir);
+    let source = dir.join("sum/problem_statement/problem.en.tex");
+    std::fs::write(source, "\\emph{Add}\n% JURYNOTE\n").unwrap();
+    let (path, archive) = ("/api/v1/problems?id=add", zipped(&dir.join("sum"), ""));
+    let made = post_bytes(first.url(), path, &archive, "application/zip", &[]);
+    assert_eq!(made.status, 201, "{made:?}");
+    assert!(made.text.contains("waiting for a judgehost"), "{made:?}");
+    let read = |gateway: &Member| get(gateway.url(), "/api/v1/problems/add/statement").json();
+    for gateway in [&first, &second] {
+        until("the statement is pending", WAIT_TIMEOUT, || {
+            read(gateway)["pending"] == true
+        });
+        assert_eq!(read(gateway)["text"], "\\emph{Add}\n");
+    }
+
+    let _host = fixture.judgehost("j1");
+    for gateway in [&first, &second] {
+        until("the statement is converted", WAIT_TIMEOUT, || {
+            read(gateway)["pending"] == false
+        });
+        assert_eq!(read(gateway)["html"], "<p><em>Add</em></p>\n");
+    }
+}

@@ -1,0 +1,234 @@
+//! Judgehosts with different capabilities, packages that are temporarily unavailable, and problem
+//! versions that change while jobs are queued.
+
+use std::time::Duration;
+
+use super::looks::{get, judged_by, running, view};
+use crate::cluster::fixture::client::{Acknowledged, Program};
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::common::http::post_bytes;
+use crate::common::packages::{Package, zipped};
+
+/// A program for a problem with one testcase, `20 22`.
+fn sum(problem: &'static str, mark: &str) -> Program {
+    Program {
+        problem,
+        ..Program::right(mark)
+    }
+}
+
+/// Writes a problem that expects `answer` for the input `20 22`.
+fn package(fixture: &Fixture, below: &str, id: &str, memory_mib: u32, answer: &str) {
+    let package = Package::new(&fixture.dir.join(below), id, memory_mib);
+    package.testcase("secret/01", "20 22\n", answer);
+}
+
+fn passed_on(host: &Member) -> f64 {
+    host.metric("gavel_jobs_passed_on_total")
+}
+
+/// The first host to pull such a submission must not fail it with a judge error.
+#[test]
+fn what_one_judgehost_cannot_judge_another_one_does() {
+    let fixture = Fixture::new();
+    package(&fixture, "problems", "roomy", 600, "42\n");
+    let gateway = fixture.gateway("g1");
+    let small = fixture.member("judgehost", "small");
+    let small = small.set("pools.container.run_memory=256MiB");
+    let small = fixture.start(small.set("pools.container.max_run_memory=512MiB"));
+    small.ready();
+    let early = fixture.submit(&sum("roomy", "nobody can yet"));
+    until("it is passed on", WAIT_TIMEOUT, || passed_on(&small) >= 1.0);
+    assert!(view(&gateway, &early.id)["verdict"].is_null());
+    let _large = fixture.judgehost("large");
+    let mut taken = vec![early];
+    for round in 0..12 {
+        taken.push(fixture.submit(&sum("roomy", &format!("roomy {round}"))));
+        taken.push(fixture.submit(&Program::right(&format!("small {round}"))));
+    }
+    let all = fixture.all_agree(&[&gateway], &taken);
+    for one in &taken {
+        if all.submissions[&one.id]["problem"] == "roomy" {
+            assert_eq!(judged_by(&gateway, &one.id), "large");
+        }
+    }
+    assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
+}
+
+/// A host that lacks the checker's language must not fail the submission with a judge error.
+#[test]
+fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
+    let fixture = Fixture::new();
+    package(&fixture, "problems", "checked", 64, "42\n");
+    let root = fixture.dir.join("problems/checked");
+    let yaml = std::fs::read_to_string(root.join("problem.yaml")).unwrap();
+    std::fs::write(root.join("problem.yaml"), yaml + "validation: custom\n").unwrap();
+    std::fs::create_dir(root.join("output_validators")).unwrap();
+    let checker = "os.exit(io.read('n') == 42 and 42 or 43)\n";
+    std::fs::write(root.join("output_validators/check.lua"), checker).unwrap();
+    let languages = fixture.dir.join("languages");
+    std::fs::create_dir(&languages).unwrap();
+    let lua = concat!(env!("CARGO_MANIFEST_DIR"), "/sandboxes/languages/lua.toml");
+    let lua = std::fs::read_to_string(lua).unwrap();
+    std::fs::write(
+        languages.join("lua.toml"),
+        lua.replace("/usr/bin/", "/nowhere/"),
+    )
+    .unwrap();
+    let gateway = fixture.gateway("g1");
+    let without = fixture.member("judgehost", "without");
+    let without = fixture.start(without.set(&format!("languages.dir={}", languages.display())));
+    without.ready();
+    let early = fixture.submit(&sum("checked", "nobody can yet"));
+    until("it is passed on", WAIT_TIMEOUT, || {
+        passed_on(&without) >= 1.0
+    });
+    let _with = fixture.judgehost("with");
+    fixture.all_agree(&[&gateway], std::slice::from_ref(&early));
+    assert_eq!(judged_by(&gateway, &early.id), "with");
+}
+
+#[test]
+fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
+    let fixture = Fixture::new();
+    let languages = fixture.dir.join("languages");
+    std::fs::create_dir(&languages).unwrap();
+    let bash = concat!(env!("CARGO_MANIFEST_DIR"), "/sandboxes/languages/bash.toml");
+    let klingon = std::fs::read_to_string(bash).unwrap();
+    let klingon = klingon
+        .replace("id = \"bash\"", "id = \"klingon\"")
+        .replace("aliases = [\"sh\", \"shell\"]", "aliases = []")
+        .replace("extensions = [\"sh\", \"bash\"]", "extensions = [\"tlh\"]");
+    std::fs::write(languages.join("klingon.toml"), klingon).unwrap();
+    let start = fixture.member("gateway", "g1");
+    let gateway = fixture.start(start.set(&format!("languages.dir={}", languages.display())));
+    gateway.ready();
+    let _host = fixture.judgehost("j1");
+    let unspoken = fixture.submit(&Program {
+        language: "klingon",
+        verdict: "JE",
+        ..Program::right("nuqneH")
+    });
+    let beside = fixture.submit(&Program::right("beside"));
+    assert_eq!(verdict(&gateway, &beside.id, WAIT_TIMEOUT), "AC");
+    assert_eq!(verdict(&gateway, &unspoken.id, WAIT_TIMEOUT * 2), "JE");
+    let view = view(&gateway, &unspoken.id);
+    let reason = view["staffMessage"].as_str().unwrap();
+    assert_eq!(reason, "no judgehost has the language klingon");
+}
+
+/// A submission must survive more than 20 s in which its package is unavailable.
+#[test]
+fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
+    let fixture = Fixture::new();
+    let mut first = fixture.gateway("g1");
+    let host = fixture.judgehost("j1");
+    let known = fixture.submit(&Program::right("its package is fetched now"));
+    assert_eq!(verdict(&first, &known.id, WAIT_TIMEOUT), "AC");
+    first.kill();
+    // Nothing listens at this address.
+    let start = fixture.member("gateway", "g2");
+    let second = fixture.start(start.set("cluster.advertise=http://127.0.0.1:1"));
+    second.ready();
+    let waits = fixture.submit(&Program::asleep("its package is nowhere", 0.0));
+    until("it is passed on again and again", WAIT_TIMEOUT, || {
+        passed_on(&host) >= 4.0
+    });
+    let beside = fixture.submit(&Program::right("its package is here"));
+    assert_eq!(verdict(&second, &beside.id, WAIT_TIMEOUT), "AC");
+    std::thread::sleep(Duration::from_secs(10));
+    assert!(view(&second, &waits.id)["verdict"].is_null());
+    first.start_again();
+    first.ready();
+    fixture.all_agree(&[&first, &second], &[known, waits, beside]);
+    for gateway in [&first, &second] {
+        assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
+        assert_eq!(gateway.metric("gavel_jobs_resent_total"), 0.0);
+    }
+}
+
+/// A job that was accepted before an upload must not make its older version the active one again.
+#[test]
+fn a_job_is_judged_with_the_version_that_it_names_and_undoes_no_upload() {
+    let fixture = Fixture::new();
+    package(&fixture, "problems", "answer", 64, "42\n");
+    let both = fixture.start(fixture.member("serve", "s1"));
+    both.ready();
+    let busy: Vec<Acknowledged> = (0..2)
+        .map(|at| fixture.submit(&Program::asleep(&format!("busy {at}"), 3.0)))
+        .collect();
+    let old = fixture.submit(&sum("answer", "before the upload"));
+    package(&fixture, "uploads", "answer", 64, "43\n");
+    let archive = zipped(&fixture.dir.join("uploads/answer"), "");
+    let path = "/api/v1/problems?id=answer";
+    let made = post_bytes(both.url(), path, &archive, "application/zip", &[]);
+    assert_eq!(made.status, 201, "{made:?}");
+    let wrong = |mark| {
+        fixture.submit(&Program {
+            verdict: "WA",
+            ..sum("answer", mark)
+        })
+    };
+    let new = wrong("after the upload");
+    assert_eq!(verdict(&both, &old.id, WAIT_TIMEOUT), "AC");
+    let last = wrong("after the old one");
+    let taken: Vec<_> = busy.into_iter().chain([old, new, last]).collect();
+    fixture.all_agree(&[&both], &taken);
+}
+
+/// A long job must not be failed while it is running, even if its judgehost loses the connection
+/// seven times.
+#[test]
+fn what_somebody_is_still_at_is_not_dead() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let long = fixture.submit(&Program::asleep("long", 18.0));
+    let wire = fixture.wire();
+    let queue = fixture.topology.job_queue("container", "normal");
+    let (properties, job) = wire.take(&queue).unwrap();
+    wire.publish("", &queue, properties.clone(), &job);
+    let _host = fixture.judgehost("j1");
+    until("it works", WAIT_TIMEOUT, || running(&gateway, "j1") == 1);
+    wire.publish("", &fixture.topology.dead(), properties, &job);
+    fixture.all_agree(&[&gateway], &[long]);
+    assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
+}
+
+/// Judgehosts may publish with the routing key for verdicts. Other events must not enter the stream
+/// that way, or through the journal without their key.
+#[test]
+fn what_a_judgehost_may_not_say_is_passed_over() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let honest = fixture.submit(&Program::right("honest"));
+    let wire = fixture.wire();
+    let queue = fixture.topology.job_queue("container", "normal");
+    let (properties, job) = wire.take(&queue).unwrap();
+    wire.publish("", &queue, properties.clone(), &job);
+    let mut forged: serde_json::Value = serde_json::from_slice(&job).unwrap();
+    let id = uuid::Uuid::now_v7().to_string();
+    forged["submission"]["id"] = id.clone().into();
+    let forged = forged.to_string();
+    let exchange = fixture.topology.exchange();
+    wire.publish(
+        &exchange,
+        "ev.judged",
+        properties.clone(),
+        forged.as_bytes(),
+    );
+    // Nor does it become a job when a judgehost reports that it could not start it.
+    wire.publish(&exchange, "passed", properties, forged.as_bytes());
+    until("it was read", WAIT_TIMEOUT, || {
+        gateway.metric("gavel_stream_forged_total") >= 1.0
+    });
+    let _host = fixture.judgehost("j1");
+    fixture.all_agree(&[&gateway], &[honest]);
+    until("the journal is empty", WAIT_TIMEOUT, || {
+        wire.ready(&fixture.topology.journal()) == Some(0)
+    });
+    std::thread::sleep(Duration::from_secs(7));
+    assert_eq!(gateway.metric("gavel_journal_repaired_total"), 0.0);
+    let reply = get(&gateway, &format!("/api/v1/submissions/{id}"));
+    assert_eq!(reply.status, 404, "{reply:?}");
+}

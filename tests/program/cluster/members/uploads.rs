@@ -1,0 +1,216 @@
+//! Problems are uploaded to one gateway and deleted at another. All gateways learn of it soon,
+//! including one that was down.
+
+use std::io::{Read, Write};
+use std::net::TcpListener;
+use std::time::{Duration, Instant};
+
+use lapin::BasicProperties;
+use serde_json::json;
+
+use super::looks::get;
+use crate::cluster::fixture::client::{self, Program};
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::common::functions::identity;
+use crate::common::http::{delete, post_bytes};
+use crate::common::packages::{Package, zipped};
+
+const PROBLEMS: &str = "/api/v1/problems";
+
+/// Uploads a package whose only testcase expects `answer` for 20 + 22, and returns its hash.
+pub(super) fn upload(fixture: &Fixture, gateway: &Member, problem: &str, answer: &str) -> String {
+    let dir = fixture
+        .dir
+        .join("uploads")
+        .join(&gateway.start.name)
+        .join(answer);
+    let package = Package::new(&dir, problem, 64);
+    package.testcase("secret/01", "20 22\n", answer);
+    let archive = zipped(&dir.join(problem), "");
+    let path = format!("{PROBLEMS}?id={problem}");
+    let made = post_bytes(gateway.url(), &path, &archive, "application/zip", &[]);
+    assert!(matches!(made.status, 200 | 201), "{made:?}");
+    made.json()["hash"].as_str().unwrap().to_owned()
+}
+
+/// The versions of a problem as a gateway lists them, the active one marked.
+pub(super) fn versions(gateway: &Member, problem: &str) -> Vec<(String, bool)> {
+    let reply = get(gateway, &format!("{PROBLEMS}/{problem}/versions"));
+    if reply.status == 404 {
+        return Vec::new();
+    }
+    let all = reply.json()["versions"].as_array().unwrap().clone();
+    let version = |version: &serde_json::Value| {
+        let hash = version["hash"].as_str().unwrap().to_owned();
+        (hash, version["active"] == true)
+    };
+    all.iter().map(version).collect()
+}
+
+/// Waits until all list these versions, the first one active.
+pub(super) fn all_have(gateways: &[&Member], problem: &str, expected: &[&str]) {
+    let began = Instant::now();
+    let expected: Vec<_> = expected
+        .iter()
+        .enumerate()
+        .map(|(at, hash)| ((*hash).to_owned(), at == 0))
+        .collect();
+    for gateway in gateways {
+        let what = format!("{} has {expected:?} of {problem}", gateway.start.name);
+        until(&what, Duration::from_secs(20), || {
+            versions(gateway, problem) == expected
+        });
+    }
+    let (took, count) = (began.elapsed(), expected.len());
+    eprintln!("{count} versions of {problem} at all after {took:?}");
+}
+
+/// Submits a program that adds, and waits for its verdict.
+fn judged(gateway: &Member, problem: &'static str, mark: &str) -> String {
+    let program = Program {
+        problem,
+        ..Program::right(mark)
+    };
+    let id = client::submit(gateway.url(), &program, None).unwrap().id();
+    verdict(gateway, &id, WAIT_TIMEOUT)
+}
+
+#[test]
+fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let both = [&first, &second];
+    let _host = fixture.judgehost("j1");
+    let old = upload(&fixture, &first, "adding", "42\n");
+    all_have(&both, "adding", &[&old]);
+    assert_eq!(judged(&second, "adding", "the first version"), "AC");
+    let new = upload(&fixture, &second, "adding", "43\n");
+    all_have(&both, "adding", &[&new, &old]);
+    assert_eq!(judged(&first, "adding", "the second version"), "WA");
+    // A known version becomes the newest again.
+    assert_eq!(upload(&fixture, &first, "adding", "42\n"), old);
+    all_have(&both, "adding", &[&old, &new]);
+    assert_eq!(judged(&second, "adding", "the first one again"), "AC");
+    let path = format!("{PROBLEMS}/adding/versions/{old}?force=true");
+    assert_eq!(delete(second.url(), &path).status, 204);
+    all_have(&both, "adding", &[&new]);
+    let path = format!("{PROBLEMS}/adding?force=true");
+    assert_eq!(delete(first.url(), &path).status, 204);
+    all_have(&both, "adding", &[]);
+    let program = Program {
+        problem: "adding",
+        ..Program::right("too late")
+    };
+    let refused = client::submit(second.url(), &program, None).unwrap();
+    assert_eq!(refused.status, 422, "{refused:?}");
+    // A deleted version can be uploaded again.
+    assert_eq!(upload(&fixture, &second, "adding", "42\n"), old);
+    all_have(&both, "adding", &[&old]);
+}
+
+#[test]
+fn what_is_uploaded_to_a_gateway_may_be_a_function_problem() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
+    let dir = fixture.dir.join("uploads");
+    identity(&dir, "same", "long[]", &["[9007199254740993]"]);
+    let (path, archive) = (format!("{PROBLEMS}?id=same"), zipped(&dir.join("same"), ""));
+    let made = post_bytes(gateway.url(), &path, &archive, "application/zip", &[]);
+    assert_eq!(made.status, 201, "{made:?}");
+    for (returned, expected) in [("value", "AC"), ("[value[0] - 1]", "WA")] {
+        let program = Program {
+            problem: "same",
+            language: "python3",
+            source: format!("class Solution:\n def sameValue(_, value): return {returned}"),
+            ..Program::right("")
+        };
+        let id = client::submit(gateway.url(), &program, None).unwrap().id();
+        assert_eq!(verdict(&gateway, &id, WAIT_TIMEOUT), expected);
+    }
+}
+
+#[test]
+fn a_gateway_that_was_away_or_lost_its_disk_catches_up() {
+    let fixture = Fixture::new();
+    let mut first = fixture.gateway("g1");
+    let (mut away, mut wiped) = (fixture.gateway("g2"), fixture.gateway("g3"));
+    let _host = fixture.judgehost("j1");
+    let gone = upload(&fixture, &first, "gone", "42\n");
+    let wrong = upload(&fixture, &away, "adding", "43\n");
+    let all = [&first, &away, &wiped];
+    all_have(&all, "gone", &[&gone]);
+    all_have(&all, "adding", &[&wrong]);
+    away.kill();
+    wiped.kill();
+    assert_eq!(
+        delete(first.url(), &format!("{PROBLEMS}/gone?force=true")).status,
+        204
+    );
+    let right = upload(&fixture, &first, "adding", "42\n");
+    std::fs::remove_dir_all(&wiped.start.data).unwrap();
+    for member in [&mut away, &mut wiped] {
+        member.start_again();
+        member.ready();
+    }
+    let all = [&first, &away, &wiped];
+    all_have(&all, "adding", &[&right, &wrong]);
+    all_have(&all, "gone", &[]);
+    // The gateways no longer depend on the one that received the upload.
+    first.kill();
+    assert_eq!(judged(&wiped, "adding", "the first one is gone"), "AC");
+    assert_eq!(judged(&away, "adding", "the first one is still gone"), "AC");
+}
+
+/// Starts a fake gateway that lists a package but never sends it, and returns its URL.
+fn slow_gateway(problem: &str) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let hash = "ab".repeat(32);
+    let list = json!([{ "problem": problem, "hash": hash, "at": 1, "fate": "uploaded" }]);
+    let list = list.to_string();
+    std::thread::spawn(move || {
+        let mut held = Vec::new();
+        for stream in listener.incoming() {
+            let mut stream = stream.unwrap();
+            let mut asked = [0; 4096];
+            let length = stream.read(&mut asked).unwrap_or(0);
+            if asked[..length].starts_with(b"GET /cluster/v1/inventory ") {
+                let length = list.len();
+                let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n");
+                // The client may have disconnected.
+                let _ = stream.write_all((head + &list).as_bytes());
+            }
+            held.push(stream);
+        }
+    });
+    url
+}
+
+#[test]
+fn a_submission_that_comes_before_its_package_is_told_to_come_again() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let program = Program {
+        problem: "coming",
+        ..Program::right("early")
+    };
+    let submit = || client::submit(gateway.url(), &program, None).unwrap();
+    assert_eq!(submit().status, 422);
+    let message = json!({
+        "role": "gateway", "name": "slow", "version": "0", "url": slow_gateway("coming"), "inventory": "another",
+    });
+    let kind = BasicProperties::default().with_type("member.announced.v1".into());
+    let exchange = fixture.topology.live_exchange();
+    let message = message.to_string();
+    let wire = fixture.wire();
+    wire.publish(&exchange, "host.gateway.slow", kind, message.as_bytes());
+    let mut reply = submit();
+    until("the package is on its way", WAIT_TIMEOUT, || {
+        reply = submit();
+        reply.status != 422
+    });
+    assert_eq!(reply.status, 503, "{reply:?}");
+    assert_eq!(reply.retry_after.as_deref(), Some("1"));
+}

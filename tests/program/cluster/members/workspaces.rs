@@ -1,0 +1,144 @@
+//! Workspaces on judgehosts, reached through any gateway.
+
+use serde_json::{Value, json};
+
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::common::http::{ask, delete, get, post};
+use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
+
+#[test]
+fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
+    let fixture = Fixture::new();
+    let mut gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
+    post(gateways[0].url(), ALL, &json!({}), &[]).refused(503, "workspaces_unavailable");
+    let mut hosts = ["j1", "j2"].map(|name| {
+        let mut start = fixture.member("judgehost", name);
+        start.arguments.extend(
+            [
+                "--set",
+                "workspaces.host=true",
+                "--set",
+                "languages.only=bash",
+            ]
+            .map(str::to_owned),
+        );
+        fixture.start(start)
+    });
+    until("all tunnels stand", WAIT_TIMEOUT, || {
+        gateways
+            .iter()
+            .all(|it| it.log().matches("a workspace host connected").count() == 2)
+    });
+    let large = "0123456789".repeat(300_000);
+    let apps = gateways.each_ref().map(|it| {
+        make(
+            it.url(),
+            &json!({"files": [{"name": "index.html", "content": large}]}),
+        )
+    });
+    let shell = make(gateways[0].url(), &json!({"sharedInput": true}));
+    for (gateway, count) in gateways.iter().zip(["1", "2"]) {
+        for app in &apps {
+            assert!(
+                visit(
+                    &when(gateway.url(), app, "ready"),
+                    "GET /",
+                    &[],
+                    &Value::Null
+                )
+                .text
+                    == large
+            );
+        }
+        let mut seat = TerminalClient::at(gateway.url(), &shell);
+        seat.sees("$");
+        assert_eq!(seat.runs("echo $((++n))"), count);
+        transfers_files(gateway.url(), &shell, count);
+        assert!(
+            get(gateway.url(), &format!("{ALL}/{shell}/recording"))
+                .text
+                .contains("BEGIN")
+        );
+    }
+    assert_eq!(
+        delete(gateways[1].url(), &format!("{ALL}/{shell}")).json()["reason"],
+        "cancelled"
+    );
+
+    a_judgehost_dies(&mut gateways, &mut hosts, &apps);
+}
+
+fn transfers_files(base: &str, id: &str, text: &str) {
+    let body = json!({"files": [{"name": "note", "content": text}]});
+    assert_eq!(
+        ask(base, &format!("PATCH {ALL}/{id}/files"), &[], &body).status,
+        200
+    );
+    let script = format!("curl --noproxy '*' -fs {base}{ALL}/{id}/files | tar -xzO ./note");
+    // A finished download must not count towards the limit of two.
+    for _ in 0..3 {
+        let output = std::process::Command::new("sh")
+            .args(["-c", &script])
+            .output()
+            .unwrap();
+        assert_eq!(output.stdout, text.as_bytes(), "{output:?}");
+    }
+}
+
+fn a_judgehost_dies(gateways: &mut [Member], hosts: &mut [Member], apps: &[String; 2]) {
+    let [doomed, spared] = apps
+        .each_ref()
+        .map(|it| when(gateways[1].url(), it, "ready"));
+    assert_ne!(doomed["host"], spared["host"]);
+    let mut seat = TerminalClient::at(gateways[1].url(), &apps[0]);
+    hosts[usize::from(doomed["host"] == "j2")].kill();
+    gateways[0].kill();
+    gateways[0].start_again();
+    assert_eq!(
+        seat.feed.until("error").pop().unwrap()["payload"]["message"],
+        "its host was lost"
+    );
+    assert_eq!(visit(&doomed, "GET /", &[], &Value::Null).status, 410);
+    for gateway in gateways {
+        assert_eq!(when(gateway.url(), &apps[0], "ended")["reason"], "failed");
+        assert_eq!(
+            visit(
+                &when(gateway.url(), &apps[1], "ready"),
+                "GET /",
+                &[],
+                &Value::Null
+            )
+            .status,
+            200
+        );
+    }
+}
+
+#[test]
+fn a_host_that_only_runs_workspaces_offers_no_pool() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let mut start = fixture.member("judgehost", "w1");
+    for setting in [
+        "workspaces.host=true",
+        "pools.judging=false",
+        "languages.only=bash",
+    ] {
+        start
+            .arguments
+            .extend(["--set", setting].map(str::to_owned));
+    }
+    let _host = fixture.start(start);
+    until(
+        "the host is connected and serves no pool",
+        WAIT_TIMEOUT,
+        || {
+            let system = get(gateway.url(), "/api/v1/system").json();
+            let mut members = system["cluster"]["members"].as_array().unwrap().iter();
+            members.any(|it| it["name"] == "w1" && it["serves"] == json!([]))
+                && gateway.log().contains("a workspace host connected")
+        },
+    );
+    when(gateway.url(), &make(gateway.url(), &json!({})), "ready");
+}

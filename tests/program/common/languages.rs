@@ -1,0 +1,135 @@
+//! Caches language self-test results and precompiled files between tests. Otherwise, every test
+//! server would spend minutes of CPU time on them.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use super::http::get;
+use super::server::{Options, Server};
+
+/// How long all self-tests and preparations may take.
+const SELF_TEST_TIMEOUT: Duration = Duration::from_secs(500);
+
+/// The files and directories that define the languages, run their self-tests and prepare their
+/// toolchains. A change to any of them discards the cached results.
+const INPUTS: [&str; 10] = [
+    "Cargo.lock",
+    "actors/src/language_tester.rs",
+    "actors/src/toolchains.rs",
+    "sandboxes/Cargo.toml",
+    "sandboxes/build.rs",
+    "sandboxes/languages",
+    "sandboxes/runner",
+    "sandboxes/src",
+    "server/src/system/pools.rs",
+    "tests/program/common/languages.rs",
+];
+
+/// Copies the cached results into the data directory `data`. The first caller fills the cache.
+pub(crate) fn recall(data: &Path) {
+    if data.join("languages").exists() {
+        return;
+    }
+    let kept = kept();
+    mirror(&kept.join("languages"), &data.join("languages"), copy).unwrap();
+    // These files are too large to copy and never change. On another file system, the server
+    // creates its own.
+    let prepared = data.join("prepared");
+    let link = |from: &Path, to: &Path| std::fs::hard_link(from, to);
+    if let Err(error) = mirror(&kept.join("prepared"), &prepared, link) {
+        assert_eq!(error.kind(), io::ErrorKind::CrossesDevices);
+        std::fs::remove_dir_all(prepared).unwrap();
+    }
+}
+
+fn kept() -> PathBuf {
+    let all = Path::new(env!("CARGO_TARGET_TMPDIR")).join("languages");
+    let lock = File::create(all.with_extension("lock")).unwrap();
+    lock.lock().unwrap();
+    let kept = all.join(fingerprint());
+    if !kept.exists() {
+        let server = Server::start(Options {
+            tests_languages: true,
+            ..Options::default()
+        });
+        wait_for_all(&server);
+        if all.exists() {
+            std::fs::remove_dir_all(&all).unwrap();
+        }
+        let partial = all.join("partial");
+        for part in ["languages", "prepared"] {
+            mirror(&server.data().join(part), &partial.join(part), copy).unwrap();
+        }
+        std::fs::rename(partial, &kept).unwrap();
+    }
+    kept
+}
+
+/// Hashes what the cached results depend on: [`INPUTS`] and the installed packages.
+fn fingerprint() -> String {
+    let mut hasher = blake3::Hasher::new();
+    for input in INPUTS {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(input);
+        hash_tree(&path, &mut hasher).unwrap_or_else(|error| panic!("{input}: {error}"));
+        // The submodules of `name.rs` are in the directory `name`.
+        if input.ends_with(".rs") && path.with_extension("").is_dir() {
+            hash_tree(&path.with_extension(""), &mut hasher).unwrap();
+        }
+    }
+    if let Ok(installed) = std::fs::metadata("/var/lib/dpkg/status") {
+        hasher.update(format!("{:?}", installed.modified().unwrap()).as_bytes());
+    }
+    hasher.finalize().to_hex()[..16].to_owned()
+}
+
+/// Hashes the name and content of a file, or of all files below a directory.
+fn hash_tree(path: &Path, hasher: &mut blake3::Hasher) -> io::Result<()> {
+    hasher.update(path.file_name().unwrap_or_default().as_encoded_bytes());
+    if !path.is_dir() {
+        hasher.update(blake3::hash(&std::fs::read(path)?).as_bytes());
+        return Ok(());
+    }
+    let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
+    let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
+    paths.sort();
+    paths.iter().try_for_each(|path| hash_tree(path, hasher))
+}
+
+fn wait_for_all(server: &Server) {
+    let deadline = Instant::now() + SELF_TEST_TIMEOUT;
+    loop {
+        let response = get(server.url(), "/api/v1/languages").json();
+        let languages = response["languages"].as_array().unwrap();
+        let mut in_pools = languages
+            .iter()
+            .chain(response["testFrameworks"].as_array().unwrap())
+            .flat_map(|language| language["pools"].as_array().unwrap());
+        if in_pools.all(|it| it["state"] != "testing" && it["preparing"] != true) {
+            return;
+        }
+        assert!(Instant::now() < deadline, "still at work: {response}");
+        std::thread::sleep(Duration::from_millis(250));
+    }
+}
+
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    std::fs::copy(from, to).map(drop)
+}
+
+/// Recreates a directory tree, using `bring` to transfer each file.
+fn mirror(from: &Path, to: &Path, bring: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+    std::fs::create_dir_all(to)?;
+    std::fs::set_permissions(to, from.metadata()?.permissions())?;
+    for entry in std::fs::read_dir(from)? {
+        let entry = entry?;
+        let to = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            mirror(&entry.path(), &to, bring)?;
+        } else {
+            bring(&entry.path(), &to)?;
+        }
+    }
+    Ok(())
+}
